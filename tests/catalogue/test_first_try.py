@@ -25,7 +25,6 @@ FOLDER: Final = Path(__file__).parent / "specs" / "first_try"
 EXPECTED: Final = json.loads((FOLDER / "expected.json").read_text(encoding="utf-8"))
 
 FIRST_VIOLATIONS: Final = {
-    "python/advice_refused": {"evaluation": 1},
     "python/bound_overflow": {"evaluation": 4},
     "python/errors_in_rounds": {},
     "python/for_all_counter": {"deadlock": 3},
@@ -40,7 +39,7 @@ FIRST_VIOLATIONS: Final = {
 }
 """The lengths of the shortest violations, worked out by hand."""
 
-NOT_COMPILED: Final = {"python/advice_refused", "python/help_refused", "rough/jobs"}
+NOT_COMPILED: Final = {"python/help_refused", "rough/jobs"}
 
 
 def load(path: Path) -> LoadedSpec:
@@ -84,7 +83,12 @@ def test_a_rough_spec_is_accepted(name: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("name", "code"), [("rough/bounded_queue", "MC297"), ("python/advice_without_import", "MC110")]
+    ("name", "code"),
+    [
+        ("rough/bounded_queue", "MC297"),
+        ("python/advice_refused", "MC148"),
+        ("python/advice_without_import", "MC110"),
+    ],
 )
 def test_a_real_mistake_is_the_only_error(name: str, code: str) -> None:
     with pytest.raises(SpecError) as caught:

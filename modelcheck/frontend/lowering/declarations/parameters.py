@@ -1,4 +1,4 @@
-"""Give each parameter of an action or claim a type and a finite set of values.
+"""Infer the type and the finite domain of each parameter of an action or claim.
 
 A parameter ranges over its type if that is a small scalar type, else over the domain that its
 guards give, else over its type if that is a finite record. Only actions have domains in the IR, so

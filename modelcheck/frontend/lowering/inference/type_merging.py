@@ -26,7 +26,7 @@ from modelcheck.ir.values import is_tuple
 def merge_types(known: Type, new: Type) -> Type | None:
     """Return the least type that extends `known` by the values of `new`.
 
-    Return `None` if that needs a union whose members cannot be told apart, like `bool | int`.
+    Return `None` if that needs a union whose members overlap, like `bool | int`.
     """
     if is_assignable(new, known):
         return known
