@@ -300,6 +300,11 @@ def test_mutating_a_list_constant_is_not_compiled(form: str, tmp_path: Path) -> 
         lower_forms([form], tmp_path)
 
 
+def test_popping_a_missing_key_of_a_defaultdict_raises(tmp_path: Path) -> None:
+    spec = lower_forms(["self.r = self.seen.pop(self.n % 4)"], tmp_path)
+    assert SemanticsComparison(LazyStateSpace(spec)).compare_states().errors > 0
+
+
 def test_symmetry_reduction_keeps_one_state_per_orbit_of_unordered_forms(tmp_path: Path) -> None:
     program, options = (
         build_program(lower_forms(FORMS["orders"], tmp_path)),

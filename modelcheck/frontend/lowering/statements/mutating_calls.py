@@ -15,6 +15,7 @@ from modelcheck.frontend.lowering.calls.method_calls import (
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.access_paths import read_place, selected_field
 from modelcheck.frontend.lowering.core.arguments import match_arguments
+from modelcheck.frontend.lowering.core.builders import default_value
 from modelcheck.frontend.lowering.core.checked_narrowing import narrow_operand
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import NeedsStatement, is_nondeterministic
@@ -156,6 +157,9 @@ def lower_pop(
                 popped = GetOr(
                     current, key, default, assignable_join(value, default.type), span=span
                 )
+            elif (factory := current.type.default) is not None:
+                # A subscript would insert a missing key, for which the removal must raise.
+                popped = GetOr(current, key, default_value(factory, value, span), value, span=span)
             else:
                 popped = Lookup(current, key, value, span=span)
         case ListType(element=element):
