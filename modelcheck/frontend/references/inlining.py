@@ -10,12 +10,15 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from typing import TypeVar
 
 from modelcheck.frontend.lowering.core.effects import is_mutable_inside, may_return_alias
 from modelcheck.frontend.references.variables import NameSupply, bound_names, local_names, rename
 from modelcheck.ir.expr import Call, Expr, Literal, Local
 from modelcheck.ir.stmt import Assign, CallStmt, For, If, LocalPlace, Place, Return, Stmt
-from modelcheck.ir.traversal import walk
+from modelcheck.ir.traversal import Node, replace_children, walk
+
+_N = TypeVar("_N", bound=Node)
 
 Body = tuple[Stmt, ...]
 
@@ -63,12 +66,19 @@ def _inline(call: Call, result: Place | None, names: NameSupply, tail: Body | No
         place = result or LocalPlace(names.fresh("unused"), value.type, span=value.span)
         return (Assign(place, value, span=call.span),)
 
-    body = tuple(rename(each, renaming, values) for each in function.body)
+    body = tuple(_without_moves(rename(each, renaming, values)) for each in function.body)
     if tail is None and any(
         isinstance(x, For) and _returns(x) for each in body for x in walk(each)
     ):
         return None
     return (*setup, *_without_returns(body, store, tail or ()))
+
+
+def _without_moves(node: _N) -> _N:
+    """Return `node` with no move marked: at this call, the helper may store the object back."""
+    if isinstance(node, Assign):
+        return replace(node, is_move=False)
+    return replace_children(node, _without_moves) if isinstance(node, If | For) else node
 
 
 def _returns(statement: Stmt) -> bool:

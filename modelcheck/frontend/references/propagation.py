@@ -25,6 +25,7 @@ from modelcheck.frontend.lowering.core.access_paths import (
     may_rebind,
     read_place,
     rebase,
+    source_place,
     writes,
 )
 from modelcheck.frontend.lowering.core.effects import (
@@ -239,7 +240,9 @@ class _Propagator:
 
     def _assign(self, write: Assign, original: Assign, env: Env, out: list[Stmt]) -> Env:
         place, value = write.place, write.value
-        is_object = _holds_object(value.type) and not write.is_move
+        if write.is_move:
+            return _move(write, env, out)
+        is_object = _holds_object(value.type)
         source = as_place(value) if is_object and not write.in_place else None
         is_alias = isinstance(place, LocalPlace) or _is_reference(original.value, env)
         if source is not None and is_alias and is_same_place(source, place):
@@ -431,6 +434,22 @@ def _invalidate(write: Assign, env: Env, out: list[Stmt], *, may_move: bool = Tr
     else:
         out += map(_refresh, lost.values())
     return kept
+
+
+def _move(write: Assign, env: Env, out: list[Stmt]) -> Env:
+    """Emit a move.  No reference may still lead through the old place, which seems unshared now."""
+    source = source_place(write.value)
+    after = dict(_invalidate(write, env, out))
+    for name, fact in [*after.items()]:
+        if source and isinstance(fact, _Reference) and may_rebind(Assign(source, TRUE), fact.place):
+            place = rebase(fact.place, source, write.place)
+            if place is None:
+                out.append(_refresh(fact))
+                del after[name]
+            else:
+                after[name] = replace(fact, place=place)
+    out.append(write)
+    return after
 
 
 def _move_references(local: LocalPlace, home: Place, env: Env) -> Env:

@@ -64,6 +64,8 @@ COMPILED: Final = {
         "job = self.jobs[k]\njob.run()\nself.current = job\ndel self.jobs[k]",
         "if self.current:\n    self.queue.append(self.current)\n    self.current = None",
         "self.node.spare = self.node.swap(Job(k))",
+        "self.node.swap(self.node.job).run()",
+        "first = self.jobs[k]\nsecond = self.jobs.pop(k)\nfirst.run()\nself.n = second.runs",
         "self.current, self.node.spare = self.node.spare, None",
     ],
     "helpers": [
@@ -101,6 +103,7 @@ SHARING: Final = [
     ["self.current = replace(self.jobs[k], runs=1)", "self.jobs[k].tags.add(k)"],
     ["self.marks = self.node.seen = {k}", "self.marks.clear()"],
     ["job = self.jobs[k]\nself.jobs[0] = Job()\njob.run()"],
+    ["first = self.jobs[0]\nsecond = self.jobs.pop(k)\nfirst.run()\nself.n = second.runs"],
     ["self.queue.append(self.node.job)", "job = self.queue.pop()\njob.run()"],
     # The object is shared in one step, handed on in another, and mutated in a third.
     [

@@ -192,7 +192,7 @@ _STATEMENTS: Final = (
     *(
         "for last in self.node.seen:",
         "for <new job> in self.jobs.values():",
-        "while self.log and <bool> and self.log.pop():",
+        "while (fuel := fuel - 1) > 0 and <bool>:",
     ),
 )
 
@@ -200,7 +200,7 @@ _STATEMENTS: Final = (
 def random_bodies(draw: RandomSource) -> list[str]:
     """Return the bodies of a few actions for `spec_source`."""
     bodies = [_Writer(draw).block({}, 2) for _ in range(draw.pick((1, 2)))]
-    return ["\n".join(["last = 0", *each, "self.n = self.n"]) for each in bodies]
+    return ["\n".join(["last, fuel = 0, 4", *each, "self.n = self.n"]) for each in bodies]
 
 
 class _Writer:

@@ -1,13 +1,12 @@
-"""The termination check of `while` loops follows calls into base classes."""
+"""A `while` loop whose progress is undone is not taken to have ended."""
 
 from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
 from support.engines import load_program
 
-from modelcheck.source.diagnostic import SpecError
+from modelcheck.semantics.interpreter.transition_system import successors
 
 SPEC = '''
 """Something is counted."""
@@ -42,8 +41,9 @@ class Forgetful(Counting):
 '''
 
 
-def test_a_loop_whose_counter_a_base_method_resets_is_rejected(tmp_path: Path) -> None:
+def test_a_loop_whose_counter_a_base_method_resets_exceeds_its_limit(tmp_path: Path) -> None:
     path = tmp_path / "counting.py"
     path.write_text(SPEC, encoding="utf-8")
-    with pytest.raises(SpecError, match="nothing shows that this `while` ends"):
-        load_program(path, "Forgetful")
+    steps = successors(load_program(path, "Forgetful").module, (0,))
+    errors = [each.error for each in steps if each.action == "work"]
+    assert errors == ["the `while` in line 28 exceeds its iteration limit"]

@@ -42,7 +42,7 @@ def new_temporary(hint: str, scope: Scope) -> str:
 
 
 def locate(tree: _N, source: ast.AST) -> _N:
-    """Give the generated nodes in `tree` the location of `source`."""
+    """Return `tree`, with its generated nodes at the location of `source`."""
     for each in ast.walk(tree):
         if isinstance(each, ast.expr | ast.stmt) and not hasattr(each, "lineno"):
             ast.copy_location(each, source)
