@@ -84,7 +84,7 @@ def test_applying_the_suggested_fix_for_a_field_assignment_changes_the_state(
     body: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert check(body) == 150
-    (hint,) = re.findall("help: records are values: (.*)", capsys.readouterr().err)
+    (hint,) = re.findall("help: the record is immutable: (.*)", capsys.readouterr().err)
     (statement,) = re.finditer(r"( *)(\S+) \+= 1", body)
     fix = "\n".join(re.findall("`(.*?)`", hint)).replace("...", f"{statement[2]} + 1")
     assert check(body.replace(statement[0], indent(fix, statement[1]))) == 12

@@ -286,15 +286,15 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
     ),
     "a claim is replaced after its class": (
         write("house.py", f"{HOUSE}\n\nHouse.not_all = lambda self: True\n"),
-        "`not_all` is replaced or deleted after its class was made",
+        "`not_all` is replaced or deleted after its class was created",
     ),
     "a claim is replaced by another one": (
         write("house.py", f"{HOUSE}\n\nHouse.not_all = Room.one_lamp\n"),
-        "`not_all` is replaced or deleted after its class was made",
+        "`not_all` is replaced or deleted after its class was created",
     ),
     "a claim is deleted after its class": (
         write("house.py", f"{HOUSE}\n\ndel House.not_all\n"),
-        "`not_all` is replaced or deleted after its class was made",
+        "`not_all` is replaced or deleted after its class was created",
     ),
     "a claim becomes a lemma": (
         edit("house.py", "@invariant", "@invariant(lemma=True)"),

@@ -221,7 +221,7 @@ def test_a_callback_must_be_a_method_of_an_already_constructed_component(
 ) -> None:
     result = first_diagnostic(tmp_path, text)
     assert (result.code, result.span.path) == ("MC291", "talk.py")
-    assert result.message.endswith("is not a method of this class, or of a component made before")
+    assert result.message.endswith("is not a method of this class, or of a component constructed earlier")
 
 
 def test_an_error_in_a_callback_is_reported_with_the_line_of_the_spec(tmp_path: Path) -> None:
@@ -298,7 +298,7 @@ DECLARED = "answers: PerfectLinks[Process, Answer]"
             CONSTRUCTION,
             f"{CONSTRUCTION}\n        {CONSTRUCTION}",
             "MC290",
-            "another statement makes it",
+            "another statement constructs it",
         ),
         (CONSTRUCTION, f"if MOST > 0:\n            {CONSTRUCTION}", "MC290", "has no statement"),
         (DECLARED, "answers: PerfectLinks", "MC293", "says not of which types"),

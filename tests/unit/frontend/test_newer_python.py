@@ -49,7 +49,7 @@ def test_a_recursive_type_alias_is_invalid() -> None:
     else:
         tree = TypeAliasType("Tree", None)
         tree.__value__ = list[tree]
-    assert evaluate_annotation(tree, {}) == InvalidAnnotation("`Tree` is made of itself")
+    assert evaluate_annotation(tree, {}) == InvalidAnnotation("`Tree` is recursive")
 
 
 SPEC = '''\

@@ -392,4 +392,4 @@ def enough(self) -> bool:
     return len(Client) > 1 and possible(self.gossip)
 """
     (diagnostic,) = lowering_errors(tmp_path, body)
-    assert diagnostic.message == "`possible` cannot be used in an @assume, which is about no state"
+    assert diagnostic.message == "`possible` cannot be used in an `@assume`, which has no state"
