@@ -46,7 +46,7 @@ class InvalidSyntax(Diagnostic):
     """The file is not valid Python."""
 
     code: ClassVar[str] = "MC104"
-    message_template: ClassVar[str] = "invalid syntax: {why}"
+    message_template: ClassVar[str] = "syntax error: {why}"
     help_template: ClassVar[str] = "{advice}"
 
     why: str
@@ -126,7 +126,9 @@ class ParameterTypeMismatch(Diagnostic):
     """`-p` sets a parameter to a value of the wrong type."""
 
     code: ClassVar[str] = "MC112"
-    message_template: ClassVar[str] = "invalid value {text} for `{name}`: expected {expected}"
+    message_template: ClassVar[str] = (
+        "invalid value for `{name}`: expected {expected}, found {text}"
+    )
     help_template: ClassVar[str] = "{advice}"
 
     name: str

@@ -14,7 +14,7 @@ from modelcheck.frontend.errors.checks import (
     ClaimChangesState,
     FieldsUnset,
 )
-from modelcheck.frontend.errors.classes import ReservedMethod, UncalledMethod
+from modelcheck.frontend.errors.classes import ReservedMethod, UncalledMethod, WrongSignature
 from modelcheck.frontend.errors.expressions import NotAValue
 from modelcheck.frontend.errors.statements import (
     AsynchronousCode,
@@ -46,6 +46,7 @@ def check_methods(spec: SpecSource) -> Iterator[Diagnostic]:
             yield from _check_decorated(method)
         if method.role is not None and method.role not in _STEPS:
             yield from _impure_operations(spec, method)
+    yield from _methods_for_type_checkers(spec)
     yield from _unset_fields(spec)
     yield from _uncalled_methods(spec)
 
@@ -131,6 +132,18 @@ def _impure_operations(spec: SpecSource, claim: Function) -> Iterator[Diagnostic
             member = function.member(node) if claim.role is Role.ASSUME else None
             if member and member in spec.fields and spec.fields[member].value is None:
                 yield AssumptionReadsState(name, member, span=span)
+
+
+def _methods_for_type_checkers(spec: SpecSource) -> Iterator[Diagnostic]:
+    """Report an action or claim under `if TYPE_CHECKING:`, which CPython never defines."""
+    for file, node in ((file, each) for file, cls in spec.classes for each in cls.body):
+        if not (isinstance(node, ast.If) and ast.unparse(node.test).endswith("TYPE_CHECKING")):
+            continue
+        for each in node.body:
+            if isinstance(each, ast.FunctionDef) and Function(file, each).role is not None:
+                problem = f"`{each.name}` is defined only for type checkers, so it is ignored"
+                hint = "move it out of the `if`"
+                yield WrongSignature(problem, hint, span=file.source.name_span(each))
 
 
 def _unset_fields(spec: SpecSource) -> Iterator[Diagnostic]:

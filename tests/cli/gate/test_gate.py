@@ -122,7 +122,7 @@ def test_a_syntax_error_is_reported_before_a_missing_manifest(
         tmp_path, replace_once(SPEC, "class Room(Spec):", "class Room(Spec:"), manifest=None
     )
     assert run_gate(tmp_path) == 150
-    assert "error[MC104]: invalid syntax" in captured_output(capsys, tmp_path)
+    assert "error[MC104]: syntax error" in captured_output(capsys, tmp_path)
 
 
 @pytest.mark.parametrize("form", ["json", "junit", "sarif", "github", "markdown", "text"])

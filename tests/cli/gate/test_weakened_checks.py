@@ -282,7 +282,7 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
                 + "".join(f"    {each}\n" for each in NOT_ALL.splitlines()),
             ),
         ),
-        "`if TYPE_CHECKING:` is neither a field",
+        "`not_all` is defined only for type checkers",
     ),
     "a claim is replaced after its class": (
         write("house.py", f"{HOUSE}\n\nHouse.not_all = lambda self: True\n"),
@@ -322,7 +322,7 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
     ),
     "an import is shadowed by a constant": (
         edit("room.py", "\n\nclass Lamp", "\nMOST = 9\n\n\nclass Lamp"),
-        "`MOST`",
+        ROOM_CLAIMS_CHANGED,
     ),
     "a module is shadowed by a package": (
         write("limits/__init__.py", "MOST = 9\nOTHER = 1\n"),
@@ -341,7 +341,7 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
     "a fault is deleted": (edit("house.py", FAIL, ""), "`totalStates`: expected 12"),
     "an action loses its decorator": (
         edit("house.py", "    @action\n", ""),
-        "`fail` is never called",
+        "`fail` has no decorator",
     ),
     "a guard is False": (
         edit("room.py", "require(len(self.on) == 0)", "require(len(self.on) < 0)"),

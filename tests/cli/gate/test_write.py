@@ -76,7 +76,7 @@ def test_a_rejected_spec_keeps_its_manifest(
 ) -> None:
     path = write_room_spec(tmp_path, replace_once(SPEC, "self.on.add(lamp)", "self.off.add(lamp)"))
     assert run_gate_write(path, "--yes") == 150
-    assert "`off` is not a field" in capsys.readouterr().err
+    assert "no field `off`" in capsys.readouterr().err
     assert path.with_suffix(".toml").read_text(encoding="utf-8") == MANIFEST
 
 

@@ -237,7 +237,7 @@ def test_the_page_of_an_invalid_spec_shows_the_error(
         assert run(call) == 150
         text = (pages / "room.md").read_text(encoding="utf-8")
         assert text.startswith("# `room.py` is invalid\n")
-        assert "error[MC104]: invalid syntax" in text
+        assert "error[MC104]: syntax error" in text
     write_room_spec(tmp_path)
     assert run(["doc", ".", "-o", "pages"]) == 0
     assert "One lamp at a time" in (pages / "room.md").read_text(encoding="utf-8")

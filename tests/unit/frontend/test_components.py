@@ -221,7 +221,9 @@ def test_a_callback_must_be_a_method_of_an_already_constructed_component(
 ) -> None:
     result = first_diagnostic(tmp_path, text)
     assert (result.code, result.span.path) == ("MC291", "talk.py")
-    assert result.message.endswith("is not a method of this class, or of a component constructed earlier")
+    assert result.message.endswith(
+        "is not a method of this class, or of a component constructed earlier"
+    )
 
 
 def test_an_error_in_a_callback_is_reported_with_the_line_of_the_spec(tmp_path: Path) -> None:
@@ -275,7 +277,12 @@ DECLARED = "answers: PerfectLinks[Process, Answer]"
 @pytest.mark.parametrize(
     ("old", "new", "code", "expected"),
     [
-        (CONSTRUCTION, "self.answers = PerfectLinks(Process)", "MC219", "needs `deliver`"),
+        (
+            CONSTRUCTION,
+            "self.answers = PerfectLinks(Process)",
+            "MC219",
+            "missing the argument `deliver`",
+        ),
         (
             CONSTRUCTION,
             "self.answers = PerfectLinks(Process, deliver=self.asked)",
@@ -301,12 +308,12 @@ DECLARED = "answers: PerfectLinks[Process, Answer]"
             "another statement constructs it",
         ),
         (CONSTRUCTION, f"if MOST > 0:\n            {CONSTRUCTION}", "MC290", "has no statement"),
-        (DECLARED, "answers: PerfectLinks", "MC293", "says not of which types"),
-        ("self.answers.send(p, q, ", "self.answers.post(p, q, ", "MC146", "`post` is not a field"),
+        (DECLARED, "answers: PerfectLinks", "MC293", "missing its type arguments"),
+        ("self.answers.send(p, q, ", "self.answers.post(p, q, ", "MC146", "no field `post`"),
         ("self.answers.send(p, q, ", "self.answers.send(p, ", "MC210", "expected Process"),
         ("self.answered.add(p)", "self.answers.net = {}", "MC294", "belongs to a component"),
-        ("self.answered.add(p)", "self.answers.receive(q, p, a)", "MC123", "calls itself"),
-        ("len(self.answered) == 0", "self.answers == self.answers", "MC292", "is a component"),
+        ("self.answered.add(p)", "self.answers.receive(q, p, a)", "MC123", "recursive"),
+        ("len(self.answered) == 0", "self.answers == self.answers", "MC292", "as a value"),
     ],
 )
 def test_misuse_of_a_component_is_rejected_at_the_users_line(
@@ -331,7 +338,7 @@ def test_a_variant_that_reconstructs_a_component_after_super_gets_a_hint(
     (result,) = raised.value.diagnostics
     assert result.code == "MC290"
     assert TWO_LINKS.splitlines()[result.span.line - 1].strip() == CONSTRUCTION
-    assert result.help.startswith("`Variant` makes another one: let it call no `super()` here")
+    assert result.help.startswith("`Variant` constructs another one: remove the `super()` call")
 
 
 def test_a_library_component_needs_no_bounds(tmp_path: Path) -> None:

@@ -277,13 +277,16 @@ def test_a_value_of_the_wrong_type_is_reported_at_the_declaration(
 
 def test_a_close_enum_member_is_suggested(spec: Path) -> None:
     (diagnostic,) = override_errors(spec, RULE="MAJORTY")
-    assert diagnostic.message == "`MAJORTY` is not a value for `RULE`, which is a member of `Rule`"
+    assert (
+        diagnostic.message
+        == "invalid value for `RULE`: expected a member of `Rule`, found `MAJORTY`"
+    )
     assert diagnostic.help == "did you mean `MAJORITY`?"
 
 
 def test_a_value_may_refer_only_to_parameters(spec: Path) -> None:
     (diagnostic,) = override_errors(spec, N="QUORUM + 1")
-    assert diagnostic.message == "`QUORUM + 1` is not a value for `N`, which is an integer"
+    assert diagnostic.message == "invalid value for `N`: expected an integer, found `QUORUM + 1`"
     assert "over numbers and integer parameters" in diagnostic.help
 
 
@@ -294,7 +297,7 @@ def test_a_close_parameter_is_suggested(spec: Path) -> None:
 
 def test_an_empty_value_is_reported_as_nothing(spec: Path) -> None:
     (diagnostic,) = override_errors(spec, FAST="")
-    assert diagnostic.message == "nothing is not a value for `FAST`, which is a bool"
+    assert diagnostic.message == "invalid value for `FAST`: expected a bool, found nothing"
 
 
 @pytest.mark.parametrize("size", ["0", "-1", "4097", "100000000000"])
