@@ -163,13 +163,13 @@ def test_a_check_runs_in_its_own_process_and_prints_nothing(
 
 def test_an_invalid_spec_raises_one_exception_with_its_location(tmp_path: Path) -> None:
     path = tmp_path / "spec.py"
-    path.write_text("from modelcheck.lang import Spec\nclass Empty(Spec):\n    n: float\n")
+    path.write_text("from modelcheck.lang import Spec\nclass Empty(Spec):\n    n: Flot\n")
     with pytest.raises(CheckError) as raised:
         modelcheck.check(path)
     error = pickle_round_trip(raised.value)
     assert (error.path, error.line, error.exit_code) == (str(path), 3, 150)
     assert error.code.startswith("MC")
-    assert "n: float" in str(error)
+    assert "n: Flot" in str(error)
 
 
 @pytest.mark.parametrize(
