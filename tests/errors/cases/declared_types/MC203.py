@@ -88,7 +88,7 @@ class Side(Enum):
 Number = NewType("Number", int)
 
 
-@dataclass
+@dataclass(eq=False)
 class Order:
     """An order."""
 
