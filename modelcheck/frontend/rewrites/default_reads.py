@@ -7,7 +7,7 @@
 
 A statement's insertions move in front of it, so it must not also observe the keys of such a dict.
 A claim runs on a copy of the state: its insertions are dropped, so no claim may read those keys.
-Dicts are told apart by their types, which covers aliases.
+Dicts are distinguished by their types, which covers aliases.
 """
 
 from __future__ import annotations

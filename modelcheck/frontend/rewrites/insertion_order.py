@@ -1,4 +1,4 @@
-"""Give an order to the dicts whose insertion order never changes.
+"""Define the iteration order of dicts whose insertion order never changes.
 
     self.load = {p: 0 for p in range(N)}      # in @init; later steps only change the values
     next(p for p, n in self.load.items() if n == 0)

@@ -38,7 +38,7 @@ _OPERATORS: Final[Mapping[object, ast.operator | ast.cmpop]] = {
 
 
 def located(node: _N, origin: ast.AST) -> _N:
-    """Give generated syntax the source location of `origin`."""
+    """Return generated syntax with the source location of `origin`."""
     return ast.fix_missing_locations(ast.copy_location(node, origin))
 
 
