@@ -49,7 +49,7 @@ from modelcheck.lang import Spec
 from modelcheck.lang.components import Wiring
 from modelcheck.lang.marks import Mark, Role
 from modelcheck.source.diagnostic import Diagnostic, SpecError
-from modelcheck.source.span import SourceFile
+from modelcheck.source.span import SourceFile, Span
 
 if TYPE_CHECKING:
     from modelcheck.runtime.description import SpecDescription
@@ -73,6 +73,8 @@ class LoadedSpec:
     """On the Python tier, why the spec is not compiled."""
     description: SpecDescription | None = field(default=None, repr=False)
     """On the Python tier, what the engine needs in place of types and bodies."""
+    folded: Mapping[str, Span] = field(default_factory=dict[str, Span], repr=False)
+    """The constants whose values were used at compile time, so that they cannot be symbolic."""
 
 
 def lower(
@@ -157,6 +159,7 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
         loaded.hash,
         loaded,
         {refinement.name: abstract for refinement, abstract in refined},
+        folded=context.inference.folded,
     )
 
 

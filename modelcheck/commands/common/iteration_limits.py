@@ -10,6 +10,18 @@ from modelcheck.frontend.errors.statements import WhileLoop
 from modelcheck.ir.module import Module
 from modelcheck.ir.stmt import Fail
 from modelcheck.source.diagnostic import InternalError, SpecError
+from modelcheck.source.span import Span
+
+
+def limited_loops(module: Module) -> list[Span]:
+    """Return the conditions of the `while` loops that have an iteration limit.
+
+    The IR lacks the steps that exceed a limit, so with such a loop nothing is proved unless
+    `evaluation` is.
+    """
+    graph = CallGraph()
+    nodes = (node for each in graph.all_functions(module) for node in graph.nodes(each))
+    return sorted({each.span for each in nodes if isinstance(each, Fail) and each.is_limit})
 
 
 @contextmanager
@@ -21,9 +33,7 @@ def explain_iteration_limits(module: Module, *, is_evaluation_error: bool) -> Ge
     try:
         yield
     except InternalError:
-        graph = CallGraph()
-        nodes = (node for each in graph.all_functions(module) for node in graph.nodes(each))
-        spans = {each.span for each in nodes if isinstance(each, Fail) and each.is_limit}
+        spans = limited_loops(module)
         if not spans or not is_evaluation_error:
             raise
-        raise SpecError(*(WhileLoop(span=each) for each in sorted(spans))) from None
+        raise SpecError(*(WhileLoop(span=each) for each in spans)) from None

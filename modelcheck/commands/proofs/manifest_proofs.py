@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from modelcheck.commands.common.iteration_limits import limited_loops
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.commands.proofs.cross_check import NO_MODELS, search_small_counter_systems
 from modelcheck.commands.proofs.induction import InductionProver
 from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
 from modelcheck.commands.proofs.smt_encoding import encode_spec
 from modelcheck.frontend.parametric.unbounded_sorts import sorts_among
-from modelcheck.symbolic.induction.k_induction import Proved
+from modelcheck.symbolic.induction.k_induction import EVALUATION, Proved
 from modelcheck.symbolic.smt.cancellation import CancelledError, translate_z3_errors
 from modelcheck.symbolic.smt.solver import Deadline
 
@@ -25,6 +26,15 @@ def reprove_claims(
     Raises: `ConfigError` and `SpecError` as encoding does; `InternalError` if a claim that is
     proved for every size is violated at a small one.
     """
+    if not limited_loops(spec.loaded.module):
+        return _prove_claims(spec, names, timeout_s, for_all)
+    proved = _prove_claims(spec, [*dict.fromkeys((*names, EVALUATION))], timeout_s, for_all)
+    return proved & {*names} if EVALUATION in proved else frozenset()
+
+
+def _prove_claims(
+    spec: PreparedSpec, names: Sequence[str], timeout_s: float, for_all: tuple[str, ...]
+) -> frozenset[str]:
     file, deadline = spec.loaded.file, Deadline.after(timeout_s)
     try:
         with translate_z3_errors():

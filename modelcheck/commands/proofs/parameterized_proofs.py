@@ -14,12 +14,12 @@ from modelcheck.commands.proofs.counterexample_search import find_counterexample
 from modelcheck.commands.proofs.cross_check import search_small_models
 from modelcheck.commands.proofs.errors import ContradictoryAssumptions, NotEncodable
 from modelcheck.commands.proofs.induction import InductionProver
+from modelcheck.commands.proofs.uniformity_check import check_uniform
 from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.parametric.unbounded_sorts import (
     UnboundedSorts,
     analyse_unbounded_sorts,
-    check_size_independent,
 )
 from modelcheck.frontend.pipeline import lower
 from modelcheck.ir.claims import ClaimKind
@@ -68,12 +68,11 @@ class ParameterizedProver:
 
     @cached_property
     def normal(self) -> NormalModule:
-        """The spec in normal form, after checking that it is the same at another size."""
-        sorts = self._unbounded_sorts.sorts
-        other = instantiate_spec(self.spec, {name: sort.size + 1 for name, sort in sorts.items()})
-        normal = self._normalise_without_symbolic_bounds(self.spec)
-        check_size_independent(normal, self._normalise_without_symbolic_bounds(other), sorts)
-        return normal
+        """The spec in normal form, after checking that it is the same at other sizes."""
+        derived = (name for name, _ in self._unbounded_sorts.definitions)
+        return check_uniform(
+            self.spec, self._normalise_without_symbolic_bounds, self.names, derived, frozenset()
+        )
 
     def _normalise_without_symbolic_bounds(self, spec: PreparedSpec) -> NormalModule:
         """Lower counters again as plain integers, so that no type has a bound of one size."""

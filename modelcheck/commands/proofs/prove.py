@@ -12,6 +12,7 @@ from functools import partial
 from typing import Final
 
 from modelcheck.commands.common.check_request import CheckRequest
+from modelcheck.commands.common.iteration_limits import limited_loops
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.commands.common.spec_runner import SpecResult, run_engine, validate_claim_names
 from modelcheck.commands.proofs.assumption_analysis import AssumptionAnalysis
@@ -107,6 +108,8 @@ def prove_all(request: ProveRequest) -> Iterator[SpecResult]:
 
 def _prove_spec(request: ProveRequest, spec: PreparedSpec, file: LoadedFile) -> Result:
     require_compiled(spec.loaded, "`mc prove`")
+    if request.properties and limited_loops(spec.loaded.module):
+        request = replace(request, properties=(*dict.fromkeys((*request.properties, EVALUATION)),))
     with (
         latch_interrupts() as interrupts,
         memory_watchdog(request.memory_bytes) as is_out_of_memory,
@@ -343,6 +346,7 @@ class _ProofSession:
     def _build_result(
         self, proofs: list[tuple[Goal, ProofResult]], certificate: Certificate | None
     ) -> Result:
+        proofs = _within_iteration_limits(self.module, proofs)
         self.small_models.check_not_violated(
             [goal.name for goal, each in proofs if isinstance(each, Proved)]
         )
@@ -481,6 +485,18 @@ class _ProofSession:
             return None
         violation = confirm_violation(spec, name, trace)
         return None if violation is None else violation.trace
+
+
+def _within_iteration_limits(
+    module: Module, proofs: list[tuple[Goal, ProofResult]]
+) -> list[tuple[Goal, ProofResult]]:
+    """Withdraw all proofs if a `while` loop may exceed its iteration limit."""
+    loops = limited_loops(module)
+    if not loops or any(goal.name == EVALUATION and isinstance(x, Proved) for goal, x in proofs):
+        return proofs
+    why = f"the `while` in line {loops[0].line} may run for more iterations than are unrolled"
+    unknown = Unknown(Reason.UNKNOWN, f"`{EVALUATION}` is not proved, so {why}")
+    return [(goal, unknown if isinstance(each, Proved) else each) for goal, each in proofs]
 
 
 def _is_decided(proof: ProofResult | None) -> bool:

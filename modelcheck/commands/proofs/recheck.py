@@ -11,6 +11,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
+from modelcheck.commands.common.iteration_limits import limited_loops
 from modelcheck.commands.common.loader import (
     PreparedSpec,
     Target,
@@ -53,7 +54,12 @@ from modelcheck.symbolic.induction.certificate_obligations import (
     init_exists_obligation,
     satisfiability_obligations,
 )
-from modelcheck.symbolic.induction.k_induction import ProofContext, claim_goals, no_error_goal
+from modelcheck.symbolic.induction.k_induction import (
+    EVALUATION,
+    ProofContext,
+    claim_goals,
+    no_error_goal,
+)
 from modelcheck.symbolic.smt.cancellation import (
     CancellationCheck,
     CancelledError,
@@ -79,7 +85,7 @@ def build_certificate(
     Raises: `InvalidCertificateError` for an invalid induction; whatever `check_cancelled` raises.
     """
     system = context.system
-    inductions = generate_obligations(context, outline, check_cancelled)
+    inductions = generate_obligations(context, _admissible(spec, outline), check_cancelled)
     proved = {name for each in inductions for name in each.claims}
     lemma_names = [each.name for each in spec.loaded.module.claims if each.lemma]
     wanted = [*lemma_names, *(each.name for each in (*claim_goals(system), no_error_goal(system)))]
@@ -95,6 +101,13 @@ def build_certificate(
         sizes=(*satisfiability_obligations(context), init_exists_obligation(context)),
         inductions=inductions,
     )
+
+
+def _admissible(spec: PreparedSpec, outline: Iterable[InductionProof]) -> list[InductionProof]:
+    """Return the inductions, or none if a `while` loop may exceed its iteration limit."""
+    inductions = [*outline]
+    is_total = any(EVALUATION in each.claims for each in inductions)
+    return inductions if is_total or not limited_loops(spec.loaded.module) else []
 
 
 def build_parameterized_certificate(

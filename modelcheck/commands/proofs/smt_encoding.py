@@ -7,11 +7,13 @@ from typing import Final
 
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.commands.proofs.errors import ContradictoryAssumptions, NotEncodable
+from modelcheck.commands.proofs.uniformity_check import check_uniform
 from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.parametric.symbolic_parameters import analyse_symbolic_parameters
 from modelcheck.host.interrupts import current_latch
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.module import NormalModule
 from modelcheck.passes.normal_form import normalise
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.symbolic.encoding.encoder import NO_SYMBOLIC_PARAMETERS, encode_system
@@ -96,21 +98,25 @@ def _encode_transition_system(
     *,
     as_counters: bool,
 ) -> TransitionSystem:
-    normal, check_cancelled = normalise(spec.loaded.module), deadline.check_cancelled
-    if not for_all and not as_counters:
-        return encode_with_inferred_bounds(normal, deadline)
-    if not for_all:
-        normal = with_inductive_bounds(normal, deadline, bounds_integers=False)
-    unknown = (
-        analyse_symbolic_parameters(file, spec.loaded, for_all)
-        if for_all
-        else NO_SYMBOLIC_PARAMETERS
-    )
+    if for_all:
+        unknown = analyse_symbolic_parameters(file, spec.loaded, for_all)
+        derived = (name for name, _ in unknown.definitions)
+        counters = {name for name, _ in unknown.bounds}
+        normal = check_uniform(spec, _normalise_spec, for_all, derived, counters)
+    elif as_counters:
+        unknown = NO_SYMBOLIC_PARAMETERS
+        normal = with_inductive_bounds(_normalise_spec(spec), deadline, bounds_integers=False)
+    else:
+        return encode_with_inferred_bounds(_normalise_spec(spec), deadline)
     max_bindings = _MAX_UNROLLED_BINDINGS if as_counters else 0
     return encode_system(
         normal,
         UnboundedIntEncoding(),
         unknown,
         max_bindings=max_bindings,
-        check_cancelled=check_cancelled,
+        check_cancelled=deadline.check_cancelled,
     )
+
+
+def _normalise_spec(spec: PreparedSpec) -> NormalModule:
+    return normalise(spec.loaded.module)

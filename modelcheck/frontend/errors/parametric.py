@@ -54,14 +54,15 @@ class UnsupportedDependency(Diagnostic):
     message_template: ClassVar[str] = (
         "{what} depends on {names}, in a way that is not followed: `{text}`"
     )
-    help_template: ClassVar[str] = (
-        "compute it with + - * // % from integers and constants, each defined once; "
-        "divide by numbers only"
-    )
+    help_template: ClassVar[str] = "{advice}"
 
     what: str
     names: str
     text: str
+    advice: str = (
+        "compute it with + - * // % from integers and constants, each defined once; "
+        "divide by numbers only"
+    )
 
 
 class NonCounterField(Diagnostic):

@@ -20,7 +20,7 @@ from modelcheck.frontend.syntax.traversal import module_classes
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.types import SortType
 from modelcheck.source.diagnostic import Diagnostic
-from modelcheck.source.span import SourceFile
+from modelcheck.source.span import SourceFile, Span
 
 DependencyMap: TypeAlias = Mapping[str, frozenset[str]]
 """The symbolic parameters that each module-level name may depend on."""
@@ -228,12 +228,23 @@ class _DependencyVisitor:
     def _unsupported_dependency(
         self, description: str, node: _Node, parameters: frozenset[str] | None = None
     ) -> UnsupportedDependency:
-        text = ast.unparse(node).partition("\n")[0]
-        snippet = text if len(text) <= _MAX_SNIPPET_LENGTH else f"{text[:_MAX_SNIPPET_LENGTH]}..."
+        snippet = _shorten(ast.unparse(node).partition("\n")[0])
         names = format_names(
             symbolic_dependencies(node, self.by_name) if parameters is None else parameters
         )
         return UnsupportedDependency(description, names, snippet, span=self.source.span(node))
+
+
+def source_snippet(source: SourceFile | None, span: Span) -> str:
+    """Return the start of the text at `span`, for a message."""
+    if source is None or not span.line:
+        return "..."
+    end = span.end_column - 1 if span.end_line == span.line else None
+    return _shorten(source.line(span.line)[span.column - 1 : end])
+
+
+def _shorten(text: str) -> str:
+    return text if len(text) <= _MAX_SNIPPET_LENGTH else f"{text[:_MAX_SNIPPET_LENGTH]}..."
 
 
 def format_names(names: frozenset[str]) -> str:

@@ -29,6 +29,7 @@ from modelcheck.frontend.parametric.dependency_analysis import (
     Dependencies,
     analyse_dependencies,
     format_names,
+    source_snippet,
 )
 from modelcheck.frontend.parametric.symbolic_bounds import field_annotations, field_bounds
 from modelcheck.frontend.pipeline import LoadedSpec
@@ -45,6 +46,10 @@ from modelcheck.source.spelling import did_you_mean
 
 _OTHER_FILE_HINT: Final = (
     "prove the spec in the file that declares it, or declare the constant in this one"
+)
+_FOLDED_HINT: Final = (
+    "use it only in arithmetic, comparisons and `range`, not in a string, a `maxlen`, a default "
+    "factory or the length of a tuple"
 )
 
 
@@ -76,9 +81,25 @@ def analyse_symbolic_parameters(
         diagnostics += _reject_symbolic_domains(loaded, spec, dependencies)
     constants = {*names, *(name for name, _ in dependencies.definitions)}
     diagnostics += find_name_collisions(spec.module, constants)
+    diagnostics = diagnostics or [*reject_folded_constants(spec, dependencies, names)]
     if diagnostics:
         raise ConfigError(*diagnostics)
     return SymbolicParameters(names, dependencies.definitions, tuple(bounds))
+
+
+def reject_folded_constants(
+    spec: LoadedSpec, dependencies: Dependencies, integers: tuple[str, ...]
+) -> Iterator[Diagnostic]:
+    """Yield MC343 where the compiler has used the concrete value of a symbolic constant."""
+    for name in (*integers, *(name for name, _ in dependencies.definitions)):
+        if (span := spec.folded.get(name)) is not None:
+            yield UnsupportedDependency(
+                "a value that is computed at compile time",
+                format_names(dependencies.by_name[name]),
+                source_snippet(spec.sources.get(span.path), span),
+                _FOLDED_HINT,
+                span=span,
+            )
 
 
 def analyse_file_dependencies(

@@ -1,7 +1,7 @@
 """Check that a spec is uniform in the sizes of its `--for-all` sorts.
 
-A spec is lowered at concrete sizes, so anything that depends on them must be rejected. Two
-lowerings at different sizes are compared, and constants are traced as for symbolic integers.
+A spec is lowered at concrete sizes, so anything that depends on them must be rejected. Constants
+are traced as for symbolic integers, and `uniformity` compares lowerings at different sizes.
 """
 
 from __future__ import annotations
@@ -22,15 +22,15 @@ from modelcheck.frontend.parametric.symbolic_parameters import (
     analyse_file_dependencies,
     find_name_collisions,
     local_field_annotations,
+    reject_folded_constants,
 )
 from modelcheck.frontend.pipeline import LoadedSpec
 from modelcheck.frontend.syntax.forward_references import normalise_annotations
 from modelcheck.frontend.syntax.parser import parse
 from modelcheck.ir.expr import Expr
-from modelcheck.ir.module import Module, NormalModule
-from modelcheck.ir.printer.modules import show_normal_claim, show_step
+from modelcheck.ir.module import Module
 from modelcheck.ir.symbolic_parameters import Bounds
-from modelcheck.ir.types import SortType, show_type
+from modelcheck.ir.types import SortType
 from modelcheck.source.diagnostic import ConfigError
 
 
@@ -91,6 +91,7 @@ def analyse_unbounded_sorts(
     diagnostics += find_name_collisions(
         module, {*integers, *(name for name, _ in dependencies.definitions)}
     )
+    diagnostics = diagnostics or [*reject_folded_constants(spec, dependencies, integers)]
     if diagnostics:
         raise ConfigError(*diagnostics)
     return UnboundedSorts(sorts, integers, dependencies.definitions, counters)
@@ -127,36 +128,3 @@ def _dependent_annotations(
 
 def _mentioned_names(expression: ast.expr) -> frozenset[str]:
     return frozenset(each.id for each in ast.walk(expression) if isinstance(each, ast.Name))
-
-
-def check_size_independent(
-    first: NormalModule, second: NormalModule, sorts: Mapping[str, SortType]
-) -> None:
-    """Check that two lowerings of a spec differ only in the sizes of `sorts`.
-
-    Raises: `ConfigError` (MC347) at the first other difference.
-    """
-    for (description, text), (_, other_text) in zip(
-        _printed_definitions(first), _printed_definitions(second), strict=True
-    ):
-        if text != other_text:
-            lines = zip(text.splitlines(), other_text.splitlines(), strict=False)
-            difference = next((line for line, other_line in lines if line != other_line), text)
-            sort_names = ", ".join(f"`{name}`" for name in sorts)
-            raise ConfigError(
-                SizeDependentSpec(description, sort_names, difference.strip(), next(iter(sorts)))
-            )
-
-
-def _printed_definitions(normal: NormalModule) -> Iterator[tuple[str, str]]:
-    """Yield a description and the printed IR of every type, step and claim."""
-    for field in normal.module.fields:
-        yield f"the type of `{field.name}`", show_type(field.type)
-    for step in (normal.init, *normal.actions):
-        for each in step.parameters:
-            yield f"the type of `{each.name}`", show_type(each.type)
-        yield f"`{step.name}`", show_step(step)
-    for claim in normal.claims:
-        for each in claim.parameters:
-            yield f"the type of `{each.name}`", show_type(each.type)
-        yield f"`{claim.name}`", show_normal_claim(claim)

@@ -49,6 +49,8 @@ class Inference:
     fields: dict[str, Type] = field(default_factory=dict[str, Type])
     """The types of the fields whose annotations are open or missing."""
     functions: dict[object, LocalFacts] = field(default_factory=dict[object, LocalFacts])
+    folded: dict[str, Span] = field(default_factory=dict[str, Span])
+    """The constants whose values were used at compile time, each with such a place."""
     unsettled: Diagnostic | None = None
     """Set if this round changed a fact: the error to report if the rounds run out."""
     rounds: int = 0

@@ -124,12 +124,19 @@ def infer_type(expr: Expr, scope: Scope) -> Type:
 
     names = {each.name for each in walk(expr) if isinstance(each, Local)}
     env: dict[str, Type] = {}
+    sources = [expr]
     for name in names - scope.parameters:
         iterables = _constant_iterables(name, scope)
+        sources += iterables
         elements = [element_type(infer_bounds(each, {})) for each in iterables]
         if elements and NEVER not in elements:
             env[name] = reduce(interval_join, elements)
-    return infer_bounds(expr, env)
+    bounds = infer_bounds(expr, env)
+    if any(isinstance(each, IntType) for each in union_members(bounds)):
+        for node in (each for source in sources for each in walk(source)):
+            if isinstance(node, Constant):
+                scope.context.inference.folded.setdefault(node.name, node.span)
+    return bounds
 
 
 def with_passed_strings(

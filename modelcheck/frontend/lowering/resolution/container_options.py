@@ -143,6 +143,8 @@ class OptionReader:
             is_static = isinstance(each, _STATIC_SYNTAX)
             if isinstance(each, ast.Name):
                 is_static = self._resolve(each) is not _UNKNOWN
+                if is_static:
+                    self.context.inference.folded.setdefault(each.id, self.unit.span(each))
             elif isinstance(each, ast.Call):
                 callee = self._resolve(each.func)
                 is_static = is_record_class(callee) or any(callee is f for f in _PURE_FUNCTIONS)
