@@ -120,7 +120,7 @@ def build_parameterized_certificate(
     Raises: `InvalidCertificateError` for an invalid induction; whatever `check_cancelled` raises.
     """
     spec, conditions = prover.spec, prover.conditions
-    inductions = generate_scripts(conditions, outline, check_cancelled)
+    inductions = generate_scripts(conditions, _admissible(spec, outline), check_cancelled)
     proved = {name for each in inductions for name in each.claims}
     lemma_names = {each.name for each in spec.loaded.module.claims if each.lemma}
     wanted = sorted(conditions.queries, key=lambda name: name not in lemma_names)

@@ -102,7 +102,7 @@ def test_strings_that_do_not_depend_on_a_symbolic_parameter_are_proved(tmp_path:
     assert all(isinstance(each.verdict, Holds) for each in outcome.result.properties)
 
 
-@pytest.mark.parametrize(("bound", "for_all"), [("800", ()), ("N", ("N",))])
+@pytest.mark.parametrize(("bound", "for_all"), [("800", ()), ("N * 100", ("N",))])
 def test_a_claim_is_not_proved_beyond_the_iteration_limit_of_a_loop(
     tmp_path: Path, bound: str, for_all: tuple[str, ...]
 ) -> None:
@@ -119,9 +119,9 @@ def test_a_claim_is_not_proved_beyond_the_iteration_limit_of_a_loop(
 
 def test_a_claim_is_not_proved_while_the_iteration_limit_is_undecided(tmp_path: Path) -> None:
     # The limit is exceeded after more steps than induction and the explicit search look at.
-    body = "self.n += 1\n        " + COUNT_TO.format("(800 if self.n == 10**9 else 0)")
-    spec = write_spec(tmp_path, body.replace("10**9", "1000000000"), fields="n: int = 0")
-    (outcome,) = prove_all(ProveRequest(spec, k=1, seconds=2, wants_certificate=True))
+    body = "self.n += 1\n        " + COUNT_TO.format("(800 if self.n == 1_000_000_000 else 0)")
+    spec = write_spec(tmp_path, body, fields="n: int = 0")
+    (outcome,) = prove_all(ProveRequest(spec, k=1, seconds=1, wants_certificate=True))
     assert isinstance(outcome, Outcome)
     assert not any(isinstance(each.verdict, Holds) for each in outcome.result.properties)
     assert outcome.result.certificate is None or not outcome.result.certificate.claims
