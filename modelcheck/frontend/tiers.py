@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from modelcheck.frontend.errors.calls import UnknownMethod
 from modelcheck.frontend.errors.classes import (
@@ -25,6 +25,7 @@ from modelcheck.frontend.errors.typing import (
     NonOverlappingComparison,
     NotIndexable,
     TypeMismatch,
+    UnevaluableAnnotation,
     UnknownAttribute,
 )
 from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
@@ -39,6 +40,9 @@ from modelcheck.source.diagnostic import (
     NotCompilable,
     SpecError,
 )
+
+if TYPE_CHECKING:
+    from modelcheck.frontend.lints.source_index import SpecSource
 
 _RELY_ON_DECLARED_TYPES: Final = (
     NonOverlappingComparison,
@@ -72,7 +76,7 @@ def select_tier(file: LoadedFile, name: str) -> LoadedSpec:
     from modelcheck.frontend.python_tier.declare import declare
 
     source = index_spec(file, name)
-    diagnostics = _without_doubtful_mistakes(diagnostics, source.initialised_attributes)
+    diagnostics = _without_doubtful_mistakes(diagnostics, source)
     errors = _merge_errors(diagnostics, lint_spec(source))
     limits = sorted((each for each in diagnostics if not each.rejects), key=lambda each: each.span)
     if limits:
@@ -138,11 +142,12 @@ def with_remaining_errors(
 
 
 def _without_doubtful_mistakes(
-    diagnostics: Sequence[Diagnostic], initialised: frozenset[str]
+    diagnostics: Sequence[Diagnostic], source: SpecSource
 ) -> list[Diagnostic]:
     """Turn errors into limits where the declarations, which they rely on, are incomplete.
 
-    That is if a value is known not to have its declared type, or a field is only `initialised`.
+    A value may be known not to have its declared type, a field may only be initialised, and a
+    helper's annotations, which nothing else needs, may be for type checkers only.
     """
     are_types_wrong = any(
         isinstance(each, TypeMismatch | LocalChangesType) and not each.rejects
@@ -151,7 +156,8 @@ def _without_doubtful_mistakes(
     return [
         replace(each, is_mistake=False)
         if (isinstance(each, _RELY_ON_DECLARED_TYPES) and are_types_wrong)
-        or (isinstance(each, UnknownField) and each.name in initialised)
+        or (isinstance(each, UnknownField) and each.name in source.initialised_attributes)
+        or (isinstance(each, UnevaluableAnnotation) and source.is_in_helper(each.span))
         else each
         for each in diagnostics
     ]

@@ -69,7 +69,7 @@ class InvalidBounds(Diagnostic):
     problem: str
 
 
-class UnevaluableAnnotation(Diagnostic):
+class UnevaluableAnnotation(LikelyMistake):
     """An annotation cannot be evaluated."""
 
     code: ClassVar[str] = "MC208"

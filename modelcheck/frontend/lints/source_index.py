@@ -12,7 +12,7 @@ from modelcheck import lang
 from modelcheck.frontend.syntax.language_imports import ApiImports, find_api_imports
 from modelcheck.frontend.syntax.traversal import scope_statements, walk
 from modelcheck.lang.marks import Role
-from modelcheck.source.span import SourceFile
+from modelcheck.source.span import SourceFile, Span
 
 FunctionNode: TypeAlias = ast.FunctionDef | ast.AsyncFunctionDef
 
@@ -274,6 +274,15 @@ class SpecSource:
             for node in function.nodes
             if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store)
             if function.member(node) is not None
+        )
+
+    def is_in_helper(self, span: Span) -> bool:
+        """Return whether `span` starts in a function that is neither a step nor a claim."""
+        return any(
+            each.role is None
+            and each.file.source.path == span.path
+            and each.node.lineno <= span.line <= (each.node.end_lineno or 0)
+            for each in self.functions
         )
 
     def called_methods(self, roots: Iterable[Function]) -> list[Function]:

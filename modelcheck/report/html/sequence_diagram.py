@@ -125,7 +125,7 @@ def step_y(step: int) -> int:
 
 
 def _lane_x(view: TraceView, lane: int) -> float:
-    return round((lane + 0.5) / len(view.lanes) * 100, 2)
+    return round((lane + 0.5) / max(len(view.lanes), 1) * 100, 2)
 
 
 def _layout_lifeline(view: TraceView, number: int, height: int) -> Lifeline:

@@ -79,7 +79,7 @@ def suggest_annotation(annotation: object) -> str:
             return hint
     if isinstance(annotation, type) and annotation.__module__ not in sys.modules:
         # A user class: the spec's modules are not left in `sys.modules`.
-        return "write it as a `NamedTuple`, an `Enum`, or a sort: `class Name(Symmetric, size=2)`"
+        return "make it a `@dataclass`, or a sort: `class Name(Symmetric, size=2)`"
     return "use `bool`, `int`, `str`, enums, sorts, dataclasses, or unions and collections of these"
 
 
