@@ -13,14 +13,15 @@ from __future__ import annotations
 
 import ast
 import hashlib
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, MutableMapping, MutableSequence, MutableSet
 from typing import Final, TypeAlias, cast
 
 from modelcheck.frontend.loader.execution import UserModule
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.loader.user_modules import is_component_module
 from modelcheck.frontend.syntax.language_imports import ApiImports, find_api_imports
-from modelcheck.frontend.syntax.traversal import scope_statements
+from modelcheck.frontend.syntax.leading_guards import names_in
+from modelcheck.frontend.syntax.traversal import names_in_functions, scope_statements
 from modelcheck.lang import Spec
 
 _DIGEST_LENGTH: Final = 8
@@ -46,6 +47,7 @@ def claim_digest(file: LoadedFile, spec: type) -> str:
     for module in modules.values():
         api = find_api_imports(module.tree)
         _record_conditions(module.tree, api, definitions)
+        _record_collection_updates(module, api, definitions)
         for each in scope_statements(module.tree.body):
             if isinstance(each, ast.Import | ast.ImportFrom):
                 _record_imports(each, modules, definitions)
@@ -130,6 +132,29 @@ def _record_conditions(tree: ast.Module, api: ApiImports, definitions: _Definiti
                     for name in _defined_names(inner):
                         text = (branch, *condition, *_serialise(inner, api))
                         definitions.setdefault(name, []).append(text)
+
+
+def _record_collection_updates(
+    module: UserModule, api: ApiImports, definitions: _Definitions
+) -> None:
+    """Record the loops, calls and deletions that may fill a collection which a function reads."""
+    collections = {
+        name
+        for name in names_in_functions(module.tree)
+        if isinstance(module.namespace.get(name), MutableSequence | MutableSet | MutableMapping)
+    }
+    statements = [*scope_statements(module.tree.body)]
+    functions = {each.name: each for each in statements if isinstance(each, ast.FunctionDef)}
+    for each in statements if collections else ():
+        if isinstance(each, ast.For | ast.While | ast.Expr | ast.Delete):
+            names = {*names_in(each)}
+            pending = [*names]
+            for name in pending:  # grows during iteration
+                if name in functions:
+                    pending += names_in(functions[name]) - names
+                    names.update(pending)
+            for name in names & collections:
+                definitions.setdefault(name, []).append(tuple(_serialise(each, api)))
 
 
 def _defined_names(statement: ast.stmt) -> set[str]:

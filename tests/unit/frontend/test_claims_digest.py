@@ -211,3 +211,70 @@ def test_the_digest_covers_modules_outside_the_folder(
 def test_the_digest_is_stable_across_releases(tmp_path: Path) -> None:
     # Users' manifests store it, so neither a release nor a Python version may change it.
     assert digest_of_source(tmp_path, SPEC) == "369aef44"
+
+
+PLAIN = """\
+from modelcheck.lang import Spec, action, invariant
+
+LIMIT = 2
+BAD = "broken"
+PEERS = {}
+for n in range(3):
+    PEERS[n] = n + 1
+del PEERS[0]
+BANNED = set()
+
+
+def ban(value):
+    BANNED.add(value)
+
+
+ban(7)
+
+
+class Plain(Spec):
+    MOST = 4
+    x: int = 0
+    state: str = "idle"
+
+    @action
+    def step(self):
+        self.x = 1
+
+    @property
+    def doubled(self):
+        return 2 * self.x
+
+    @invariant
+    def fine(self):
+        try:
+            return self.state not in ("lost", BAD) and self.doubled <= min(LIMIT, self.MOST)
+        except KeyError:
+            return False
+
+    @invariant
+    def allowed(self):
+        return self.x not in BANNED and self.x + 3 not in PEERS
+"""
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        ("LIMIT = 2", "LIMIT = 3"),
+        ('"broken"', '"broke"'),
+        ('"lost"', '"gone"'),
+        ("MOST = 4", "MOST = 5"),
+        ("2 * self.x", "self.x"),
+        ("return False", "return True"),
+        ("range(3)", "range(2)"),
+        ("del PEERS[0]", "del PEERS[1]"),
+        ("ban(7)", "ban(8)"),
+        ("add(value)", "add(-value)"),
+    ],
+)
+def test_the_digest_covers_plain_constants_and_claims_that_are_not_compiled(
+    before: str, after: str, tmp_path: Path
+) -> None:
+    changed = replace_once(PLAIN, before, after)
+    assert digest_of_source(tmp_path, PLAIN) != digest_of_source(tmp_path, changed)
