@@ -960,7 +960,7 @@ def test_mutating_an_abstract_field_through_an_alias_is_rejected(tmp_path: Path)
         lower(load_spec_file(tmp_path / "talk.py", {}), "Talk")
     (diagnostic,) = error.value.diagnostics
     assert diagnostic.code == "MC181"
-    assert diagnostic.message.startswith("`court.heard` changed when `heard` did in line ")
+    assert diagnostic.message.startswith("`court.heard` is read after its alias `heard` ")
 
 
 SHARED = """        court.heard = heard

@@ -50,7 +50,7 @@ class Commit(Spec):
         oneof(self.network).yes = False  # error: MC148
         Phase.WORKING = 3  # error: MC148
         self.phase[n].value = 3  # error: MC148
-        self.decided: bool = True  # error: MC148
+        self.decided: bool = True
         del self.decided  # error: MC148
         del vote  # error: MC148
         del n  # error: MC148
@@ -58,10 +58,10 @@ class Commit(Spec):
         items[0] = 3
         del items[0]
         del self.phase[n]
-        (self.network | self.network).add(vote)  # error: MC148
-        [1].clear()  # error: MC148
+        (self.network | self.network).add(vote)
+        [1].clear()
 
     @step_invariant
     def fine(self) -> bool:
-        old(self).decided = True  # error: MC148
+        old(self).decided = True  # error: MC153
         return True
