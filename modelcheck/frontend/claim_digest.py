@@ -141,7 +141,7 @@ def _record_collection_updates(
     collections = {
         name
         for name in names_in_functions(module.tree)
-        if isinstance(module.namespace.get(name), MutableSequence | MutableSet | MutableMapping)
+        if isinstance(module.namespace.get(name), (MutableSequence, MutableSet, MutableMapping))
     }
     statements = [*scope_statements(module.tree.body)]
     functions = {each.name: each for each in statements if isinstance(each, ast.FunctionDef)}
