@@ -250,7 +250,7 @@ def _verify_node(expr: Expr, scope: Scope) -> Iterator[str]:
 
 def _verify_allowed_in_stage(expr: Expr, scope: Scope) -> Iterator[str]:
     match expr:
-        case Let() | Fold() | TupleItem() if scope.stage is Stage.TYPED:
+        case Fold() | TupleItem() if scope.stage is Stage.TYPED:
             yield f"{_node_name(expr)} is made by passes, but stands in a body as written"
         case Call(function) if scope.stage in {Stage.NORMAL, Stage.CHOICE}:
             yield f"{function.name} is not unfolded"

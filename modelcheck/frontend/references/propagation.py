@@ -34,7 +34,6 @@ from modelcheck.frontend.lowering.core.effects import (
 )
 from modelcheck.frontend.lowering.statements.loop_exits import replace_breaks
 from modelcheck.frontend.references.element_loops import keeps_elements, loop_over_keys
-from modelcheck.frontend.references.functions import map_functions
 from modelcheck.frontend.references.inlining import Body, inline_call
 from modelcheck.frontend.references.moves import as_move, releases
 from modelcheck.frontend.references.selection import split_selection
@@ -44,6 +43,7 @@ from modelcheck.frontend.references.variables import (
     is_value_of_locals,
     local_names,
 )
+from modelcheck.frontend.rewrites.function_map import map_functions
 from modelcheck.ir.expr import (
     Compare,
     Concat,

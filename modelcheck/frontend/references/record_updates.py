@@ -15,8 +15,8 @@ from modelcheck.frontend.lowering.core.access_paths import (
     selected_field,
     steps,
 )
-from modelcheck.frontend.references.functions import map_functions
 from modelcheck.frontend.references.variables import NameSupply, is_value_of_locals
+from modelcheck.frontend.rewrites.function_map import map_functions
 from modelcheck.ir.expr import (
     Attribute,
     Conditional,

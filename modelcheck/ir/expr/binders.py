@@ -141,7 +141,7 @@ class Subsets:
 
 @dataclass(frozen=True, slots=True)
 class Let:
-    """`let name = value in body`.  Only passes create this node."""
+    """`let name = value in body`."""
 
     name: str
     value: Expr

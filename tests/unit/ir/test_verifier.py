@@ -40,7 +40,6 @@ from modelcheck.ir.expr import (
     Fold,
     Generator,
     Keys,
-    Let,
     Literal,
     Local,
     Lookup,
@@ -162,7 +161,6 @@ def test_a_well_formed_module_has_no_faults() -> None:
             "2 targets take one element",
         ),
         (less(call(helper), n), "lead takes 1, not 0"),
-        (Let("k", n, done, BOOL), "Let is made by passes, but stands in a body as written"),
         (
             less(TupleItem(MakeTuple((n, n), PAIR), 0, INT), n),
             "TupleItem is made by passes, but stands in a body as written",

@@ -21,6 +21,7 @@ from modelcheck.frontend.lowering.core.arguments import check_evaluation_order
 from modelcheck.frontend.lowering.core.assigned_names import function_locals
 from modelcheck.frontend.lowering.core.component_instances import Callback, Instance
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, SourceUnit
+from modelcheck.frontend.lowering.core.effects import is_mutable_inside
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.expressions.member_access import resolve_instance
 from modelcheck.frontend.lowering.expressions.tabulation import with_passed_strings
@@ -362,12 +363,14 @@ def _lower_argument_or_default(
     span = scope.span(node)
     declared = signature(helper.function).parameters
     default_value: object = declared[parameter].default
-    has_default = default_value is not Parameter.empty
-    default = to_ir_constant(default_value, scope.context, span) if has_default else None
-    if default is None:
+    if default_value is Parameter.empty:
         problem = f"`{ast.unparse(node.func)}` is missing the argument `{parameter}`"
         usage = ", ".join(name for name in declared if helper.owner is None or name != "self")
-        raise LoweringError(WrongArguments(problem, usage, span=span, is_mistake=not has_default))
+        raise LoweringError(WrongArguments(problem, usage, span=span))
+    default = to_ir_constant(default_value, scope.context, span)
+    if default is None or is_mutable_inside(default[1]):  # all calls share a mutable default
+        instead = f"pass `{parameter}`, whose default is not an immutable constant"
+        raise LoweringError(UnsupportedCall(ast.unparse(node.func), instead, span=span))
     return Literal(*default, span=span)
 
 

@@ -135,7 +135,7 @@ def check_hashable(type_: Type, role: str, expr: Expr) -> None:
     """
     mutable = next((each for each in union_members(type_) if is_mutable(each)), None)
     if mutable is not None:
-        hint = _HASHABLE_HINTS[collection_name(mutable)]
+        hint = _HASHABLE_HINTS.get(collection_name(mutable), _FROZEN_RECORD_HINT)
         raise LoweringError(NestedMutableType(format_type(type_), role, hint, span=expr.span))
 
 
@@ -148,6 +148,7 @@ _HASHABLE_HINTS: Final = {
     "Counter": "a `Map` from elements to counts",
 }
 """Hashable replacements for mutable collections."""
+_FROZEN_RECORD_HINT: Final = "`@dataclass(frozen=True)`, with immutable fields"
 
 
 def expected_set_type(expected: Type | None) -> SetType | None:

@@ -37,6 +37,7 @@ from modelcheck.frontend.lowering.expressions.comprehensions import (
 )
 from modelcheck.frontend.lowering.expressions.integers import build_integer_op
 from modelcheck.frontend.lowering.expressions.sequences import build_sequence_op, extend
+from modelcheck.frontend.lowering.resolution.record_classes import is_frozen
 from modelcheck.ir.expr import (
     And,
     Arith,
@@ -276,6 +277,17 @@ def _infer_left_from_right(node: ast.expr, left: Expr, right: Expr, scope: Scope
     return left
 
 
+def _keeps_identity(type_: Type, scope: Scope) -> bool:
+    """Return whether the Python tier preserves `is` on values of a type when it stores a state."""
+    return isinstance(type_, BoolType | SortType) or all(
+        isinstance(each, RecordType)
+        and each.mutable
+        and not is_frozen(scope.context.classes[each.name])
+        for each in union_members(type_)
+        if each != NONE
+    )
+
+
 def _build_comparison(
     left: Expr, op: ast.cmpop, right: Expr, node: ast.Compare, scope: Scope
 ) -> Expr:
@@ -299,11 +311,8 @@ def _build_comparison(
             if is_member and strings.unify_operands(left, ast.Eq(), right, scope) == (left, right):
                 return _build_comparison(left, _IDENTITY_AS_EQUALITY[type(op)], right, node, scope)
             if not _is_none(right):
-                # Unlike other objects, these keep their identity when a state is stored.
-                is_singleton = any(
-                    isinstance(each.type, BoolType | SortType) for each in (left, right)
-                )
-                raise LoweringError(IdentityTest(span=span, is_mistake=not is_singleton))
+                is_valid = any(_keeps_identity(each.type, scope) for each in (left, right))
+                raise LoweringError(IdentityTest(span=span, is_mistake=not is_valid))
             if not is_comparable(strip_narrowing(left).type, right.type):
                 unnarrowed = (
                     scope.unnarrowed_types.get(left.name) if isinstance(left, Local) else None

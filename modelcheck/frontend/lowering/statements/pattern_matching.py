@@ -37,13 +37,15 @@ from modelcheck.ir.expr import (
     And,
     Compare,
     Expr,
+    Index,
     Literal,
     Local,
+    Lookup,
     Or,
     Relation,
 )
 from modelcheck.ir.stmt import Assign, Fail, If, LocalPlace, Stmt
-from modelcheck.ir.traversal import rewrite
+from modelcheck.ir.traversal import rewrite, walk
 from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.types import (
@@ -62,16 +64,32 @@ def lower_match(node: ast.Match, scope: Scope) -> tuple[tuple[Stmt, ...], bool]:
     prelude: tuple[Stmt, ...] = ()
     # Copy the subject if a case rebinds a name that it depends on.
     if not is_narrowable(subject) or _referenced_locals(subject) & capture_names(node):
-        name = fresh_local_name("subject", scope)
-        type_ = erase_bounds(subject.type)
-        scope.declare(name, type_)
-        prelude = (Assign(LocalPlace(name, type_, span=subject.span), subject, span=subject.span),)
-        subject = Local(name, type_, span=subject.span)
+        prelude, subject = _save_subject(subject, scope)
     ends: list[tuple[FlowState, bool]] = []
     cases = [each for case in node.cases for each in _split_alternatives(case)]
     chain = _lower_cases(cases, subject, scope, ends, frozenset())
     restore_flow_state(scope, merge_flow_states(ends, save_flow_state(scope)))
+    if not _is_evaluated_first(subject, chain):
+        prelude, _ = _save_subject(subject, scope)
     return (*prelude, *chain), any(falls_through for _, falls_through in ends)
+
+
+def _save_subject(subject: Expr, scope: Scope) -> tuple[tuple[Stmt, ...], Local]:
+    name, type_, span = fresh_local_name("subject", scope), erase_bounds(subject.type), subject.span
+    scope.declare(name, type_)
+    saved = Assign(LocalPlace(name, type_, span=span), subject, span=span)
+    return (saved,), Local(name, type_, span=span)
+
+
+def _is_evaluated_first(subject: Expr, chain: tuple[Stmt, ...]) -> bool:
+    """Return whether `chain` starts by evaluating the subscripts of `subject`, which may raise."""
+    if not any(isinstance(each, Index | Lookup) for each in walk(subject)):
+        return True
+    match chain:
+        case (If(And((first, *_)) | first) | Assign(value=first), *_):
+            return strip_narrowing(subject) in walk(first)
+        case _:
+            return False
 
 
 def _split_alternatives(case: ast.match_case) -> list[ast.match_case]:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
-from typing import cast
 
 from modelcheck.frontend.errors.statements import UnreachableStatement, UnsupportedPattern
 from modelcheck.frontend.errors.typing import UnknownAttribute
@@ -25,7 +24,6 @@ from modelcheck.frontend.lowering.expressions.lvalues import (
     check_assignable_name,
 )
 from modelcheck.frontend.lowering.expressions.operators import strip_narrowing
-from modelcheck.frontend.lowering.expressions.records import positional_fields
 from modelcheck.frontend.lowering.resolution.name_resolution import (
     MISSING,
     lookup_global,
@@ -304,9 +302,8 @@ def _field_subpatterns(
             raise LoweringError(UnsupportedPattern(span=scope.span(pattern)))
         return []
     names = [name for name, _ in type_.fields]
-    positional = positional_fields(cast("type", lookup_qualified(pattern.cls, scope)))
-    positional_names = names if positional is None else positional
-    if len(pattern.patterns) > len(positional_names):
+    positional_names = getattr(lookup_qualified(pattern.cls, scope), "__match_args__", ())
+    if len(pattern.patterns) > len(positional_names) or not {*positional_names} <= {*names}:
         raise LoweringError(UnsupportedPattern(span=scope.span(pattern)))
     for name, inner in keywords:
         if name not in names:
