@@ -29,6 +29,7 @@ FIRST_VIOLATIONS: Final = {
     "python/errors_in_rounds": {},
     "python/for_all_counter": {"deadlock": 3},
     "python/help_refused": {},
+    "python/mutable_arguments": {"deadlock": 3},
     "python/plain_python": {},
     "python/plain_python_refused": {},
     "python/record_parameter": {},
@@ -39,7 +40,7 @@ FIRST_VIOLATIONS: Final = {
 }
 """The lengths of the shortest violations, worked out by hand."""
 
-NOT_COMPILED: Final = {"python/help_refused", "rough/jobs"}
+NOT_COMPILED: Final = {"python/help_refused", "python/mutable_arguments", "rough/jobs"}
 
 
 def load(path: Path) -> LoadedSpec:

@@ -7,7 +7,6 @@ import dis
 import inspect
 from collections.abc import Iterator
 from contextlib import suppress
-from copy import deepcopy
 from dataclasses import replace
 from enum import Enum
 from types import CodeType, FunctionType, ModuleType
@@ -41,7 +40,7 @@ from modelcheck.frontend.python_tier.instrumentation import instrument, instrume
 from modelcheck.frontend.python_tier.members import MemberCollector, Method
 from modelcheck.frontend.python_tier.observations import find_observations
 from modelcheck.frontend.python_tier.type_hints import HintAnalyser, finite_values, is_compound
-from modelcheck.frontend.syntax.guard_domains import domain_hint, find_domains
+from modelcheck.frontend.syntax.guard_domains import domain_hint, find_domains, without_hashing
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.ir.expr import Quantifier
 from modelcheck.ir.module import Action, Claim, Module, Refinement, Typed
@@ -321,7 +320,8 @@ def _compile_domain(method: Method, argument: ast.arg, collection: ast.expr) -> 
     """Compile a collection to a function of `self` and the arguments before `argument`."""
     arguments = method.definition.args.args
     earlier = [ast.arg(each.arg) for each in arguments[: arguments.index(argument)]]
-    function = ast.Lambda(ast.arguments([], earlier, None, [], [], None, []), deepcopy(collection))
+    body = without_hashing(collection)
+    function = ast.Lambda(ast.arguments([], earlier, None, [], [], None, []), body)
     tree = ast.fix_missing_locations(ast.Expression(ast.copy_location(function, argument)))
     namespace = dict(method.module.namespace)
     if "__control__" in namespace:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 import inspect
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, field
 from functools import cached_property
 from types import FunctionType
@@ -24,6 +24,7 @@ from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
     evaluate_annotation,
     raw_annotations,
 )
+from modelcheck.frontend.lowering.resolution.self_attributes import changed_attributes
 from modelcheck.frontend.lowering.resolution.type_analysis import is_ghost
 from modelcheck.frontend.python_tier.type_hints import HintAnalyser, Variables
 from modelcheck.frontend.syntax.language_imports import find_api_imports
@@ -33,6 +34,7 @@ from modelcheck.ir.opaque import OPAQUE
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.marks import MARK, Mark, Role
 from modelcheck.lang.order import is_a
+from modelcheck.lang.sorts import Sort
 from modelcheck.runtime.description import ObjectDescription, TypeHint
 from modelcheck.runtime.structure import PyObject, attributes_of
 from modelcheck.source.diagnostic import Diagnostic
@@ -76,7 +78,7 @@ class _Class:
 class MemberCollector:
     """Collects members in the order of the compiled front end: base classes first, components last.
 
-    A field is an annotated attribute, or one that a method assigns through `self`.
+    A field is an annotated attribute, or one that a method may change through `self`.
     """
 
     loaded: LoadedFile
@@ -92,6 +94,8 @@ class MemberCollector:
         classes = [*self._classes_with_source(cls, span)]
         variables = self._type_variables(cls, annotation, given, classes)
         attributes = _annotated_attributes(classes)
+        for name, where in _changing_class_attributes(cls, classes):
+            attributes.setdefault(name, where)
         constructed: dict[str, type[PyObject]] = {}
         for name, where, value in _assigned_attributes(classes):
             if not hasattr(inspect.getattr_static(cls, name, None), "__set__"):
@@ -246,6 +250,40 @@ def _annotated_attributes(classes: list[_Class]) -> dict[str, tuple[_Class, obje
                 span = spans.get(name) or each.module.source.name_span(each.node)
                 attributes[name] = each, annotation, span
     return attributes
+
+
+def _changing_class_attributes(
+    cls: type[PyObject], classes: list[_Class]
+) -> Iterator[tuple[str, tuple[_Class, object, Span]]]:
+    """Yield the unannotated class attributes that a step may change.
+
+    A change through an alias is not visible in the syntax, so a spec's mutable attribute counts
+    unless it is named like a constant.
+    """
+    changed = {name for each in classes for name in changed_attributes(each.node)}
+    for each in classes:
+        statements = (node for node in each.node.body if isinstance(node, ast.Assign))
+        for node in (
+            node for it in statements for target in it.targets for node in ast.walk(target)
+        ):
+            if not isinstance(node, ast.Name) or node.id.endswith("__"):
+                continue
+            name = _mangled(node.id, each)
+            value = inspect.getattr_static(cls, name, None)
+            if callable(value) or hasattr(value, "__get__") or name not in vars(each.cls):
+                continue
+            is_suspect = issubclass(cls, Spec) and not name.isupper() and _is_mutable(value, each)
+            if node.id in changed or is_suspect:
+                yield name, (each, None, each.module.source.span(node))
+
+
+def _is_mutable(value: object, owner: _Class) -> bool:
+    """Return whether a value is or holds a collection or a user's object that can change."""
+    if isinstance(value, tuple):
+        return any(_is_mutable(each, owner) for each in value)
+    is_own = type(value).__module__ == owner.cls.__module__
+    is_identity_hashed = type(value).__hash__ is object.__hash__ and not isinstance(value, Sort)
+    return not isinstance(value, Hashable) or (is_own and is_identity_hashed)
 
 
 def _assigned_attributes(

@@ -28,6 +28,7 @@ _Bound: TypeAlias = tuple[ast.expr, int, tuple[Guard, ...]]
 """An inclusive bound as an expression plus an offset, and the guards that imply it."""
 
 _ELEMENT: Final = "_element"
+_TUPLE: Final = "_tuple"
 
 
 @dataclass(frozen=True)
@@ -75,6 +76,19 @@ def compile_domain(
     function = canonicalise_iteration(ast.Expression(ast.Lambda(arguments, deepcopy(expression))))
     code = compile(ast.fix_missing_locations(function), f"<domain of {name}>", "eval")
     return cast("Callable[..., Iterable[object]]", eval(code, dict(namespace)))  # noqa: S307
+
+
+def without_hashing(expression: ast.expr) -> ast.expr:
+    """Return a copy of a domain that collects its values in lists, since they may be mutable."""
+    copied: ast.expr = _SetsAsLists().visit(deepcopy(expression))
+    return copied
+
+
+class _SetsAsLists(ast.NodeTransformer):
+    def visit_SetComp(self, node: ast.SetComp) -> ast.expr:
+        self.generic_visit(node)
+        is_generated = names_in(node.elt) in ({_ELEMENT}, {_TUPLE})
+        return _located(ast.ListComp(node.elt, node.generators), node) if is_generated else node
 
 
 def domain_hint(definition: ast.FunctionDef, name: str, role: Role) -> str:
@@ -158,7 +172,7 @@ class _DomainFinder:
     def _candidates(
         self, name: str, known: frozenset[str]
     ) -> Iterator[tuple[ast.expr, tuple[Guard, ...], bool]]:
-        """Yield the collections that contain `name`: by membership, equality, then bounds."""
+        """Yield collections that contain `name`: by membership, equality, bounds, then tuples."""
         for guard in self.guards:
             match guard.test:
                 case ast.Compare(ast.Name(id=left), [ast.In()], [container]) if left == name:
@@ -178,6 +192,32 @@ class _DomainFinder:
                     call = ast.Call(ast.Name("range", ast.Load()), limits, [])
                     is_direct = len(first) == len(second) == 1
                     yield _located(call, first[0].test), (*first, *second), is_direct
+        for guard, left, operator, right in self._comparisons():
+            if isinstance(operator, ast.In) and (items := self._items(name, left, right)):
+                yield items, (guard,), False
+
+    def _items(self, name: str, pattern: ast.expr, container: ast.expr) -> ast.expr | None:
+        """Return the values of `name` for which the tuple `pattern` may be in `container`."""
+        is_shadowed = any(
+            each in self.parameters or each in self.site.namespace
+            for each in ("isinstance", "len", "tuple")
+        )
+        if not isinstance(pattern, ast.Tuple) or is_shadowed:
+            return None
+        if any(isinstance(each, ast.Starred) for each in pattern.elts):
+            return None
+        for index, item in enumerate(pattern.elts):
+            text = (
+                f"{{{_TUPLE}[{index}] for {_TUPLE} in ... "
+                f"if isinstance({_TUPLE}, tuple) and len({_TUPLE}) == {len(pattern.elts)}}}"
+            )
+            items = cast("ast.SetComp", ast.parse(text, mode="eval").body)
+            for node in ast.walk(items):
+                ast.copy_location(node, container)
+            items.generators[0].iter = container
+            if found := items if _is_name(item, name) else self._items(name, item, items):
+                return found
+        return None
 
     def _bounds(
         self, name: str, known: frozenset[str], seen: set[str], *, is_upper: bool

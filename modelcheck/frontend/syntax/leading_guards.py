@@ -27,6 +27,13 @@ MUTATING_METHODS: Final = frozenset(
 )
 """The methods that change a standard collection in place."""
 
+_MUTATING_FUNCTIONS: Final = frozenset(
+    {
+        *("heapify", "heappop", "heappush", "heappushpop", "heapreplace"),
+        *("insort", "insort_left", "insort_right"),
+    }
+)
+
 _VACUOUS_RESULTS: Final = {
     Role.INVARIANT: True,
     Role.STEP_INVARIANT: True,
@@ -105,6 +112,15 @@ class MethodSite:
                 if function.__code__.co_firstlineno in lines:
                     return node, self
         return None
+
+
+def mutated_argument(node: ast.AST) -> ast.expr | None:
+    """Return the list that a call of a function of `heapq` or `bisect` changes in place."""
+    match node:
+        case ast.Call(ast.Name(name) | ast.Attribute(attr=name), [first, *_]):
+            return first if name in _MUTATING_FUNCTIONS else None
+        case _:
+            return None
 
 
 def names_in(node: ast.AST) -> set[str]:
@@ -296,6 +312,9 @@ def _has_effect(node: ast.AST, site: MethodSite, self_name: str, seen: set[ast.A
                 if callee[0] not in seen and _has_effect(*callee, receiver, seen):
                     return True
             case ast.Call(func=ast.Attribute(value=changed, attr=name)) if name in MUTATING_METHODS:
+                if getattr(changed, "id", None) not in fresh:
+                    return True
+            case ast.Call() if (changed := mutated_argument(each)) is not None:
                 if getattr(changed, "id", None) not in fresh:
                     return True
             case ast.Call(func=function) if site.resolve(function) is oneof:

@@ -5,14 +5,14 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterator, Mapping
 
-from modelcheck.frontend.syntax.leading_guards import MUTATING_METHODS
+from modelcheck.frontend.syntax.leading_guards import MUTATING_METHODS, mutated_argument
 from modelcheck.frontend.syntax.traversal import walk
 
 
 def changed_attributes(tree: ast.AST) -> Iterator[str]:
     """Yield each `name` for which `self.name`, or a part of it, is visibly changed in `tree`."""
     for node in walk(tree):
-        place: ast.expr | None = None
+        place = mutated_argument(node)
         if isinstance(node, ast.Attribute | ast.Subscript) and not isinstance(node.ctx, ast.Load):
             place = node
         elif isinstance(node, ast.Attribute) and node.attr in MUTATING_METHODS:

@@ -1,0 +1,63 @@
+"""Thirty specs that a model wrote from the README alone get the right answers.
+
+The specs are never edited. `expected.json` comes from an independent breadth-first search, and has
+the number of states and the length of the shortest violation of each invariant and of deadlock.
+"""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from random import Random
+from typing import Final
+
+import pytest
+from support.engines import explore_native
+from support.thoroughness import IS_FULL
+
+from modelcheck.commands.common.loader import build_program
+from modelcheck.explicit.engines.python_engine import Options, explore
+from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import LoadedSpec
+from modelcheck.frontend.tiers import select_tier
+from modelcheck.semantics.results.verdict import Violated
+
+FOLDER: Final = Path(__file__).parent / "specs" / "first_try" / "readme_only"
+EXPECTED: Final = json.loads((FOLDER / "expected.json").read_text(encoding="utf-8"))
+SEARCHED: Final = [*EXPECTED] if IS_FULL else Random(0).sample(sorted(EXPECTED), 4)  # noqa: S311
+
+COMPILED: Final = {
+    *("causal_chat", "circuit_breaker", "condvar_queue", "lease_fencing", "payment_retries"),
+    *("quorum_store", "raft_votes", "write_skew"),
+}
+
+KEEPS_DICT_ORDER: Final = {"hash_ring", "rolling_deploy", "timer_scheduler"}
+"""On the Python tier these have more states, because the independent search ignores that order."""
+
+
+def load(name: str) -> LoadedSpec:
+    file = load_spec_file(FOLDER / f"{name}.py", {})
+    return select_tier(file, file.main_spec().name)
+
+
+@pytest.mark.parametrize("name", EXPECTED)
+def test_a_spec_is_accepted_on_its_tier(name: str) -> None:
+    assert (not load(name).reasons) == (name in COMPILED)
+
+
+@pytest.mark.parametrize("name", SEARCHED)
+def test_a_spec_agrees_with_an_independent_search(name: str) -> None:
+    spec, options, expected = load(name), Options(keep_going=True), EXPECTED[name]
+    program = build_program(spec)
+    result = (
+        explore(program, options)
+        if spec.reasons
+        else explore_native(program, options, 1, (OptLevel.NONE,))
+    )
+    verdicts = {each.name: each.verdict for each in result.properties}
+    found = {key: each.trace.depth for key, each in verdicts.items() if isinstance(each, Violated)}
+    depths = {**expected["invariants"], "deadlock": expected["deadlock"]}
+    assert found == {key: depth for key, depth in depths.items() if depth is not None}
+    if name not in KEEPS_DICT_ORDER:
+        assert result.statistics.distinct == expected["states"]
