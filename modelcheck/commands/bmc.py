@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from typing import Final
@@ -23,9 +23,12 @@ from modelcheck.explicit.liveness.checker import inconclusive_liveness
 from modelcheck.explicit.liveness.result import LivenessResult, merge_results
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.traces.validation import complete_by_replay
+from modelcheck.frontend.checks.call_graph import CallGraph
 from modelcheck.frontend.tiers import require_compiled
 from modelcheck.host.interrupts import InterruptLatch, latch_interrupts
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.expr import Possible
+from modelcheck.ir.module import Module
 from modelcheck.passes.normal_form import normalise
 from modelcheck.semantics.results.verdict import (
     Inconclusive,
@@ -180,25 +183,51 @@ def _search_with_growing_bounds(
     fields: FiniteFields, options: BmcOptions, budget: _BmcBudget
 ) -> tuple[BmcResult, SpecialisedTransitions]:
     """Run the safety search, and start again whenever a step exceeds an inferred bound."""
+    looks_ahead = bool(fields.inferred) and _tests_enabledness(fields.declared.module)
     while True:
         steps = encode_for_reachable_states(
             fields.normal, BitVectorEncoding(), MAX_EXPANDED_BINDINGS, budget.tick
         )
         system = steps.build_system(fields.normal)
         result = run_safety_bmc(system, options, budget.clock, budget.start_length, budget.tick)
-        errors = [each for each in result.counterexamples if each.kind is ClaimKind.EVALUATION]
-        if not errors or not fields.inferred:
+        if not fields.inferred:
             return result, steps
-        sources = (each.trace.steps[-2:-1] for each in errors if each.raiser is None)
-        source = next((step.state for each in sources for step in each), None)
-        grown = None if source is None else fields.with_successors(source, budget.tick)
+        errors = [each for each in result.counterexamples if each.kind is ClaimKind.EVALUATION]
+        traces = [each.trace for each in errors]
+        if looks_ahead:  # an action whose step exceeds a bound seems to be disabled
+            traces = [each.trace for each in (*result.counterexamples, *result.witnesses)]
+        grown = _grow_after(traces, fields, budget)
+        if grown is None and looks_ahead and result.stopped is Reason.DEPTH:
+            deeper = BmcOptions(options.depth + 1, frozenset())
+            beyond = run_safety_bmc(system, deeper, budget.clock, check_cancelled=budget.tick)
+            grown = _grow_after([each.trace for each in beyond.counterexamples], fields, budget)
+            if beyond.stopped not in {None, Reason.DEPTH, Reason.CONSTRAINT, Reason.STOPPED}:
+                result = replace(result, stopped=beyond.stopped)
         if grown is not None:
             fields = grown
-        elif options.keep_going:
+        elif errors and options.keep_going:
             # After a real error the search no longer looks for steps that exceed a bound.
             options = replace(options, keep_going=False)
         else:
             return result, steps
+
+
+def _tests_enabledness(module: Module) -> bool:
+    """Return whether a claim may depend on the steps from the last state of a trace."""
+    graph = CallGraph()
+    nodes = (node for each in graph.all_functions(module) for node in graph.nodes(each))
+    return bool(module.temporal) or any(isinstance(each, Possible) for each in nodes)
+
+
+def _grow_after(
+    traces: Iterable[Trace], fields: FiniteFields, budget: _BmcBudget
+) -> FiniteFields | None:
+    """Return larger bounds if a step from the last state of some trace exceeds these."""
+    for trace in traces:
+        states = [each.state for each in trace.steps if each.state is not None]
+        if states and (grown := fields.with_successors(states[-1], budget.tick)) is not None:
+            return grown
+    return None
 
 
 def _check_liveness(

@@ -11,7 +11,7 @@ from modelcheck.semantics.results.verdict import Holds, Inconclusive, Limits, Vi
 HEAD = """
 from typing import Annotated, NamedTuple
 from annotated_types import Interval
-from modelcheck.lang import Spec, action, init, invariant, require
+from modelcheck.lang import Spec, action, eventually, init, invariant, possible, require, temporal
 """
 
 COUNTERS = """
@@ -160,3 +160,26 @@ class Tickets(Spec):
         return all(each < self.issued for each in self.seen)
 """
     assert isinstance(verdicts(prove_all(ProveRequest(spec_file(text))))["fresh"], Holds)
+
+
+CLOCK = """
+class Clock(Spec):
+    now: int = 0
+
+    @action(fair="weak")
+    def tick(self) -> None:
+        self.now += 1
+"""
+
+
+@pytest.mark.parametrize(
+    ("decorator", "claim", "verdict"),
+    [
+        ("invariant", "possible(self.tick)", Inconclusive),
+        ("invariant", "self.now < 3 or not possible(self.tick)", Violated),
+        ("temporal", "eventually(lambda: self.now == 5)", Inconclusive),
+    ],
+)
+def test_an_inferred_bound_does_not_disable_an_action(spec_file, decorator, claim, verdict):
+    text = f"{CLOCK}    @{decorator}\n    def claim(self):\n        return {claim}\n"
+    assert isinstance(bmc(spec_file(text), 3)["claim"], verdict)
