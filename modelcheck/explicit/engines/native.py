@@ -20,6 +20,7 @@ from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.engines.native_counterexamples import TraceBuilder
 from modelcheck.explicit.engines.native_results import ResultBuilder
 from modelcheck.explicit.engines.native_search import NativeSearch, SafetySearch
+from modelcheck.explicit.engines.wide_integers import find_wide_arithmetic
 from modelcheck.explicit.jit.native_engine_options import NativeOptions
 from modelcheck.explicit.jit.tiered_compilation import CompiledSpec
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, ProgressObserver
@@ -35,6 +36,7 @@ from modelcheck.explicit.search.python_fallback import SymmetryUnsound
 from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP, SymmetryGroup
 from modelcheck.explicit.vacuity.unused_ghosts import wasteful_ghosts
+from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.digest import module_digest
 from modelcheck.ir.module import Typed
 from modelcheck.semantics.results.verdict import Inconclusive, Reason, Result, Violated
@@ -77,7 +79,22 @@ def explore(
         result = replace(check, group=TRIVIAL_GROUP).run(capacities)
         if _is_bound_exceeded(result):  # the spec must change anyway
             return result
-        return replace(result, note=f"{module.name}: {SYMMETRY_UNSOUND_NOTE}")
+        return replace(result, note=_symmetry_note(capacities.module, result))
+
+
+def _symmetry_note(compiled: Typed, result: Result) -> str:
+    """Say why a search needed the slow path, and so ran without symmetry reduction."""
+    has_raised = any(
+        each.kind is ClaimKind.EVALUATION and isinstance(each.verdict, Violated)
+        for each in result.properties
+    )
+    span = None if has_raised else find_wide_arithmetic(compiled)
+    if span is None:
+        return f"{compiled.name}: {SYMMETRY_UNSOUND_NOTE}"
+    return (
+        f"{compiled.name}: symmetry reduction is off: the arithmetic at {span.path}:{span.line} "
+        "can exceed 64 bits, so the Python engine runs it; use smaller numbers for full speed"
+    )
 
 
 @dataclass(frozen=True)

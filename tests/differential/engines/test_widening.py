@@ -98,6 +98,13 @@ def test_a_huge_value_is_left_to_the_python_engine(name: str, reason: str, line:
     assert UNBOUNDED.read_text().splitlines()[raised.value.span.line - 1].strip() == line
 
 
+def test_the_note_names_the_arithmetic_that_turns_symmetry_off() -> None:
+    native = native_options(opt_level=OptLevel.NONE)
+    note = explore_natively(load_program(UNBOUNDED, "Hashes"), ALL, native).note or ""
+    line = 1 + UNBOUNDED.read_text().partition("6364136223846793005")[0].count("\n")
+    assert f"unbounded.py:{line} can exceed 64 bits" in note
+
+
 def test_simulation_and_reachable_states_widen_too() -> None:
     program, walks = load_program(UNBOUNDED, "Overshoot"), SimulationOptions(10, 10, seed=1)
     native = native_options(is_symmetric=False, opt_level=OptLevel.NONE)

@@ -210,3 +210,17 @@ class Explodes(Spec):
     @action
     def repeat(self) -> None:
         self.log = [each for each in self.log for _ in range(70)]
+
+
+class Hashes(Spec):
+    """A small result of a large product."""
+
+    digest: dict[Node, int]
+
+    @init
+    def start(self) -> None:
+        self.digest = {node: 2 for node in Node}
+
+    @action
+    def mix(self, node: Node) -> None:
+        self.digest[node] = self.digest[node] * 6364136223846793005 % 4
