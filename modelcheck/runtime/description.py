@@ -11,6 +11,8 @@ from modelcheck.runtime.structure import PyObject
 from modelcheck.source.span import SourceFile, Span
 
 _COLLECTIONS: Final[tuple[object, ...]] = (set, frozenset, list, tuple)
+_INERT_MODULES: Final = ("builtins.", "abc.", "typing.", "types.", "modelcheck.lang.")
+"""The classes of these modules have no method that iterates over an attribute."""
 
 
 @dataclass(eq=False)
@@ -94,9 +96,6 @@ class Observations:
     """Whether an object is used as a whole, as in `vars(self)`, which may reveal any order."""
     compares_identities: bool
 
-    def order_mask(self, attribute: str) -> int:
-        return -1 if self.is_reflective else self.order_masks.get(attribute, 0)
-
 
 @dataclass(frozen=True, eq=False)
 class SpecDescription:
@@ -114,3 +113,19 @@ class SpecDescription:
     """The user's source files, by the file name of their code objects."""
     engine_cache: dict[type, PyObject] = field(default_factory=dict[type, PyObject], repr=False)
     """Keeps the engine's tables, so that all its users agree on the ids of values."""
+
+    def order_mask(self, cls: type, attribute: str) -> int:
+        """Return the order mask of an attribute of an instance of `cls`."""
+        if self.observations.is_reflective or not all(map(self._is_analysed, cls.__mro__)):
+            return -1
+        masks = self.observations.order_masks
+        mask = masks.get(attribute, 0)
+        for each in cls.__mro__:  # `self.__x` is stored as `_Class__x`
+            mask |= masks.get(attribute.removeprefix(f"_{each.__name__.lstrip('_')}"), 0)
+        return mask
+
+    def _is_analysed(self, cls: type) -> bool:
+        return f"{cls.__module__}.".startswith(_INERT_MODULES) or any(
+            each.get("__name__") == cls.__module__ and str(each.get("__file__")) in self.sources
+            for each in self.namespaces
+        )

@@ -206,7 +206,7 @@ def _contents(obj: PyObject, base: type[PyObject]) -> tuple[list[PyObject], Hash
     if base is CellType:
         return ([] if obj == CellType() else [obj.cell_contents]), None
     if base is partial:
-        return [obj.func, (*obj.args,), obj.keywords], None
+        return [obj.func, obj.args, obj.keywords], None
     if base is BaseException:
         return [*obj.args], None
     return [*base.__iter__(obj)], obj.maxlen if base is deque else None

@@ -7,7 +7,7 @@ says which dicts keep their insertion order; the others, and all sets, are put i
 from __future__ import annotations
 
 from collections import Counter, deque
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Hashable, Sequence, Sized
 from enum import Enum
 from functools import partial
 from operator import attrgetter, call
@@ -46,7 +46,8 @@ class Heap:
 
     def __init__(self, description: SpecDescription, owner_paths: Sequence[str]) -> None:
         self._control = description.control
-        self._order_mask = description.observations.order_mask
+        self._order_mask = description.order_mask
+        self._compares_identities = description.observations.compares_identities
         self._owner_paths = owner_paths
         self.root: PyObject = None
         """The spec instance that is being frozen or thawed; its objects may refer back to it."""
@@ -88,7 +89,7 @@ class Heap:
         elif cls is set or cls is list:
             items = obj
             self.visited.append(id(obj))
-        elif cls is tuple or cls is frozenset:
+        elif cls is frozenset or (cls is tuple and not self._compares_identities):
             items = obj
         elif cls is int or cls is str:
             return self._by_content.get((cls, obj)) or self._freeze_other(obj, mask)
@@ -114,7 +115,7 @@ class Heap:
         shape, children = decompose(obj)
         if shape.base is not FunctionType:
             self._compound_classes.add(shape.cls)
-        if not shape.is_frozen:
+        if not self.is_value(shape, children):
             self.visited.append(id(obj))
         known, freeze = self.by_id.get, self.freeze
         pairs = zip(children, self.child_masks(shape, len(children), mask), strict=True)
@@ -125,13 +126,20 @@ class Heap:
             node = self._by_content[key] = self._intern(shape, nodes, mask)
         return node
 
+    def is_value(self, shape: Shape, children: Sized) -> bool:
+        """Return whether the spec cannot tell an object from a shallow copy of it."""
+        is_record = shape.base in {tuple, object} and len(children) > 0
+        return shape.is_frozen and not (is_record and self._compares_identities)
+
     def child_masks(self, shape: Shape, count: int, mask: int) -> list[int]:
         """Return the order masks of an object's children."""
         inner = -1 if shape.base is FunctionType or shape.is_always_ordered else mask >> 1
         if shape not in self._attribute_masks:
             # The items of a named tuple are attributes too.
             names = getattr(shape.cls, "_fields", ()) if shape.base is tuple else ()
-            self._attribute_masks[shape] = [*map(self._order_mask, (*names, *shape.names))]
+            self._attribute_masks[shape] = [
+                self._order_mask(shape.cls, each) for each in (*names, *shape.names)
+            ]
         masks = [inner | each for each in self._attribute_masks[shape]]
         return [inner] * (count - len(masks)) + masks
 
@@ -153,7 +161,7 @@ class Heap:
             return node
         key = shape_key(shape, [self._keys[each] for each in children])
         is_flat = all(each in self.immutable for each in children)
-        if is_flat and shape.is_frozen:
+        if is_flat and self.is_value(shape, children):
             node = self._add_immutable(compose(shape, [self.immutable[c] for c in children]), key)
         else:
             node = self._add(self._thawer(shape, children, is_flat=is_flat), key)

@@ -90,7 +90,7 @@ class _Layout:
         for name in (*description.fields, *description.hidden):
             hint = description.fields.get(name)
             bounded = hint if hint is not None and has_bounds(hint, set()) else None
-            mask = spec.observations.order_mask(name)
+            mask = spec.order_mask(description.cls, name)
             self.slots[name] = _Slot(prefix + name, name, mask, bounded, hint is None)
         self.components = {n: _Layout(each, spec) for n, each in description.components.items()}
         self.lazy: PyObject = None

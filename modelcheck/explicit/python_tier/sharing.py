@@ -45,7 +45,7 @@ def find_pattern(
     def visit(obj: PyObject, node: Node, place: Path, mask: int) -> None:
         if node in heap.immutable or node not in heap.parts:
             return
-        if not heap.parts[node][0].is_frozen:
+        if not heap.is_value(*heap.parts[node]):
             target, first_node = first.setdefault(id(obj), (place, node))
             if id(obj) in constants or target != place:
                 if mask and node != first_node and id(obj) not in constants:

@@ -103,8 +103,23 @@ class StepRunner:
         self._worklist += self._waiting.pop(state, ())
         self._fingerprints[state] = fingerprint
         while self._worklist:
-            self._expand(self._worklist.pop())
+            self._check_shadow(self._worklist.pop())
         return transitions
+
+    def _check_shadow(self, shadow: InternedState) -> None:
+        """Check that a shadow has the transitions of its state; `deepcopy` preserves sharing."""
+        instances = self.instances
+        state, transitions = instances.split(shadow)[0], self._expand(shadow)
+        if _fingerprint(transitions) == self._fingerprints[state]:
+            return
+        # Arguments may differ: an object that a collection holds twice is one option.
+        differing = _differing(transitions, self._expand(state), lambda e: _comparable(e)[::2])
+        if not differing:
+            return
+        index, labels, *_ = differing[0]
+        callee, (alias, _) = self._actions[index], instances.instance_with_aliases(shadow)[1][0]
+        places = (instances.describe_place(shadow, each) for each in (alias.target, alias.place))
+        raise SpecError(SharedMutation(callee.describe(labels), *places, span=callee.method.span))
 
     def _is_sampled(self, transitions: list[Transition]) -> bool:
         count, remaining = len(self._fingerprints), self._thorough_runs
@@ -328,9 +343,7 @@ class StepRunner:
     ) -> NoReturn:
         differing: list[Transition] = []
         for _ in range(_MAX_ATTEMPTS):
-            again = self._expand(state)
-            keys = set(map(_comparable, transitions)) ^ set(map(_comparable, again))
-            differing = [each for each in (*transitions, *again) if _comparable(each) in keys]
+            differing = _differing(transitions, self._expand(state), _comparable)
             if differing:
                 break
         index, labels, *_ = (*differing, *transitions, (INIT_ACTION, ()))[0]
@@ -378,6 +391,14 @@ def _comparable(transition: Transition) -> tuple[object, ...]:
     """Drop the choices, whose order may vary with addresses, and the text of an error."""
     outcome = transition[3]
     return transition[0], transition[1], () if type(outcome) is StepError else outcome
+
+
+def _differing(
+    first: list[Transition], second: list[Transition], key: Callable[[Transition], object]
+) -> list[Transition]:
+    """Return the transitions whose key only one of the lists has."""
+    keys = set(map(key, first)) ^ set(map(key, second))
+    return [each for each in (*first, *second) if key(each) in keys]
 
 
 def _fingerprint(transitions: list[Transition]) -> int:

@@ -40,6 +40,7 @@ _LOOKUPS: Final = frozenset({"get", "pop", "setdefault", "popleft"})
 _QUERIES: Final = frozenset({"discard", "remove", "clear", "count", "index", "total"})
 _STORES: Final = frozenset({"add", "append", "appendleft", "insert", "extend", "update"})
 _DICT_METHODS: Final = frozenset({*dir(Counter), *dir(OrderedDict)})
+_ENUMERATIONS: Final = frozenset({"Symmetric", "Ordered", "Enum", "IntEnum", "StrEnum"})
 _TRANSPARENT_DECORATORS: Final = frozenset(
     {"property", "staticmethod", "classmethod", "action", "init", "invariant", "step_invariant"}
     | {"cover", "final", "constraint", "assume", "temporal", "fair", "refines"}
@@ -51,30 +52,49 @@ def find_observations(trees: Sequence[ast.Module]) -> Observations:
     analysis = _OrderAnalysis(trees)
     analysis.solve()
     masks = {name: mask for (scope, name), mask in analysis.masks.items() if scope == _ATTRIBUTE}
-    return Observations(
-        masks, analysis.is_reflective(), any(map(_compares_identities, analysis.nodes))
+    return Observations(masks, analysis.is_reflective(), _compares_identities(analysis.nodes))
+
+
+def _compares_identities(nodes: Sequence[ast.AST]) -> bool:
+    """Return whether `id` is called, or `is` compares operands that may be compound objects."""
+    enums = {
+        each.name
+        for each in nodes
+        if isinstance(each, ast.ClassDef) and _ENUMERATIONS & {*map(_last_name, each.bases)}
+    }
+    # A name holds a singleton if each of its bindings is a parameter or a loop over such a class.
+    loops = {
+        each.target
+        for each in nodes
+        if isinstance(each, ast.For | ast.comprehension) and getattr(each.iter, "id", "") in enums
+    }
+    singletons: set[str] = set()
+    others: set[str] = set()
+    for node in nodes:
+        if isinstance(node, ast.arg):
+            (singletons if getattr(node.annotation, "id", "") in enums else others).add(node.arg)
+        elif isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store):
+            (singletons if node in loops else others).add(node.id)
+    singletons -= others
+
+    def is_singleton(node: ast.AST) -> bool:
+        match node:
+            case ast.Attribute(value=ast.Name(id=owner), attr=member):
+                is_named_so = owner[0].isupper() and not owner.isupper() and member.isupper()
+                return owner in enums or is_named_so
+            case ast.Name(id=name):
+                return name in singletons
+            case _:
+                return isinstance(node, ast.Constant) or _last_name(node) == "type"
+
+    return any(isinstance(each, ast.Call) and _last_name(each) == "id" for each in nodes) or any(
+        isinstance(operator, ast.Is | ast.IsNot) and not (is_singleton(a) or is_singleton(b))
+        for each in nodes
+        if isinstance(each, ast.Compare)
+        for a, operator, b in zip(
+            (each.left, *each.comparators), each.ops, each.comparators, strict=False
+        )
     )
-
-
-def _compares_identities(node: ast.AST) -> bool:
-    match node:
-        case ast.Compare(left, operators, others):
-            pairs = zip((left, *others), operators, others, strict=False)
-            return any(
-                isinstance(operator, ast.Is | ast.IsNot) and not any(map(_is_singleton, operands))
-                for *operands, operator in ((a, b, op) for a, op, b in pairs)
-            )
-        case _:
-            return isinstance(node, ast.Call) and _last_name(node) == "id"
-
-
-def _is_singleton(node: ast.AST) -> bool:
-    """Return whether an operand is a literal, a class or, like `Phase.DONE`, an enum member."""
-    match node:
-        case ast.Attribute(value=ast.Name(id=owner), attr=member):
-            return owner[0].isupper() and not owner.isupper() and member.isupper()
-        case _:
-            return isinstance(node, ast.Constant) or _last_name(node) == "type"
 
 
 def _last_name(node: ast.AST) -> str:
@@ -110,6 +130,15 @@ class _OrderAnalysis:
                     self.rebound.add(name)
                 case _:
                     pass
+        self.set_holders = {
+            each.attr if isinstance(each, ast.Attribute) else each.id
+            for node in self.nodes
+            if isinstance(node, ast.Assign | ast.AnnAssign) and _mentions_set(node)
+            for target in (node.targets if isinstance(node, ast.Assign) else [node.target])
+            for each in [target.value if isinstance(target, ast.Subscript) else target]
+            if isinstance(each, ast.Attribute | ast.Name)
+        }
+        """The variables and attributes whose declaration or assignment mentions a set."""
         self.has_ties = any(map(_suggests_ties, self.nodes))
         self.has_floats = any(map(_suggests_floats, self.nodes))
 
@@ -143,6 +172,7 @@ class _OrderAnalysis:
     def visit(self, node: ast.AST) -> None:
         match node:
             case ast.FunctionDef(name=name):
+                self.use_all((*node.args.defaults, *node.args.kw_defaults), _ALL)
                 outer = self.scope, self.function
                 self.scope, self.function = self.scope or node, name
                 self.scopes[node] = self.scope
@@ -159,7 +189,12 @@ class _OrderAnalysis:
                 if value is not None:
                     self.assign([target], value)
             case ast.AugAssign(target=target, op=operator, value=value):
-                self.use(value, self.target_mask(target) | isinstance(operator, ast.Add))
+                # These operators mutate a local's object, which another name may refer to.
+                is_aliased = isinstance(target, ast.Name) and isinstance(
+                    operator, ast.Add | ast.BitOr
+                )
+                mask = self.target_mask(target) | isinstance(operator, ast.Add)
+                self.use(value, _ALL if is_aliased else mask)
             case ast.For(target=target, iter=iterable):
                 self.use(iterable, self.target_mask(target) << 1 | (not self.is_search(node)))
                 for each in (*node.body, *node.orelse):
@@ -338,10 +373,21 @@ class _OrderAnalysis:
         return (
             name in _IGNORE_ORDER
             and len(call.args) == 1
-            and not any(each.arg in {"key", None} for each in call.keywords)
+            and not any(each.arg in {"key", "start", None} for each in call.keywords)
+            and not (name in {"sorted", "min", "max"} and self.may_yield_sets(call.args[0]))
             and not (name == "sum" and self.has_floats)
             and not (name not in {"all", "any", "sum"} and self.has_ties)
         )
+
+    def may_yield_sets(self, iterable: ast.expr) -> bool:
+        """Return whether the items may be sets, which `<` orders only partially."""
+        if isinstance(iterable, ast.GeneratorExp | ast.ListComp):
+            if isinstance(iterable.elt, ast.Compare) or _last_name(iterable.elt) in {"len", "sum"}:
+                return False
+        elif _last_name(iterable) != "values":
+            return False
+        names = set(map(_last_name, ast.walk(iterable)))
+        return _mentions_set(iterable) or not names.isdisjoint(self.set_holders)
 
     def use_method(self, owner: ast.expr, name: str, arguments: list[ast.expr], mask: int) -> None:
         if name in _LOOKUPS:
@@ -421,6 +467,13 @@ class _OrderAnalysis:
             hasattr(each, name) for each in (Counter, set, list, str)
         )
         return not (name in _PURE_FUNCTIONS or name in self.classes or is_builtin_method)
+
+
+def _mentions_set(node: ast.AST) -> bool:
+    return any(
+        isinstance(each, ast.Set | ast.SetComp) or _last_name(each) in {"set", "frozenset"}
+        for each in ast.walk(node)
+    )
 
 
 def _suggests_ties(node: ast.AST) -> bool:

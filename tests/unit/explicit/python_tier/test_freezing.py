@@ -120,6 +120,10 @@ def test_dicts_that_differ_in_an_unobserved_order_are_one_state(use: str) -> Non
         "x = str(vars(self))",
         "for k in self.d:;;         if k: return k > 0",
         "x = [];;     any(x.append(k) for k in self.d)",
+        "x = sum(([k] for k in self.d), start=[])",
+        "x = sorted({k} for k in self.d)",
+        "def f(d=self.d): return first(d)",
+        "x = y = {};;     y |= self.d;;     first(x)",
     ],
 )
 def test_an_observed_insertion_order_is_part_of_the_state(use: str) -> None:
@@ -137,6 +141,36 @@ def test_a_dict_keeps_its_insertion_order_between_steps() -> None:
     claim = "@invariant;;def ascending(self): return [*self.d] == sorted(self.d)"
     result = check(spec_with("self.d = {}", "self.d[oneof((1, 2))] = 0", claim))
     assert depths(result) == {"ascending": 2}
+
+
+@pytest.mark.parametrize(
+    ("name", "empty", "first"),
+    [
+        ("__d", "{}", "[*self.__d][0]"),
+        ("d", "UserDict()", "[*self.d][0]"),
+        ("d", "{}", "min(max(self.d.values()))"),
+    ],
+)
+def test_an_indirectly_observed_order_is_part_of_the_state(
+    name: str, empty: str, first: str
+) -> None:
+    claim = f"@invariant;;def c(self): return len(self.{name}) < 2 or {first} == 1"
+    step = f"k = oneof((1, 2));; self.{name}[k] = {{k}}"
+    text = spec_with(f"self.{name} = {empty}", step, claim, "from collections import UserDict")
+    assert depths(check(text)) == {"c": 2}
+
+
+@pytest.mark.parametrize("message", ["Ping(0)", "tuple([0])"])
+def test_equal_immutable_objects_keep_their_identities_if_the_spec_compares_them(
+    message: str,
+) -> None:
+    text = spec_with(
+        f"self.net = [{message}, {message}]",
+        "got = oneof(self.net);; self.net = [m for m in self.net if m is not got]",
+        "@invariant;;def even(self): return len(self.net) != 1",
+        "@dataclass(frozen=True);;class Ping:;;     n: int",
+    )
+    assert depths(check(text)) == {"even": 1, "deadlock": 2}
 
 
 @pytest.mark.parametrize(

@@ -33,6 +33,27 @@ def test_mutating_a_shared_object_is_rejected(init: str, step: str, places: str)
     assert places in diagnostic.message
 
 
+def test_mutating_a_deep_copy_of_shared_objects_is_rejected() -> None:
+    step = "grid = copy.deepcopy(self.grid);; grid[0][0] = 1;; self.grid = grid"
+    text = spec_with("self.grid = [[0]] * 2", step).replace("step(self):", "step(self):  # here")
+    diagnostic = rejection(text)
+    assert diagnostic.code == "MC401"
+    assert "`self.grid[0]` and `self.grid[1]`" in diagnostic.message
+
+
+def test_an_object_that_a_list_holds_twice_may_be_an_argument() -> None:
+    extra = (
+        "@action;;def drop(self, m: list):;;     require(m in self.net);;     self.net.remove(m)"
+    )
+    assert check(spec_with("self.net = [[0]] * 2", "pass", extra)).statistics.distinct == 3
+
+
+def test_comparing_elements_of_a_sort_by_identity_adds_no_states() -> None:
+    step = "self.b = oneof((self.a, [*self.a]))"
+    claim = "@invariant;;def c(self, p: P): return any(p is q for q in P)"
+    assert check(spec_with("self.a, self.b = [], []", step, claim)).statistics.distinct == 1
+
+
 def test_sharing_is_remembered_when_it_moves_and_when_its_state_was_expanded_without_it() -> None:
     text = """
     class S(Spec):
