@@ -8,7 +8,7 @@ A map whose keys have no name of their own (records, say) is a list of pairs.
 from __future__ import annotations
 
 from json import dumps
-from typing import TYPE_CHECKING, TypeAlias, TypeGuard, assert_never
+from typing import TYPE_CHECKING, TypeAlias, TypeGuard, assert_never, cast
 
 from modelcheck.ir.opaque import OpaqueType
 from modelcheck.ir.type_relations.accessors import string_types
@@ -60,8 +60,6 @@ class SavedValue(Atom):
     JSON alone cannot tell a string from an element, or a set from a list, but a replay can.
     """
 
-    __slots__ = ("_json",)
-
     def __init__(self, json: object) -> None:
         """Keep `json`, and a text for messages."""
         super().__init__("", json if isinstance(json, str) else dumps(json, ensure_ascii=False), 0)
@@ -70,7 +68,7 @@ class SavedValue(Atom):
     def __eq__(self, other: object) -> bool:  # any `Value`
         if isinstance(other, SavedValue):
             return self._json == other._json
-        return self._json == dumps(encode(other), sort_keys=True)
+        return self._json == dumps(encode(cast("Value", other)), sort_keys=True)
 
     __hash__ = Atom.__hash__
     _json: str

@@ -8,7 +8,6 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.values import format_value
-from modelcheck.lang.marks import NO_INIT
 from modelcheck.report.terminal.style import Style, Styler
 from modelcheck.report.terminal.table import table_lines
 from modelcheck.report.traces.choice_labels import (
@@ -168,7 +167,8 @@ def format_step(module: Module, step: Step) -> str:
 def _actor_and_action(module: Module, step: Step) -> tuple[str, str]:
     """Return the actor, or "", and the action with its other arguments."""
     if step.action is None:
-        return "", "start" if module.init.name == NO_INIT else module.init.name
+        # The initialiser of a spec without `@init` has a private name.
+        return "", "start" if module.init.name.startswith("_") else module.init.name
     action = next((each for each in module.actions if each.name == step.action), None)
     if action is None:  # The step is from the trace of another class.
         return "", step.action
