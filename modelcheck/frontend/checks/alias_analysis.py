@@ -32,8 +32,9 @@ from modelcheck.frontend.checks.abstract_heap import (
     shape_after_insert,
     shape_after_update,
 )
-from modelcheck.frontend.checks.call_graph import CallGraph, format_root, transition_functions
+from modelcheck.frontend.checks.call_graph import CallGraph, transition_functions
 from modelcheck.frontend.checks.dataflow import ForwardAnalysis
+from modelcheck.frontend.checks.lazy_generators import check_lazy_loop, lazy_reads
 from modelcheck.frontend.checks.loop_commutativity import distinct_loop_variables
 from modelcheck.frontend.checks.points_to import ShapeEnv, points_to_shape
 from modelcheck.frontend.checks.update_patterns import key_path
@@ -53,19 +54,17 @@ from modelcheck.frontend.lowering.core.access_paths import (
     writes,
 )
 from modelcheck.frontend.lowering.core.effects import root_place
-from modelcheck.ir.expr import Call, Expr, FieldRead, Index, Items, Keys, ListComprehension, Local
+from modelcheck.ir.expr import Call, Expr, FieldRead, Items, Keys, Local
 from modelcheck.ir.module import Module
 from modelcheck.ir.stmt import (
     Assign,
     CallStmt,
     FieldPlace,
     For,
-    LocalPlace,
     Place,
     Return,
 )
-from modelcheck.ir.traversal import Node, walk
-from modelcheck.ir.types import BagType, IterableType
+from modelcheck.ir.types import BagType
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import NO_SPAN, Span
 
@@ -207,6 +206,8 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
         return joined
 
     def visit_assign(self, statement: Assign, state: AliasState) -> AliasState:
+        if statement.in_place:
+            self._check_lazy_argument(statement, state)
         shape = self._evaluate_shape(statement.value, state)
         if statement.is_move:
             shape, state = self._move(statement, shape, state)
@@ -268,7 +269,7 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
         return {**state, _RESULT: PointsTo(shape, statement.span)}
 
     def enter_loop(self, loop: For, state: AliasState) -> AliasState:
-        self._check_lazy_generator(loop)
+        self.diagnostics += check_lazy_loop(loop, self.call_graph)
         if (place := _untouched_iterable(loop)) is not None:
             self.untouched[self._loop_root(loop)] = self._place_root(place)
         if isinstance(loop.iterable, Keys | Items) or isinstance(loop.iterable.type, BagType):
@@ -282,7 +283,8 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
         points_to = state[self._loop_root(loop)]
         change = points_to.stale
         if change is not None and change.level == 0:
-            diagnostic = ChangedWhileIterated(change.name, loop.span.line, span=change.span)
+            hint = f"iterate over `{change.name}.copy()`, or `break` right after the mutation"
+            diagnostic = ChangedWhileIterated(change.name, loop.span.line, hint, span=change.span)
             self.diagnostics.append(diagnostic)
             change = None
         element = PointsTo(element_shape(points_to.shape), loop.span, change)
@@ -457,62 +459,20 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
         }
         return caller_state, result
 
-    def _check_lazy_generator(self, loop: For) -> None:
-        """Report mutation of anything that the loop's lazily evaluated generator reads."""
-        iterable = loop.iterable
-        if not (
-            isinstance(iterable, ListComprehension) and isinstance(iterable.type, IterableType)
-        ):
-            return
-        read = {
-            f"self.{each.name}" if isinstance(each, FieldRead) else each.name
-            for each in walk(iterable)
-            if isinstance(each, FieldRead | Local)
-        }
-        points_to = _lists_captured_by(iterable)
-        for statement in loop.body:
-            for node in walk(statement):
-                for name, span in _written_variables(node, points_to, self.call_graph):
-                    if name in read:
-                        diagnostic = ChangedWhileIterated(name, loop.span.line, span=span)
-                        self.diagnostics.append(diagnostic)
-
-
-def _lists_captured_by(iterable: ListComprehension) -> frozenset[str]:
-    """Return the variables whose lists `enumerate` or `zip` captured; rebinding them is safe.
-
-    These calls are lowered to index loops whose variable has a space in its name.
-    """
-    if not any(" " in name for each in iterable.generators for name in each.targets):
-        return frozenset()
-    lists = (each.operand for each in walk(iterable.element) if isinstance(each, Index))
-    return frozenset(
-        f"self.{each.name}" if isinstance(each, FieldRead) else each.name
-        for each in lists
-        if isinstance(each, FieldRead | Local)
-    )
-
-
-def _written_variables(
-    node: Node, rebindable: frozenset[str], call_graph: CallGraph
-) -> Iterator[tuple[str, Span]]:
-    """Yield the variables that a node writes, except plain rebinding of `rebindable` ones."""
-    match node:
-        case Assign(FieldPlace() | LocalPlace() as place, in_place=False) if (
-            format_root(place) in rebindable
-        ):
-            pass
-        case Assign(place):
-            yield format_root(place), node.span
-        case Call(function):
-            for each in call_graph.reachable(function):
-                for inner in call_graph.nodes(each):
-                    if isinstance(inner, Assign) and isinstance(
-                        root_place(inner.place), FieldPlace
-                    ):
-                        yield format_root(inner.place), node.span
-        case _:
-            pass
+    def _check_lazy_argument(self, statement: Assign, state: AliasState) -> None:
+        """Report a generator that reads the collection which a method adds its items to."""
+        place = statement.place
+        root, level = self._place_root(place), len(key_path(place))
+        shape = state[root].shape if root in state else EMPTY_SHAPE
+        objects = shape[level].objects if level < len(shape) else frozenset[Region]()
+        for read in lazy_reads(statement, self.call_graph):
+            other = self._place_root(read)
+            is_alias = (
+                other in state and first_shared_level(state[other].shape, objects) is not None
+            )
+            if may_overlap(read, place) if other == root else is_alias:
+                span, hint = statement.span, "pass a list: write `list(...)` around the generator"
+                self.diagnostics.append(ChangedWhileIterated(root.name, span.line, hint, span=span))
 
 
 def _join_points_to(left: PointsTo, right: PointsTo) -> PointsTo:

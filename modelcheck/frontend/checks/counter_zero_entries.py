@@ -13,6 +13,7 @@ from typing import TypeAlias
 from modelcheck.frontend.checks.call_graph import transition_functions
 from modelcheck.frontend.checks.dataflow import ForwardAnalysis
 from modelcheck.frontend.errors.checks import ZeroCountObserved
+from modelcheck.frontend.lowering.core.effects import is_mutable_inside
 from modelcheck.ir.expr import (
     Arith,
     ArithOp,
@@ -28,9 +29,11 @@ from modelcheck.ir.expr import (
     Generator,
     GetOr,
     Index,
+    ListLiteral,
     Literal,
     Local,
     Lookup,
+    MakeRecord,
     Membership,
     MinMax,
     Narrow,
@@ -125,7 +128,9 @@ class _ZeroCountAnalysis(ForwardAnalysis[DecrementSites]):
         return state
 
     def enter_iteration(self, loop: For, state: DecrementSites) -> DecrementSites:
-        return {name: span for name, span in state.items() if name not in loop.targets}
+        others = {name: span for name, span in state.items() if name not in loop.targets}
+        site = _decrement_site(loop.iterable, state)
+        return others if site is None else others | dict.fromkeys(loop.targets, site)
 
     def _check_reads(self, node: Node, state: DecrementSites) -> None:
         """Report the operations in `node` that could observe a zero count."""
@@ -154,9 +159,9 @@ class _ZeroCountAnalysis(ForwardAnalysis[DecrementSites]):
     def _check_key_observation(self, container: Expr, state: DecrementSites) -> None:
         if not isinstance(container.type, BagType):
             return
-        name = _expr_root_name(container)
-        if name is not None and name in state:
-            self.diagnostics.append(ZeroCountObserved(name, state[name].line, span=container.span))
+        if (site := _decrement_site(container, state)) is not None:
+            name = _expr_root_name(container) or "Counter"
+            self.diagnostics.append(ZeroCountObserved(name, site.line, span=container.span))
 
 
 def _callee_entry_state(call: Call, state: DecrementSites) -> DecrementSites:
@@ -198,11 +203,15 @@ def _decrement_site(value: Expr, state: DecrementSites) -> Span | None:
         case Conditional(_, then, otherwise):
             first = _decrement_site(then, state)
             return _decrement_site(otherwise, state) if first is None else first
-        case Convert(operand, type_) if type_ == operand.type:
+        case Convert(operand, BagType()) if isinstance(operand.type, BagType):
             return _decrement_site(operand, state)
         case BagBinary(BagOp.SUM | BagOp.UPDATE, left, right):  # `update` keeps zeros of both
             first = _decrement_site(left, state)
             return _decrement_site(right, state) if first is None else first
+        case ListLiteral(parts) | MakeRecord(parts) | Call(_, parts) if is_mutable_inside(
+            value.type
+        ):
+            return next(filter(None, (_decrement_site(each, state) for each in parts)), None)
         case _:
             name = _expr_root_name(value)
             return None if name is None else state.get(name)

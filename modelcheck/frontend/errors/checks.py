@@ -49,12 +49,11 @@ class ChangedWhileIterated(NotCompilable):
     message_template: ClassVar[str] = (
         "`{name}` is mutated while the loop on line {line} iterates over it"
     )
-    help_template: ClassVar[str] = (
-        "iterate over `{name}.copy()`, or `break` right after the mutation"
-    )
+    help_template: ClassVar[str] = "{instead}"
 
     name: str
     line: int
+    instead: str
 
 
 class SharedEntries(NotCompilable):

@@ -87,3 +87,43 @@ def test_positional_patterns_follow_match_args() -> None:
 
 def test_clearing_a_nested_list_gives_valid_ir() -> None:
     assert first_step(source("self.rows[0].clear()")).error is None
+
+
+@pytest.mark.parametrize(
+    "step",
+    [
+        "self.rows[0].extend(x for x in [7, 7] if x not in self.rows[0])",
+        "row = self.rows[0];; self.rows[0] += (len(row) for _ in range(2))",
+        "queue = deque([1]);; queue.extendleft(map(lambda x: x + len(queue), [7, 7]))",
+        "seen = {0};; seen.update(x + 1 for x in range(3) if x in seen)",
+        "self.rows[0].extend(self.size() for _ in range(2))",
+        "for n in (self.size() for _ in range(2)):;;     self.rows[0].append(n)",
+    ],
+)
+def test_a_generator_that_reads_what_its_consumer_changes_is_not_compiled(step: str) -> None:
+    assert reason(source(step, extra="def size(self):;;     return len(self.rows[0])")) == "MC182"
+
+
+@pytest.mark.parametrize(
+    "step",
+    [
+        "self.rows[0].extend(list(x for x in [7, 7] if x not in self.rows[0]))",
+        "self.rows[0].extend(cell.v for cell in self.cells)",
+        "seen = {0};; seen.update(x for x in range(3) if x > 1 and x not in seen)",
+        "seen = {0};; seen |= set(x + 1 for x in range(3) if x in seen)",
+    ],
+)
+def test_a_generator_whose_laziness_is_unobservable_is_compiled(step: str) -> None:
+    assert first_step(source(step)).error is None
+
+
+@pytest.mark.parametrize(
+    "read",
+    [
+        "self.n = len(bag.copy())",
+        "bags = [bag];; self.n = len(bags[0])",
+        "for each in [bag]:;;     self.n = len(each)",
+    ],
+)
+def test_a_zero_count_is_followed_into_copies_and_containers(read: str) -> None:
+    assert reason(source(f"bag = Counter([1]);; bag[1] -= 1;; {read}")) == "MC193"
