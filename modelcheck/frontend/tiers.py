@@ -172,9 +172,9 @@ def _merge_errors(first: Iterable[Diagnostic], later: Iterable[Diagnostic]) -> l
     errors = [each for each in first if each.rejects]
     for each in later:
         if not any(_has_same_cause(error, each) for error in errors):
-            twin = known.get((_line(each), each.code))
-            if isinstance(twin, NotCompilable) and not twin.rejects:
-                errors.append(replace(twin, is_mistake=True))
+            duplicate = known.get((_line(each), each.code))
+            if isinstance(duplicate, NotCompilable) and not duplicate.rejects:
+                errors.append(replace(duplicate, is_mistake=True))
             else:
                 errors.append(each)
     return errors
