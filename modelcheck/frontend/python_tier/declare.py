@@ -288,7 +288,7 @@ class _Declarer:
                 return ParameterDomain(_compile_domain(method, argument, guard.guarded), hint)
             values = finite_values(hint)
         if values is None and role not in _PARAMETERLESS:
-            help_ = domain_hint(definition, argument.arg, role)
+            help_ = domain_hint(definition, argument.arg, method.site, role)
             span = method.module.source.span(argument)
             self.diagnostics.append(UnboundedParameter(argument.arg, text, help_, span=span))
         return ParameterDomain(tuple(values or ()), hint)

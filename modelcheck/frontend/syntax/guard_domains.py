@@ -19,6 +19,7 @@ from typing import Final, TypeAlias, TypeVar, cast
 
 from modelcheck.frontend.syntax.canonical_iteration import canonicalise_iteration
 from modelcheck.frontend.syntax.leading_guards import Guard, MethodSite, leading_guards, names_in
+from modelcheck.frontend.syntax.traversal import module_classes
 from modelcheck.lang.marks import Role
 from modelcheck.lang.sorts import Sort
 
@@ -91,14 +92,35 @@ class _SetsAsLists(ast.NodeTransformer):
         return _located(ast.ListComp(node.elt, node.generators), node) if is_generated else node
 
 
-def domain_hint(definition: ast.FunctionDef, name: str, role: Role) -> str:
+def domain_hint(definition: ast.FunctionDef, name: str, site: MethodSite, role: Role) -> str:
     """Return the help for a parameter that has no domain."""
     annotation = next(each.annotation for each in definition.args.args if each.arg == name)
+    subject = "action" if role is Role.ACTION else "method"
+    if (known := _domain_elsewhere(name, annotation, site)) is not None:
+        method, collection = known
+        return f"start the {subject} with `require({name} in {collection})`, as in `{method}`"
     is_number = annotation is None or ast.unparse(annotation) == "int"
     guard = f"require({name} in range(3))" if is_number else f"require({name} in ...)"
     what = "with the range or collection" if is_number else "with the collection"
-    subject = "action" if role is Role.ACTION else "method"
     return f"start the {subject} with `{guard}`, {what} that holds its values"
+
+
+def _domain_elsewhere(
+    name: str, annotation: ast.expr | None, site: MethodSite
+) -> tuple[str, str] | None:
+    """Return a method of the class with the same parameter, and its constant domain as source."""
+    classes = (each for each in module_classes(site.tree) if each.name == site.owner.__name__)
+    methods = (x for each in classes for x in each.body if isinstance(x, ast.FunctionDef))
+    declared = annotation and ast.unparse(annotation)
+    for method in methods:
+        if any(
+            each.arg == name and (each.annotation and ast.unparse(each.annotation)) == declared
+            for each in method.args.args
+        ):
+            domain = find_domains(method, site, Role.ACTION).get(name)
+            if domain is not None and domain.is_constant:
+                return method.name, ast.unparse(domain.collection)
+    return None
 
 
 class _DomainFinder:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, TypeAlias
 
-from modelcheck.ir.types import EnumType, ListType, MapType, SortType, Type
+from modelcheck.ir.types import EnumType, ListType, MapType, SortType, StrType, Type
 from modelcheck.ir.values import BagValue, MapValue, Text, Value, format_value, sorted_canonically
 from modelcheck.report.html.view_model import Cell, CellPosition
 from modelcheck.report.processes.state_flattening import is_channel_type, nested_items
@@ -59,6 +59,8 @@ def _expand_map(
 ) -> Iterator[tuple[str, str, str, Type, _Path]]:
     """Spread a map over columns, and a map of total maps over rows as well."""
     match type_, value:
+        case MapType(StrType(is_literal=False)), _:  # Most strings of the pool are never keys.
+            yield row, "", "", type_, path
         case MapType(SortType() | EnumType() as sort, inner), MapValue():
             for key in enumerate_type(sort):
                 entry = value.get(key, None)

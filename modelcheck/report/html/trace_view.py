@@ -21,6 +21,7 @@ from modelcheck.report.processes.line_coverage import executed_lines
 from modelcheck.report.processes.messages import infer_messages
 from modelcheck.report.processes.observed_types import with_observed_types
 from modelcheck.report.traces.choice_labels import ChoiceLabeler, choice_lines
+from modelcheck.report.traces.step_table import format_step
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -84,7 +85,7 @@ def build_trace_view(
         step_views.append(
             StepView(
                 lane=None if step.action is None else lane,
-                action=step.action or function.name,
+                action=step.action or format_step(module, step),
                 arguments=", ".join(
                     format_value(each)
                     for name, each in step.arguments

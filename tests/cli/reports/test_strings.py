@@ -9,6 +9,9 @@ from pathlib import Path
 import pytest
 
 from modelcheck.cli.main import run
+from modelcheck.commands.common.loader import prepare_single_spec
+from modelcheck.ir.values import MapValue
+from modelcheck.report.html.state_table import cell_paths
 
 SPEC = r"""
 from typing import Literal
@@ -84,3 +87,17 @@ def test_a_saved_trace_with_string_parameters_replays(
     assert json.dumps(WORD) in json.dumps(saved)
     assert run(["replay", spec, str(Path(spec).with_suffix(".json"))]) == 0
     assert """last: "1+1, 'x'" ->""" in capsys.readouterr().out
+
+
+def test_a_page_gives_no_column_to_a_string_that_is_never_a_key(spec: str) -> None:
+    module = prepare_single_spec(spec, ()).loaded.module
+    paths = cell_paths(module, (MapValue([("b", "b")]), "b", ()), ())
+    assert [each.place.column for each in paths] == ["", "", ""]
+
+
+def test_a_page_calls_the_first_step_start_if_fields_have_defaults(tmp_path: Path) -> None:
+    path = tmp_path / "defaults.py"
+    fields, rest = SPEC.split("    @init", maxsplit=1)[0], SPEC.split("    @action")[1]
+    defaults = fields.replace("str]", "str] = {}").replace("log: str", 'log: str = ""')
+    path.write_text(f"{defaults.replace('| Node', '= GREETING')}    @action{rest}", "utf-8")
+    assert "_start_with_defaults" not in report(str(path), "html")

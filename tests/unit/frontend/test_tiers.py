@@ -254,3 +254,21 @@ def test_a_bug_in_the_compiler_falls_back(tmp_path: Path, monkeypatch: pytest.Mo
     monkeypatch.setattr(tiers, "lower", crash)
     (reason,) = reasons(spec_text("self.n = 1"), tmp_path)
     assert "internal error (KeyError: 1)" in reason.message
+
+
+@pytest.mark.parametrize("body", ["self.n = 1", in_try("self.n = 1")])
+@pytest.mark.parametrize(
+    ("guard", "suggested"),
+    [("i in (0, 1)", "i in (0, 1)"), ("0 <= i <= 1", "i in range(0, 1 + 1)")],
+)
+def test_the_help_for_a_missing_domain_takes_that_of_the_same_parameter_elsewhere(
+    body: str, guard: str, suggested: str, tmp_path: Path
+) -> None:
+    members = (
+        f"@action\ndef pick(self, i: int):\n    require({guard})\n    self.n = i\n\n"
+        "@invariant\ndef low(self, i: int):  # error: MC161\n    return [0, 1][i] < 2"
+    )
+    text = spec_text(body, members)
+    (error,) = assert_rejected_as_annotated(text, tmp_path)
+    assert f"`require({suggested})`" in str(error.help)
+    reasons(text.replace("# error: MC161", f"\n        require({suggested})"), tmp_path)

@@ -94,17 +94,18 @@ class _SignatureBuilder:
         self.method = method
         self.role = role
         self.scope = scope
+        unit = method.unit
+        self.site = MethodSite(method.instance.cls, method.owner, unit.tree, unit.namespace)
         self.signature = Signature(method.definition)
         self.implied: list[Guard] = []
         """The guards of a claim that every value of its parameters' types passes."""
 
     def build(self) -> Signature:
-        method, unit = self.method, self.method.unit
+        method = self.method
         declared = {each.arg: self._declared_type(each) for each in method.definition.args.args[1:]}
         domains: dict[str, GuardDomain] = {}
         if not all(each is not None and _is_small(each) for each in declared.values()):
-            site = MethodSite(method.instance.cls, method.owner, unit.tree, unit.namespace)
-            domains = find_domains(method.definition, site, self.role)
+            domains = find_domains(method.definition, self.site, self.role)
         for name, type_ in declared.items():
             bounded = None
             if name in domains and (type_ is None or not _is_small(type_)):
@@ -171,7 +172,7 @@ class _SignatureBuilder:
         if isinstance(type_, SetType) and _is_small(SetType(type_.element, frozen=True)):
             hint = f"write `{name}: frozenset[{format_type(type_.element)}]`: every subset is tried"
             raise LoweringError(UnsupportedParameter(name, format_type(type_), hint, span=span))
-        hint = domain_hint(self.method.definition, name, self.role)
+        hint = domain_hint(self.method.definition, name, self.site, self.role)
         if type_ is not None and is_mutable(type_):
             hint = f"give it an immutable type, and {hint}"
             raise LoweringError(UnsupportedParameter(name, format_type(type_), hint, span=span))
