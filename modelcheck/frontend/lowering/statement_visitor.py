@@ -48,7 +48,12 @@ from modelcheck.frontend.lowering.statements.collection_updates import lower_sli
 from modelcheck.frontend.lowering.statements.control_flow import lower_if
 from modelcheck.frontend.lowering.statements.hoisting import assignment, hoist
 from modelcheck.frontend.lowering.statements.loop_exits import lower_for_statement
-from modelcheck.frontend.lowering.statements.messages import lower_failure, lower_print, lower_raise
+from modelcheck.frontend.lowering.statements.messages import (
+    lower_failure,
+    lower_logging,
+    lower_print,
+    lower_raise,
+)
 from modelcheck.frontend.lowering.statements.mutating_calls import (
     is_mutating_call,
     lower_delete,
@@ -216,6 +221,8 @@ def _lower_expression_statement(value: ast.expr, scope: Scope) -> Block:
         return lower_failure(value.args[0], value, scope), False
     if callee is print and (printed := lower_print(value, scope)) is not None:
         return printed, True
+    if (logged := lower_logging(value, scope)) is not None:
+        return logged, True
     if isinstance(value.func, ast.Attribute) and is_mutating_call(value, scope):
         mutations = lower_mutation(value, value.func, scope)
         invalidate_mutated(mutations, scope)

@@ -9,7 +9,7 @@ from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, field
 from functools import cached_property
 from types import FunctionType
-from typing import ClassVar, Final, get_args, get_origin
+from typing import ClassVar, Final, cast, get_args, get_origin
 
 from modelcheck.frontend.errors.classes import (
     SourceNotFound,
@@ -280,7 +280,7 @@ def _changing_class_attributes(
 def _is_mutable(value: object, owner: _Class) -> bool:
     """Return whether a value is or holds a collection or a user's object that can change."""
     if isinstance(value, tuple):
-        return any(_is_mutable(each, owner) for each in value)
+        return any(_is_mutable(each, owner) for each in cast("tuple[object, ...]", value))
     is_own = type(value).__module__ == owner.cls.__module__
     is_identity_hashed = type(value).__hash__ is object.__hash__ and not isinstance(value, Sort)
     return not isinstance(value, Hashable) or (is_own and is_identity_hashed)

@@ -114,7 +114,8 @@ def lower_call_allowing_effects(node: ast.Call, scope: Scope, expected: Type | N
         return lower_closure_call(scope.closures[node.func.id], node, scope)
     helper = helper_calls.resolve_helper(node, scope)
     if helper is not None:
-        return helper_calls.lower_helper_call(helper, node, scope)
+        generator = helper_calls.lower_generator_call(helper, node, scope)
+        return generator or helper_calls.lower_helper_call(helper, node, scope)
     callee = lookup_qualified(node.func, scope)
     return (
         _lower_call_on_value(node, scope, expected)

@@ -16,6 +16,7 @@ from modelcheck.frontend.errors.typing import WrongArguments
 from modelcheck.frontend.lowering.calls import functions
 from modelcheck.frontend.lowering.calls.component_preconditions import violated_precondition
 from modelcheck.frontend.lowering.calls.field_defaults import lower_defaults
+from modelcheck.frontend.lowering.calls.generator_helpers import generator_of, inline_generator
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import check_evaluation_order
 from modelcheck.frontend.lowering.core.assigned_names import function_locals
@@ -43,6 +44,7 @@ from modelcheck.frontend.lowering.resolution.source_lookup import (
     check_positional_parameters,
     find_definition,
     qualified_name,
+    with_plain_parameters,
 )
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
 from modelcheck.frontend.lowering.resolution.type_variables import is_abstract_collection, unify
@@ -199,6 +201,17 @@ def enter_call(helper: Helper, node: ast.Call, scope: Scope) -> CallFrame:
     return CallFrame(definition, bound_call.parameters, bound_call.arguments, callee_scope)
 
 
+def lower_generator_call(helper: Helper, node: ast.Call, scope: Scope) -> Expr | None:
+    """Inline a call of a helper that is one generator expression; return `None` for others."""
+    name = ast.unparse(node.func)
+    _, definition = find_definition(helper.function, scope.context, scope.span(node), name)
+    generator = generator_of(with_plain_parameters(definition))
+    if generator is None or helper.receiver is not None:
+        return None
+    frame = enter_call(helper, node, scope)
+    return inline_generator(generator, frame.parameters, frame.arguments, frame.scope)
+
+
 def lower_helper_call(helper: Helper, node: ast.Call, scope: Scope) -> Call:
     """Lower a call, specialising the helper for the argument types.
 
@@ -244,6 +257,8 @@ class _BoundCall:
 def _bind_call(helper: Helper, node: ast.Call, scope: Scope) -> _BoundCall:
     span = scope.span(node)
     unit, definition = find_definition(helper.function, scope.context, span, ast.unparse(node.func))
+    _check_parameter_kinds(definition.args, node, scope, is_method=helper.owner is not None)
+    definition = with_plain_parameters(definition)
     names = _parameter_names(definition, unit, is_method=helper.owner is not None)
     calls = (*scope.call_stack, helper.instance.qualified_name(qualified_name(helper.function)))
     if calls[-1] in scope.call_stack:
@@ -261,6 +276,22 @@ def _bind_call(helper: Helper, node: ast.Call, scope: Scope) -> _BoundCall:
     return _BoundCall(
         unit, definition, parameters, tuple(arguments), type_arguments, hints["return"]
     )
+
+
+def _check_parameter_kinds(
+    parameters: ast.arguments, node: ast.Call, scope: Scope, *, is_method: bool
+) -> None:
+    """Check that a call respects the `/` and `*` markers of its callee."""
+    by_name = {each.arg for each in node.keywords}
+    count = len(parameters.posonlyargs) + len(parameters.args) - is_method
+    misused = [
+        f"`{each.arg}` by position" for each in parameters.posonlyargs if each.arg in by_name
+    ]
+    if len(node.args) > count and parameters.vararg is None:
+        misused += (f"`{each.arg}` by name" for each in parameters.kwonlyargs)
+    if misused and parameters.kwarg is None:
+        problem = f"`{ast.unparse(node.func)}` takes {misused[0]}"
+        raise LoweringError(WrongArguments(problem, ast.unparse(parameters), span=scope.span(node)))
 
 
 def _return_type(
@@ -478,8 +509,12 @@ def standalone_signature(
 ) -> tuple[tuple[tuple[str, Type], ...], Type | None, Scope] | None:
     """Return the parameters, return type and a fresh scope of an uncalled helper.
 
-    Return `None` for a generic helper, whose types depend on the call site.
+    Return `None` for a helper that is only lowered at a call site, such as a generic one.
     """
+    if with_plain_parameters(method.definition) is not method.definition:
+        return None
+    if generator_of(method.definition) is not None:
+        return None
     names = _parameter_names(method.definition, method.unit, is_method=True)
     instance = method.instance
     outer = Scope(

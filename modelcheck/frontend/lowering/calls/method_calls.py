@@ -10,6 +10,7 @@ from modelcheck.frontend.errors.calls import MutationInExpression, UnknownMethod
 from modelcheck.frontend.errors.typing import NotNarrowed
 from modelcheck.frontend.lowering.calls.record_methods import lower_record_method
 from modelcheck.frontend.lowering.core import dispatch
+from modelcheck.frontend.lowering.core.arguments import match_arguments
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import NeedsStatement
 from modelcheck.frontend.lowering.core.mistakes import lacks_attribute
@@ -21,13 +22,15 @@ from modelcheck.frontend.lowering.core.type_error_messages import (
     format_type_with_article,
 )
 from modelcheck.frontend.lowering.expressions import strings
+from modelcheck.frontend.lowering.expressions.integers import count_bits
 from modelcheck.frontend.lowering.expressions.records import lower_record_update
 from modelcheck.frontend.lowering.primitives import counters, deques, dicts, lists, sets
 from modelcheck.frontend.lowering.primitives.collections import MethodTable
-from modelcheck.frontend.lowering.resolution.name_resolution import spelling_hint
+from modelcheck.frontend.lowering.resolution.name_resolution import lookup_qualified, spelling_hint
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.types import (
     BagType,
+    IntType,
     ListKind,
     ListType,
     MapType,
@@ -50,10 +53,20 @@ def lower_method_call(
     Raises: `LoweringError` if the type has no such method, or the method mutates its receiver.
     """
     del expected
+    match node:
+        case ast.Call(
+            ast.Attribute(ast.Call(callee, [number], []), "count"), [ast.Constant("1")], []
+        ) if lookup_qualified(callee, scope) is bin:
+            return count_bits(dispatch.lower_int(number, scope), only_ones=True)
+        case _:
+            pass
     operand = dispatch.lower_expr(function.value, scope)
     name = function.attr
     if (string := strings.lower_string_method(operand, name, node, scope)) is not None:
         return string
+    if isinstance(operand.type, IntType) and name in {"bit_count", "bit_length"}:
+        match_arguments(node, scope, f"n.{name}()", min_args=0)
+        return count_bits(operand, only_ones=name == "bit_count")
     type_ = operand.type
     if (
         name == "_replace"

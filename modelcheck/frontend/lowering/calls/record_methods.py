@@ -1,4 +1,4 @@
-"""Lower calls of a record's methods and properties, dispatching on the class of a union."""
+"""Lower calls of the methods and properties of records and enums, dispatching over a union."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from modelcheck.frontend.lowering.resolution.record_classes import find_member
 from modelcheck.ir.expr import Call, Expr, IsInstance, Local, Narrow
 from modelcheck.ir.stmt import CallStmt, Function, If, LocalPlace, Parameter, Return, Stmt
 from modelcheck.ir.type_relations.accessors import union_members
-from modelcheck.ir.types import RecordType, Type
+from modelcheck.ir.types import EnumType, RecordType, StrType, Type
 from modelcheck.ir.values import is_tuple
 
 
@@ -26,7 +26,8 @@ def lower_record_method(
     calls: list[Call] = []
     members = union_members(receiver.type)
     for member in members:
-        if not isinstance(member, RecordType) or is_tuple(member.name):
+        is_string = isinstance(member, StrType)
+        if not isinstance(member, RecordType | EnumType) or is_string or is_tuple(member.name):
             return None
         owner, function = find_member(name, scope.context.classes[member.name].__mro__) or (
             None,
@@ -34,7 +35,7 @@ def lower_record_method(
         )
         if is_property:
             function = function.fget if isinstance(function, property) else None
-        if not isinstance(function, FunctionType):
+        if not isinstance(function, FunctionType) or function.__module__ in {"collections", "enum"}:
             return None
         exact = receiver if len(members) == 1 else Narrow(receiver, member, span=receiver.span)
         calls.append(

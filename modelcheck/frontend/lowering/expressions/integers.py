@@ -127,6 +127,24 @@ def _bitwise_and(left: Expr, right: Expr) -> Expr:
     return _call("bitwise_and", {x: left, y: right}, body, span)
 
 
+def count_bits(number: Expr, *, only_ones: bool) -> Expr:
+    """Build `number.bit_count()` if `only_ones`, else `number.bit_length()`."""
+    span = number.span
+    x, result = Local("x", INT, span=span), Local("result", INT, span=span)
+    step = (
+        If(compare(x, "==", 0), (Return(result, span=span),), (), span=span),
+        _assign(result, arith(result, "+", arith(x, "%", 2) if only_ones else 1)),
+        _assign(x, arith(x, "//", 2)),
+    )
+    body = (
+        _assign(x, Conditional(compare(x, "<", 0), arith(x, "*", -1), x, INT, span=span)),
+        _assign(result, integer(0, span)),
+        For(("_",), False, indexes(integer(_MAX_BITS, span)), step, span=span),
+        Fail(f"the number has {_MAX_BITS} bits or more", span=span),
+    )
+    return _call("bit_count" if only_ones else "bit_length", {x: number}, body, span)
+
+
 def _masked(operand: Expr, mask: int) -> Expr:
     """Build `operand & mask` as a sum over the runs of ones in `mask`."""
     if mask < 0:

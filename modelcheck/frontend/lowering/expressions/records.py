@@ -14,11 +14,13 @@ from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringE
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.core.type_error_messages import format_type
+from modelcheck.frontend.lowering.inference.type_merging import merge_types
+from modelcheck.frontend.lowering.resolution.annotation_evaluation import raw_annotations
 from modelcheck.frontend.lowering.resolution.constants import to_ir_constant
 from modelcheck.frontend.lowering.resolution.record_classes import find_default_factory
 from modelcheck.frontend.lowering.resolution.type_analysis import (
     analyse_record_class,
-    is_untyped_namedtuple,
+    is_inferred_field,
 )
 from modelcheck.ir.expr import Attribute, Expr, Literal, MakeRecord
 from modelcheck.ir.type_relations.accessors import is_partial_type, union_members
@@ -42,7 +44,7 @@ def lower_record_constructor(cls: type, node: ast.Call, scope: Scope) -> Expr:
         if (factory := find_default_factory(cls, name, scope.context)) is not None:
             source, unit = factory
             outer = Scope(scope.context, scope.instance, unit, FunctionKind.HELPER, None, None)
-            values[name] = dispatch.lower_as(source, outer, field_type)
+            values[name] = _lower_field_value(cls, name, source, field_type, outer)
             if is_nondeterministic(values[name]):
                 problem = f"the default of `{name}` makes a choice"
                 usage = _signature_text(type_)
@@ -60,31 +62,38 @@ def lower_record_constructor(cls: type, node: ast.Call, scope: Scope) -> Expr:
                 )
             )
         values[name] = Literal(*default, span=span)
-        _observe_field(cls, name, values[name], scope)
+        if is_inferred_field(cls, name, scope.context):
+            _fit_inferred_field(cls, name, values[name], field_type, scope)
     check_evaluation_order(node, scope, arguments, values)
     return MakeRecord(tuple(values.values()), type_, span=span)
 
 
 def _lower_field_value(cls: type, name: str, node: ast.expr, type_: Type, scope: Scope) -> Expr:
-    if not is_untyped_namedtuple(cls):
+    if not is_inferred_field(cls, name, scope.context):
         return dispatch.lower_as(node, scope, type_)
     value = dispatch.lower_expr(node, scope, None if type_ == NEVER else type_)
-    _observe_field(cls, name, value, scope)
+    return _fit_inferred_field(cls, name, value, type_, scope)
+
+
+def _fit_inferred_field(cls: type, name: str, value: Expr, type_: Type, scope: Scope) -> Expr:
+    """Extend a field's type by `value`, or check `value` against it once it is settled."""
+    inference = scope.context.inference
+    if is_dataclass(cls) or not any(map(is_mutable, union_members(value.type))):
+        merged = merge_types(inference.record_fields.get((cls, name), NEVER), value.type)
+        if merged is not None:
+            inference.observe_record_field(cls, name, merged, value.span)
     # A later round has the wider type; going on lets this one see the other fields.
-    return value if scope.context.inference.unsettled else dispatch.check_type(value, type_)
-
-
-def _observe_field(cls: type, name: str, value: Expr, scope: Scope) -> None:
-    if is_untyped_namedtuple(cls) and not any(map(is_mutable, union_members(value.type))):
-        scope.context.inference.observe_record_field(cls, name, value.type, value.span)
+    return value if inference.unsettled else dispatch.check_type(value, type_)
 
 
 def check_inferred_fields(context: LoweringContext, span: Span) -> None:
-    """Report each `collections.namedtuple` whose constructions leave a field's type open."""
+    """Report each record whose uses leave a field's type open."""
     for name, declaration in context.named_types.items():
         record = declaration.type
         if isinstance(record, RecordType) and any(is_partial_type(t) for _, t in record.fields):
             hint = f"annotate its fields in `class {name}(typing.NamedTuple):` (`import typing`)"
+            if raw_annotations(context.classes[name]):
+                hint = "complete the annotations of its fields, as in `list[int]`"
             context.report(UnsupportedType(name, hint, span=span))
 
 

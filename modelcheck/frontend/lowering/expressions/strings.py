@@ -15,9 +15,11 @@ from functools import reduce
 from typing import Any, Final, cast
 
 from modelcheck.frontend.lowering.core import dispatch
+from modelcheck.frontend.lowering.core.builders import bind, integer
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.frontend.lowering.core.enum_values import comparable_with, enum_value
 from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.core.tuples import as_variadic
 from modelcheck.frontend.lowering.expressions.tabulation import (
     lookup_in_table,
     or_reject,
@@ -36,6 +38,7 @@ from modelcheck.ir.expr import (
     Expr,
     FieldRead,
     Index,
+    ListComprehension,
     Literal,
     Lookup,
     MakeRecord,
@@ -53,6 +56,7 @@ from modelcheck.ir.types import (
     TEXT,
     EnumType,
     IntType,
+    IterableType,
     ListKind,
     ListType,
     StrType,
@@ -74,7 +78,7 @@ _CONVERSIONS: Final[Mapping[int, Callable[[object], object]]] = {
 }
 """The conversions of an f-string, such as `!r`."""
 _SCALAR_BUILTINS: Final[tuple[tuple[object, Type], ...]] = (
-    *((each, STR) for each in (str, repr, chr, format)),
+    *((each, STR) for each in (str, repr, chr, format, bin, hex, oct)),
     (ord, INT),
 )
 _GROWING_METHODS: Final = frozenset(
@@ -261,10 +265,28 @@ def lower_string_method(operand: Expr, name: str, node: ast.Call, scope: Scope) 
 
     may_grow = name in _GROWING_METHODS
     table = tabulate(call, [operand, *arguments], result, scope, span, may_grow=may_grow)
-    if table is None and len(arguments) == 1 and is_string(arguments[0]):
+    if table is None and name == "join" and len(arguments) == 1:
+        table = _join(operand, arguments[0], scope, span)
+    elif table is None and len(arguments) == 1 and is_string(arguments[0]):
         text = as_text(enum_value(operand), scope)
         table = _lower_text_method(text, name, enum_value(arguments[0]), scope, span)
     return or_reject(table, operation, span)
+
+
+def _join(separator: Expr, items: Expr, scope: Scope, span: Span) -> Expr | None:
+    """Build `separator.join(items)` as a text, for a constant separator and a sequence."""
+    items = as_variadic(items)
+    if not isinstance(separator, Literal | Constant) or not isinstance(separator.value, str):
+        return None
+    if not isinstance(items.type, ListType | IterableType):
+        return None
+    part, parts = bind("the part", items)
+    if not _is_plain_string(part):
+        return None
+    prefixed = Concat(as_text(separator, scope), as_text(part, scope), TEXT, span=span)
+    character, characters = bind("the character", prefixed)
+    joined = ListComprehension(character, (parts, characters), TEXT, span=span)
+    return Slice(joined, integer(len(separator.value), span), None, TEXT, span=span)
 
 
 def _lower_argument(node: ast.expr, scope: Scope) -> Expr:

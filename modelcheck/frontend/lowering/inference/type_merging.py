@@ -59,6 +59,8 @@ def merge_same_kind(known: Type, new: Type) -> Type | None:
             pairs = zip(fields, parts, strict=True)
             items = [(index, merge_types(left, right)) for (index, left), (_, right) in pairs]
             merged = replace(known, fields=tuple((index, it or NEVER) for index, it in items))
+        case RecordType(name), RecordType(other) if name == other and is_assignable(known, new):
+            merged = new  # an earlier round knew less about the record's fields
         case _:
             pass
     return merged if merged is not None and is_assignable(new, merged) else None

@@ -11,7 +11,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import is_dataclass, replace
 from typing import Final, TypeAlias
 
 from modelcheck.frontend.lowering.core import dispatch
@@ -24,7 +24,17 @@ from modelcheck.frontend.lowering.inference.live_ranges import split_live_range
 from modelcheck.frontend.lowering.inference.type_merging import merge_types
 from modelcheck.frontend.syntax.traversal import child_nodes, walk
 from modelcheck.ir.type_relations.accessors import element_type, is_partial_type, union_members
-from modelcheck.ir.types import NEVER, NONE, BagType, ListType, MapType, SetType, Type, UnionType
+from modelcheck.ir.types import (
+    NEVER,
+    NONE,
+    BagType,
+    ListType,
+    MapType,
+    RecordType,
+    SetType,
+    Type,
+    UnionType,
+)
 
 _Refinement: TypeAlias = Callable[[Type], Type]
 
@@ -59,7 +69,8 @@ def rebinding_error(
 
 def observe_stores(statement: ast.stmt, scope: Scope) -> None:
     """Extend the inferred types by what a statement stores, leaving out its nested blocks."""
-    if not (scope.facts.types or scope.instance.inferred_fields):
+    record_fields = scope.context.inference.record_fields
+    if not (scope.facts.types or scope.instance.inferred_fields or record_fields):
         return
     match statement:
         case ast.Assign(targets=targets, value=value):
@@ -92,6 +103,7 @@ def observe_skipped_blocks(statement: ast.stmt, scope: Scope) -> None:
 
 def _variable_types(scope: Scope) -> Iterator[Type]:
     yield from scope.locals.values()
+    yield from scope.context.inference.record_fields.values()
     yield from (scope.instance.fields[each] for each in scope.instance.inferred_fields)
 
 
@@ -149,6 +161,8 @@ def _observe(place: ast.expr, refine: _Refinement, scope: Scope) -> None:
                         name, known, refined, scope.span(place)
                     )
                     scope.report(inference.unsettled)  # this round's fields are out of date
+        case ast.Attribute():
+            _observe_record_field(place, refine, scope)
         case ast.Subscript(value=base, slice=key) if not isinstance(key, ast.Slice):
             item = refine if _is_store(place) else lambda type_: _each_member(type_, refine)
             _observe(base, lambda type_: _at_key(type_, key, item, scope), scope)
@@ -160,6 +174,19 @@ def _observe(place: ast.expr, refine: _Refinement, scope: Scope) -> None:
             _observe(base, lambda type_: _at_key(type_, key, entry, scope), scope)
         case _:
             pass
+
+
+def _observe_record_field(place: ast.Attribute, refine: _Refinement, scope: Scope) -> None:
+    inference = scope.context.inference
+    if all(name != place.attr for _, name in inference.record_fields):
+        return
+    with suppress(LoweringError):  # reported when the statement is lowered
+        for owner in union_members(dispatch.lower_expr(place.value, scope).type):
+            cls = scope.context.classes.get(owner.name) if isinstance(owner, RecordType) else None
+            if cls and is_dataclass(cls) and (cls, place.attr) in inference.record_fields:
+                known = inference.record_fields[cls, place.attr]
+                refined = refine(known) if _is_store(place) else _each_member(known, refine)
+                inference.observe_record_field(cls, place.attr, refined, scope.span(place))
 
 
 def _is_store(place: ast.Attribute | ast.Subscript) -> bool:

@@ -14,7 +14,7 @@ from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.frontend.lowering.core.enum_values import is_subclass
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.tuples import as_variadic
+from modelcheck.frontend.lowering.core.tuples import as_variadic, is_variadic_tuple
 from modelcheck.frontend.lowering.core.type_error_messages import format_type, type_mismatch_error
 from modelcheck.frontend.lowering.expressions import strings
 from modelcheck.frontend.lowering.expressions.collection_literals import (
@@ -50,7 +50,10 @@ from modelcheck.frontend.lowering.primitives.key_functions import (
     lower_sorted_by,
     tuples_as_records,
 )
-from modelcheck.frontend.lowering.resolution.name_resolution import resolve_class_type
+from modelcheck.frontend.lowering.resolution.name_resolution import (
+    lookup_qualified,
+    resolve_class_type,
+)
 from modelcheck.ir.expr import (
     Convert,
     Expr,
@@ -86,6 +89,7 @@ from modelcheck.ir.types import (
     ListKind,
     ListType,
     MapType,
+    RecordType,
     SetType,
     TupleType,
     Type,
@@ -299,6 +303,10 @@ def _lower_isinstance(node: ast.Call, scope: Scope, expected: Type | None) -> Ex
     usage = "isinstance(x, Class) or isinstance(x, A | B)"
     (operand, classes), _ = match_arguments(node, scope, usage, min_args=2)
     value = dispatch.lower_expr(operand, scope)
+    if lookup_qualified(classes, scope) is tuple and (
+        tuples := tuple(filter(_is_tuple_type, union_members(value.type)))
+    ):
+        return IsInstance(value, tuples, span=scope.span(node))
     class_nodes = _flatten_classinfo(classes)
     tested_types = tuple(resolve_class_type(each, scope) for each in class_nodes)
     members = union_members(value.type)
@@ -310,6 +318,10 @@ def _lower_isinstance(node: ast.Call, scope: Scope, expected: Type | None) -> Ex
         hint = f"test for one or more members of {format_type(value.type)}"
         raise LoweringError(TypeMismatch(names, format_type(value.type), hint, span=value.span))
     return IsInstance(value, matching, span=scope.span(node))
+
+
+def _is_tuple_type(type_: Type) -> bool:
+    return is_variadic_tuple(type_) or (isinstance(type_, RecordType) and not type_.by_class)
 
 
 def _flatten_classinfo(node: ast.expr) -> list[ast.expr]:

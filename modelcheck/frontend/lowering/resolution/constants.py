@@ -11,8 +11,8 @@ from typing import cast
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.frontend.lowering.resolution.type_analysis import (
     analyse_annotation,
+    is_inferred_field,
     is_record_class,
-    is_untyped_namedtuple,
 )
 from modelcheck.frontend.syntax.traversal import names_in_functions, walk
 from modelcheck.ir.module import NamedConstant
@@ -99,21 +99,20 @@ def _record_constant(
     cls: type, values: Sequence[object], context: LoweringContext, span: Span
 ) -> tuple[Value, Type] | None:
     type_ = analyse_annotation(cls, context, span, bounded=False)
-    is_inferred = is_untyped_namedtuple(cls)
-    declared = [each for _, each in type_.fields] if isinstance(type_, RecordType) else []
+    declared = type_.fields if isinstance(type_, RecordType) else ()
     converted = [
         (
             to_nested_constant
-            if is_inferred or is_expected_tuple(each, expected)
+            if is_inferred_field(cls, name, context) or is_expected_tuple(each, expected)
             else to_ir_constant
         )(each, context, span)
-        for each, expected in zip(values, declared, strict=False)
+        for each, (name, expected) in zip(values, declared, strict=False)
     ]
     field_values = [item[0] for item in converted if item is not None]
     if not isinstance(type_, RecordType) or len(field_values) != len(converted):
         return None
     for (name, _), item in zip(type_.fields, converted, strict=True):
-        if is_inferred and item is not None:
+        if is_inferred_field(cls, name, context) and item is not None:
             if is_mutable(item[1]):
                 return None
             context.inference.observe_record_field(cls, name, item[1], span)

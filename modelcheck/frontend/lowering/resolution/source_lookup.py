@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+from copy import copy
 from types import FunctionType
 from typing import Any
 
@@ -82,6 +83,17 @@ def annotation_spans(definition: ast.FunctionDef, unit: SourceUnit) -> dict[str,
     annotations = {each.arg: each.annotation for each in definition.args.args}
     annotations["return"] = definition.returns
     return {name: unit.span(each) for name, each in annotations.items() if each is not None}
+
+
+def with_plain_parameters(definition: ast.FunctionDef) -> ast.FunctionDef:
+    """Return a definition without its `/` and `*` markers; defaults stay with the function."""
+    old = definition.args
+    if not (old.posonlyargs or old.kwonlyargs):
+        return definition
+    plain = copy(definition)
+    names = [*old.posonlyargs, *old.args, *old.kwonlyargs]
+    plain.args = ast.arguments([], names, old.vararg, [], [], old.kwarg, [])
+    return plain
 
 
 def check_positional_parameters(

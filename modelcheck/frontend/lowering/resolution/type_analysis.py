@@ -56,9 +56,15 @@ from modelcheck.frontend.lowering.resolution.annotation_suggestions import (
     suggest_annotation,
     suggest_immutable_type,
 )
+from modelcheck.frontend.lowering.resolution.open_annotations import (
+    UNKNOWN,
+    fill_open_parts,
+    is_open,
+)
 from modelcheck.frontend.lowering.resolution.record_classes import concrete_classes, is_property
 from modelcheck.frontend.syntax.traversal import module_classes
 from modelcheck.ir.type_relations.accessors import union_members
+from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.type_relations.joins import interval_join
 from modelcheck.ir.type_relations.overlap import is_overlapping
 from modelcheck.ir.types import (
@@ -157,6 +163,11 @@ def is_record_class(obj: object) -> TypeGuard[type]:
 def is_untyped_namedtuple(cls: type) -> bool:
     """Return whether `cls` comes from `collections.namedtuple`, so its field types are inferred."""
     return "_fields" in vars(cls) and not raw_annotations(cls)
+
+
+def is_inferred_field(cls: type, name: str, context: LoweringContext) -> bool:
+    """Return whether a field of an analysed record has a missing or open annotation."""
+    return is_untyped_namedtuple(cls) or (cls, name) in context.inference.record_fields
 
 
 def _dataclass_options(cls: type) -> Any:  # noqa: ANN401  # Python has no public type for it
@@ -422,6 +433,17 @@ class _TypeAnalyser:
             self.context.report_error(error)
             return None
 
+    def field_type(self, annotation: object, record: type, name: str) -> Type | None:
+        """Like `analyse_field`, with what has been inferred for the open parts of `annotation`."""
+        if not is_open(annotation):
+            return self.analyse_field(annotation, record)
+        variables = {**self.variables, UNKNOWN: NEVER}
+        analyser = _TypeAnalyser(self.context, self.span, variables, bounded=self.bounded)
+        declared = analyser.analyse_field(fill_open_parts(annotation), record)
+        if declared is None or declared != erase_bounds(declared):  # inference drops bounds
+            return declared and self.analyse_field(annotation, record)
+        return self.context.inference.record_fields.setdefault((record, name), declared)
+
     def _with_span(self, span: Span | None) -> _TypeAnalyser:
         return _TypeAnalyser(self.context, span or self.span, self.variables, bounded=self.bounded)
 
@@ -462,7 +484,7 @@ class _TypeAnalyser:
                     name,
                     inferred.get((cls, name), NEVER)
                     if is_untyped_namedtuple(cls)
-                    else self._with_span(spans.get(name)).analyse_field(hints.get(name), cls),
+                    else self._with_span(spans.get(name)).field_type(hints.get(name), cls, name),
                 )
                 for name in vars(cls).get("_fields") or field_names(cls) or ()
             ]

@@ -17,6 +17,7 @@ from modelcheck.frontend.lowering.calls.call_expressions import (
 from modelcheck.frontend.lowering.calls.method_calls import mutation_in_expression_error
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.access_paths import read_place
+from modelcheck.frontend.lowering.core.builders import as_list
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import NeedsStatement, has_effect
 from modelcheck.frontend.lowering.core.iterable_properties import reject_iterator
@@ -76,6 +77,7 @@ from modelcheck.ir.types import (
     NEVER,
     NONE,
     IntType,
+    IterableType,
     ListType,
     RecordType,
     Type,
@@ -267,8 +269,8 @@ def _destructure(
     target: ast.Tuple | ast.List, value: Expr, scope: Scope, node: ast.stmt
 ) -> list[Stmt]:
     targets = target.elts
-    if isinstance(value.type, ListType):
-        return _unpack_list(target, value, scope, node)
+    if isinstance(value.type, ListType | IterableType):
+        return _unpack_list(target, as_list(value), scope, node)
     star = _star_index(targets)
     count = len(item_types(value.type) or ())
     fits = count == len(targets) if star is None else count >= max(1, len(targets) - 1)

@@ -1,4 +1,4 @@
-"""Lower the statements that only show text: `print`, `raise`, `fail` and `assert`.
+"""Lower the statements that only show text: `print`, logging, `raise`, `fail` and `assert`.
 
 The text is never built.  CPython produces it when it replays a trace.
 """
@@ -8,6 +8,7 @@ from __future__ import annotations
 import ast
 import sys
 from collections.abc import Iterable, Iterator
+from typing import Final
 
 from modelcheck.frontend.errors.statements import FailWithoutMessage, RaiseStatement
 from modelcheck.frontend.lowering.core import dispatch
@@ -20,6 +21,8 @@ from modelcheck.ir.stmt import Assign, Fail, LocalPlace, Stmt
 from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.types import IterableType
 from modelcheck.lang import Disabled
+
+_LOG_LEVELS: Final = frozenset({"debug", "info", "warning", "error", "critical"})
 
 
 def lower_print(node: ast.Call, scope: Scope) -> tuple[Stmt, ...] | None:
@@ -37,6 +40,21 @@ def lower_print(node: ast.Call, scope: Scope) -> tuple[Stmt, ...] | None:
             case _:
                 return None
     return _evaluate(node.args, scope)
+
+
+def lower_logging(node: ast.Call, scope: Scope) -> tuple[Stmt, ...] | None:
+    """Lower `log.info(...)` and the like to the evaluation of the arguments; else `None`.
+
+    `logging` swallows the errors of formatting a message.
+    """
+    logging = sys.modules.get("logging")
+    match node:
+        case ast.Call(ast.Attribute(owner, level), [_, *_], []) if level in _LOG_LEVELS and logging:
+            logger = lookup_qualified(owner, scope)
+            is_logger = logger is logging or type(logger) in {logging.Logger, logging.RootLogger}
+            return _evaluate(node.args, scope) if is_logger else None
+        case _:
+            return None
 
 
 def lower_raise(node: ast.Raise, scope: Scope) -> tuple[Stmt, ...]:
