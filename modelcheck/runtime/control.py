@@ -20,9 +20,6 @@ from modelcheck.lang.order import Place, class_of, in_order, is_a
 from modelcheck.lang.sorts import Sort
 from modelcheck.runtime.structure import PyObject, sort_key
 
-MAX_ITERATIONS: Final = 2_000_000
-"""The number of loop iterations after which a step is taken not to end."""
-
 _ALL, _FIRST, _SECOND, _REST = slice(None), slice(1), slice(1, 2), slice(1, None)
 _CONSUMERS: Final[dict[PyObject, dict[str, slice]]] = {
     builtins: {

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable
 from functools import partial, wraps
+from types import CoroutineType
 from typing import NoReturn
 
 from modelcheck.explicit.cpython.choice_enumeration import OutOfBounds
@@ -29,8 +30,8 @@ from modelcheck.lang import Disabled
 from modelcheck.lang.formulas import Formula
 from modelcheck.lang.intrinsics import current_run
 from modelcheck.lang.order import class_of, is_a
-from modelcheck.runtime.control import MAX_ITERATIONS
 from modelcheck.runtime.description import MethodDescription
+from modelcheck.runtime.limits import MAX_ITERATIONS
 from modelcheck.runtime.structure import PyObject, attributes_of
 from modelcheck.source.diagnostic import SpecError
 
@@ -57,8 +58,10 @@ class ClaimGuard:
                 depends_on_order = control.saw_set_order
                 runner.output.is_muted = True
                 self._check_purity(view, evaluate)
-                if self._count <= THOROUGH_RUNS or self._count % SAMPLE_PERIOD == 0:
-                    self._check_repeatable(view, evaluate, result)
+                self._check_globals(evaluate)
+                is_sampled = self._count <= THOROUGH_RUNS or self._count % SAMPLE_PERIOD == 0
+                if is_sampled and _verdict(self._again(view, evaluate)) != _verdict(result):
+                    raise SpecError(Nondeterminism(method.name, span=method.span))
                 if depends_on_order:
                     self._check_reverse_order(view, evaluate, result)
         except LIMIT_EXCEPTIONS as error:
@@ -115,17 +118,13 @@ class ClaimGuard:
         self._check_purity(view, evaluate)
         return result
 
-    def _check_repeatable(
-        self, view: PyObject, evaluate: Callable[[], PyObject], result: PyObject
-    ) -> None:
+    def _check_globals(self, evaluate: Callable[[], PyObject]) -> None:
         snapshot, method = self._instances.globals, self._method
         if what := snapshot.changed():
             snapshot.restore()
             span = self._runner.locator.first_line(evaluate, snapshot.changed)
             snapshot.restore()
             raise SpecError(GlobalMutation(method.name, f"`{what}`", span=span or method.span))
-        if _verdict(self._again(view, evaluate)) != _verdict(result):
-            raise SpecError(Nondeterminism(method.name, span=method.span))
 
     def _check_reverse_order(
         self, view: PyObject, evaluate: Callable[[], PyObject], result: PyObject
@@ -218,7 +217,9 @@ def _truth(result: PyObject) -> bool:
     """Return the truth of a claim's result.  Raises: `TypeError` if it would always be true."""
     if result is True or result is False:
         return result
-    if callable(result) or hasattr(result, "__next__"):
+    if isinstance(result, CoroutineType):
+        result.close()  # or Python warns that it was never awaited
+    if callable(result) or hasattr(result, "__next__") or hasattr(result, "__await__"):
         message = f"the result is a {type(result).__name__}, not a truth value"
         raise TypeError(message)
     return bool(result)

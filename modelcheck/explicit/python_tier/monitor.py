@@ -13,7 +13,8 @@ from modelcheck.explicit.cpython.error_messages import format_exception
 from modelcheck.explicit.python_tier.choices import MAX_CHOICES, ChoiceLimit
 from modelcheck.explicit.python_tier.errors import EndlessStep
 from modelcheck.lang.order import is_a
-from modelcheck.runtime.control import MAX_ITERATIONS, IterationLimit
+from modelcheck.runtime.control import IterationLimit
+from modelcheck.runtime.limits import MAX_ITERATIONS
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.span import SourceFile, Span

@@ -30,8 +30,9 @@ from modelcheck.explicit.python_tier.instances import GenericInstances, Unfreeza
 from modelcheck.explicit.python_tier.monitor import LIMIT_EXCEPTIONS, Locator, OutputLimiter
 from modelcheck.lang import Disabled
 from modelcheck.lang.intrinsics import current_run
-from modelcheck.runtime.control import MAX_ITERATIONS, IterationLimit
+from modelcheck.runtime.control import IterationLimit
 from modelcheck.runtime.description import SpecDescription
+from modelcheck.runtime.limits import MAX_ITERATIONS
 from modelcheck.runtime.structure import PyObject, UnsupportedObject
 from modelcheck.source.diagnostic import SpecError
 

@@ -12,6 +12,7 @@ from __future__ import annotations
 import ast
 from typing import Final, TypeVar
 
+from modelcheck.frontend.python_tier.effects import EffectAnalysis
 from modelcheck.frontend.syntax.canonical_iteration import INJECTED_GLOBALS, Instrumentation
 from modelcheck.runtime.control import CONSUMER_NAMES, StepControl
 
@@ -43,6 +44,13 @@ def instrument(tree: _N) -> _N:
         if annotation is not None
         for inner in ast.walk(annotation)
     }
+    effects = EffectAnalysis(nodes)
+    pure = {
+        each
+        for each in nodes
+        if isinstance(each, ast.ListComp | ast.SetComp | ast.GeneratorExp)
+        and not effects.has_effect(each, set())
+    }
     unordered: set[ast.expr] = set()
     for node in nodes:
         match node:
@@ -57,8 +65,8 @@ def instrument(tree: _N) -> _N:
                 both = ast.BoolOp(ast.And(), [_hook("tick", test), test])
                 node.test = ast.copy_location(both, test)
             case ast.ListComp() | ast.SetComp() | ast.DictComp() | ast.GeneratorExp():
-                is_unordered = node in unordered or isinstance(node, ast.SetComp | ast.DictComp)
-                hook = "any_order" if is_unordered and not _may_collide(node) else "in_order"
+                is_unordered = node in unordered or isinstance(node, ast.SetComp)
+                hook = "any_order" if is_unordered and node in pure else "in_order"
                 for each in node.generators:
                     each.iter = _ordered(hook, each.iter)
             case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr=name)):
@@ -77,15 +85,6 @@ def instrument(tree: _N) -> _N:
             case _:
                 pass
     return tree
-
-
-def _may_collide(node: ast.expr) -> bool:
-    """Return whether two iterations of a dict comprehension may write the same key."""
-    match node:
-        case ast.DictComp(key=ast.Name(id=key), generators=[ast.comprehension(ast.Name(id=name))]):
-            return key != name
-        case _:
-            return isinstance(node, ast.DictComp)
 
 
 def _ordered(hook: str, iterable: ast.expr) -> ast.expr:

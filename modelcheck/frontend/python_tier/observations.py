@@ -8,10 +8,19 @@ at nesting depth `d` may be observed.  A use that is not known to ignore order s
 from __future__ import annotations
 
 import ast
-from collections import Counter, OrderedDict, defaultdict
+from collections import Counter, OrderedDict
 from collections.abc import Iterable, Sequence
 from typing import Final, TypeAlias
 
+from modelcheck.frontend.python_tier.effects import (
+    COPIES,
+    IGNORE_ARGUMENTS,
+    IGNORE_ORDER,
+    PURE_FUNCTIONS,
+    EffectAnalysis,
+    last_name,
+)
+from modelcheck.frontend.python_tier.identities import compares_identities
 from modelcheck.frontend.syntax.leading_guards import MUTATING_METHODS
 from modelcheck.runtime.description import Observations
 
@@ -23,28 +32,10 @@ _Variable: TypeAlias = tuple[object, str]
 """A scope and a name.  The scope is an outermost `def`, or one of the following."""
 _ATTRIBUTE, _RESULT = "attribute", "result"
 
-_IGNORE_ARGUMENTS: Final = frozenset(
-    {"len", "bool", "int", "abs", "range", "isinstance", "type", "hash", "require", "super"}
-    | {"happened", "possible", "print", "fail"}
-)
-_IGNORE_ORDER: Final = frozenset(
-    {"all", "any", "set", "frozenset", "sorted", "min", "max", "sum", "oneof", "the", "subsets"}
-    | {"Map"}
-)
-_COPIES: Final = frozenset({"old", "deepcopy", "dict", "Counter", "replace"})
-_PURE_FUNCTIONS: Final = frozenset(
-    {"list", "tuple", "zip", "enumerate", "reversed", "str", "divmod", "round", "float"}
-    | {*_IGNORE_ARGUMENTS, *_IGNORE_ORDER, *_COPIES}
-)
 _LOOKUPS: Final = frozenset({"get", "pop", "setdefault", "popleft"})
 _QUERIES: Final = frozenset({"discard", "remove", "clear", "count", "index", "total"})
 _STORES: Final = frozenset({"add", "append", "appendleft", "insert", "extend", "update"})
 _DICT_METHODS: Final = frozenset({*dir(Counter), *dir(OrderedDict)})
-_ENUMERATIONS: Final = frozenset({"Symmetric", "Ordered", "Enum", "IntEnum", "StrEnum"})
-_TRANSPARENT_DECORATORS: Final = frozenset(
-    {"property", "staticmethod", "classmethod", "action", "init", "invariant", "step_invariant"}
-    | {"cover", "final", "constraint", "assume", "temporal", "fair", "refines"}
-)
 
 
 def find_observations(trees: Sequence[ast.Module]) -> Observations:
@@ -52,84 +43,17 @@ def find_observations(trees: Sequence[ast.Module]) -> Observations:
     analysis = _OrderAnalysis(trees)
     analysis.solve()
     masks = {name: mask for (scope, name), mask in analysis.masks.items() if scope == _ATTRIBUTE}
-    return Observations(masks, analysis.is_reflective(), _compares_identities(analysis.nodes))
+    return Observations(masks, analysis.is_reflective(), compares_identities(analysis.nodes))
 
 
-def _compares_identities(nodes: Sequence[ast.AST]) -> bool:
-    """Return whether `id` is called, or `is` compares operands that may be compound objects."""
-    enums = {
-        each.name
-        for each in nodes
-        if isinstance(each, ast.ClassDef) and _ENUMERATIONS & {*map(_last_name, each.bases)}
-    }
-    # A name holds a singleton if each of its bindings is a parameter or a loop over such a class.
-    loops = {
-        each.target
-        for each in nodes
-        if isinstance(each, ast.For | ast.comprehension) and getattr(each.iter, "id", "") in enums
-    }
-    singletons: set[str] = set()
-    others: set[str] = set()
-    for node in nodes:
-        if isinstance(node, ast.arg):
-            (singletons if getattr(node.annotation, "id", "") in enums else others).add(node.arg)
-        elif isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store):
-            (singletons if node in loops else others).add(node.id)
-    singletons -= others
-
-    def is_singleton(node: ast.AST) -> bool:
-        match node:
-            case ast.Attribute(value=ast.Name(id=owner), attr=member):
-                is_named_so = owner[0].isupper() and not owner.isupper() and member.isupper()
-                return owner in enums or is_named_so
-            case ast.Name(id=name):
-                return name in singletons
-            case _:
-                return isinstance(node, ast.Constant) or _last_name(node) == "type"
-
-    return any(isinstance(each, ast.Call) and _last_name(each) == "id" for each in nodes) or any(
-        isinstance(operator, ast.Is | ast.IsNot) and not (is_singleton(a) or is_singleton(b))
-        for each in nodes
-        if isinstance(each, ast.Compare)
-        for a, operator, b in zip(
-            (each.left, *each.comparators), each.ops, each.comparators, strict=False
-        )
-    )
-
-
-def _last_name(node: ast.AST) -> str:
-    """Return `f` for `f`, `m.f` and a call of those."""
-    match node.func if isinstance(node, ast.Call) else node:
-        case ast.Name(id=name) | ast.Attribute(attr=name):
-            return name
-        case _:
-            return ""
-
-
-class _OrderAnalysis:
+class _OrderAnalysis(EffectAnalysis):
     def __init__(self, trees: Sequence[ast.Module]) -> None:
+        super().__init__([node for tree in trees for node in ast.walk(tree)])
         self.trees = trees
-        self.nodes = [node for tree in trees for node in ast.walk(tree)]
         self.masks: dict[_Variable, int] = {}
         self.scope: ast.AST | None = None
         self.scopes: dict[ast.FunctionDef, ast.AST] = {}
         self.function = ""
-        self.functions: defaultdict[str, list[ast.FunctionDef]] = defaultdict(list)
-        self.classes = {each.name for each in self.nodes if isinstance(each, ast.ClassDef)}
-        self.rebound: set[str] = set()
-        """The names that something other than a `def` binds, so that a call of one is unknown."""
-        for node in self.nodes:
-            match node:
-                case ast.FunctionDef(name=name):
-                    self.functions[name].append(node)
-                    if not _TRANSPARENT_DECORATORS.issuperset(map(_last_name, node.decorator_list)):
-                        self.rebound.add(name)
-                case ast.Name(id=name, ctx=ast.Store()) | ast.arg(arg=name):
-                    self.rebound.add(name)
-                case ast.Attribute(attr=name, ctx=ast.Store()) | ast.alias(asname=str(name)):
-                    self.rebound.add(name)
-                case _:
-                    pass
         self.set_holders = {
             each.attr if isinstance(each, ast.Attribute) else each.id
             for node in self.nodes
@@ -234,7 +158,7 @@ class _OrderAnalysis:
                 return self.masks.get((self.scope, name), 0)
             case ast.Attribute(value=owner, attr=name):
                 self.use(owner, 0)
-                is_plain = _last_name(owner) == "self" and name not in self.functions
+                is_plain = last_name(owner) == "self" and name not in self.functions
                 return self.masks.get((_ATTRIBUTE, name), 0) if is_plain else _ALL
             case ast.Subscript(value=container, slice=index) if not isinstance(index, ast.Slice):
                 self.use(container, 0)
@@ -264,10 +188,10 @@ class _OrderAnalysis:
                 self.add((_ATTRIBUTE, name), mask)
                 definitions = self.functions.get(name, ())
                 is_property = all(
-                    "property" in map(_last_name, each.decorator_list) for each in definitions
+                    "property" in map(last_name, each.decorator_list) for each in definitions
                 )
                 self.add((_RESULT, name), mask if is_property else _ALL)
-                is_method = name in _DICT_METHODS and _last_name(owner) != "self"
+                is_method = name in _DICT_METHODS and last_name(owner) != "self"
                 self.use(owner, _ALL if is_method else 0)
             case ast.Subscript(value=container, slice=index):
                 self.use(container, mask if isinstance(index, ast.Slice) else mask << 1)
@@ -332,23 +256,23 @@ class _OrderAnalysis:
             self.use_all(each.ifs, 0)
 
     def use_call(self, call: ast.Call, mask: int) -> None:
-        name, function = _last_name(call), call.func
+        name, function = last_name(call), call.func
         arguments = [*call.args, *(each.value for each in call.keywords)]
         is_defined = name in self.functions
         if is_defined:
             self.use_user_call(call, mask)
         if isinstance(function, ast.Attribute) and name not in {"deepcopy", "replace"}:
-            if _last_name(function.value) == "self" and isinstance(function.value, ast.Name):
+            if last_name(function.value) == "self" and isinstance(function.value, ast.Name):
                 self.use_all(arguments, 0 if is_defined else _ALL)
             else:
                 self.use_method(function.value, name, arguments, mask)
         elif name in self.rebound or name in self.classes or not name:
             self.use_all((function, *arguments), _ALL)
-        elif is_defined and name not in _PURE_FUNCTIONS:
+        elif is_defined and name not in PURE_FUNCTIONS:
             pass
-        elif name in _IGNORE_ARGUMENTS:
+        elif name in IGNORE_ARGUMENTS:
             self.use_all((each for each in arguments if not isinstance(each, ast.JoinedStr)), 0)
-        elif name in _COPIES and len(call.args) == 1:
+        elif name in COPIES and len(call.args) == 1:
             # `dict` of pairs moves the values up one level, and the last of equal keys wins.
             is_pairs = name == "dict" and not isinstance(
                 call.args[0], ast.Attribute | ast.Subscript
@@ -367,11 +291,11 @@ class _OrderAnalysis:
             self.use_all(arguments, _ALL)
 
     def ignores_order(self, call: ast.Call) -> bool:
-        name = _last_name(call)
+        name = last_name(call)
         if name == "Map" and call.args and isinstance(call.args[0], ast.GeneratorExp | ast.Call):
             return False
         return (
-            name in _IGNORE_ORDER
+            name in IGNORE_ORDER
             and len(call.args) == 1
             and not any(each.arg in {"key", "start", None} for each in call.keywords)
             and not (name in {"sorted", "min", "max"} and self.may_yield_sets(call.args[0]))
@@ -382,11 +306,11 @@ class _OrderAnalysis:
     def may_yield_sets(self, iterable: ast.expr) -> bool:
         """Return whether the items may be sets, which `<` orders only partially."""
         if isinstance(iterable, ast.GeneratorExp | ast.ListComp):
-            if isinstance(iterable.elt, ast.Compare) or _last_name(iterable.elt) in {"len", "sum"}:
+            if isinstance(iterable.elt, ast.Compare) or last_name(iterable.elt) in {"len", "sum"}:
                 return False
-        elif _last_name(iterable) != "values":
+        elif last_name(iterable) != "values":
             return False
-        names = set(map(_last_name, ast.walk(iterable)))
+        names = set(map(last_name, ast.walk(iterable)))
         return _mentions_set(iterable) or not names.isdisjoint(self.set_holders)
 
     def use_method(self, owner: ast.expr, name: str, arguments: list[ast.expr], mask: int) -> None:
@@ -407,7 +331,7 @@ class _OrderAnalysis:
 
     def use_user_call(self, call: ast.Call, mask: int) -> None:
         """Pass masks from the parameters of every function of this name to the arguments."""
-        name = _last_name(call)
+        name = last_name(call)
         self.add((_RESULT, name), mask)
         self.use_all((each.value for each in call.keywords), _ALL)
         for definition in self.functions[name]:
@@ -440,38 +364,10 @@ class _OrderAnalysis:
         )
         return len(results) <= 1 and not (is_read_later or self.has_effect(loop, set()))
 
-    def has_effect(self, code: ast.AST, seen: set[str]) -> bool:
-        """Return whether `code` may write to anything but its own variables."""
-        for node in ast.walk(code):
-            match node:
-                case ast.NamedExpr() | ast.Nonlocal() | ast.AugAssign():
-                    return True
-                case ast.Attribute(ctx=context) | ast.Subscript(ctx=context):
-                    if not isinstance(context, ast.Load):
-                        return True
-                case ast.Call() if self.call_has_effect(node, seen):
-                    return True
-                case _:
-                    pass
-        return False
-
-    def call_has_effect(self, call: ast.Call, seen: set[str]) -> bool:
-        name = _last_name(call)
-        if name in MUTATING_METHODS or name in self.rebound:
-            return True
-        if name in self.functions:
-            is_new = name not in seen
-            seen.add(name)
-            return is_new and any(self.has_effect(each, seen) for each in self.functions[name])
-        is_builtin_method = isinstance(call.func, ast.Attribute) and any(
-            hasattr(each, name) for each in (Counter, set, list, str)
-        )
-        return not (name in _PURE_FUNCTIONS or name in self.classes or is_builtin_method)
-
 
 def _mentions_set(node: ast.AST) -> bool:
     return any(
-        isinstance(each, ast.Set | ast.SetComp) or _last_name(each) in {"set", "frozenset"}
+        isinstance(each, ast.Set | ast.SetComp) or last_name(each) in {"set", "frozenset"}
         for each in ast.walk(node)
     )
 
@@ -486,14 +382,14 @@ def _suggests_ties(node: ast.AST) -> bool:
 def _suggests_floats(node: ast.AST) -> bool:
     """Return whether a node may produce a float, whose sums depend on the order."""
     is_literal = isinstance(node, ast.Constant) and isinstance(node.value, float)
-    return is_literal or isinstance(node, ast.Div) or _last_name(node) in {"float", "math"}
+    return is_literal or isinstance(node, ast.Div) or last_name(node) in {"float", "math"}
 
 
 def _has_distinct_keys(node: ast.DictComp) -> bool:
     match node.key, node.generators:
         case ast.Name(id=key), [ast.comprehension(ast.Name(id=name), iterable)]:
-            return key == name and _last_name(iterable) != "values"
+            return key == name and last_name(iterable) != "values"
         case ast.Name(id=key), [ast.comprehension(ast.Tuple([ast.Name(id=name), _]), iterable)]:
-            return key == name and _last_name(iterable) == "items"
+            return key == name and last_name(iterable) == "items"
         case _:
             return False

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from itertools import repeat
 from typing import Final
 
-MAX_ITERATIONS: Final = 1_000_000
+from modelcheck.runtime.limits import MAX_ITERATIONS
 
 COUNTER_NAME: Final = "__iterations__"
 """The global under which the rewritten code finds `iteration_counter`."""

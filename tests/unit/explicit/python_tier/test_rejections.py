@@ -115,6 +115,17 @@ def test_mutating_a_global_is_rejected(top: str, step: str, name: str) -> None:
     assert f"`{name}`" in diagnostic.message
 
 
+def test_a_claim_that_seldom_mutates_a_global_is_rejected_at_its_line() -> None:
+    claim = "@invariant;;def c(self):;;     return self.x != 40 or not LOG.append(1)  # here"
+    text = spec_with("self.x = 0", "self.x = (self.x + 1) % 50", claim, "LOG = []")
+    assert rejection(text).code == "MC402"
+
+
+def test_a_claim_that_returns_a_coroutine_is_an_error() -> None:
+    claim = "async def f(self): return False;;@invariant;;def c(self): return self.f()"
+    assert depths(check(spec_with("self.x = 0", "pass", claim))) == {"evaluation": 0}
+
+
 @pytest.mark.parametrize("role", ["invariant", "step_invariant", "cover", "constraint"])
 def test_a_claim_that_mutates_the_state_is_rejected(role: str) -> None:
     claim = f"@{role};;def c(self):;;     x = self.x;;     x.sort()  # here;;     return True"
@@ -161,6 +172,9 @@ def test_nondeterminism_is_rejected(method: str) -> None:
         "self.x = ''.join(self.s)  # here",
         "self.x = {len(k): k for k in self.s}  # here",
         "for k in self.s:  # here;;     self.x = k",
+        "d = {k: 0 for k in self.s}  # here;; self.x = max(d, key=d.get)",
+        "q = [1, 2];; self.x = {(k, q.pop()) for k in self.s}  # here",
+        "def take(k):;;     self.x = k;;     return True;; any(take(k) for k in self.s)  # here",
     ],
 )
 def test_a_result_that_depends_on_set_order_is_rejected(step: str) -> None:
