@@ -20,6 +20,7 @@ from modelcheck.frontend.errors.checks import (
 )
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.ir.expr import (
+    And,
     Compare,
     Concat,
     Conditional,
@@ -255,6 +256,9 @@ def _check_key_collisions(expr: MapComprehension) -> Iterator[Diagnostic]:
     determined = _determined_by_key(expr.key)
     used = {each.name for each in walk(expr.value) if isinstance(each, Local)}
     targets = {name for each in expr.generators for name in each.targets}
+    if len(targets) == sum(len(each.targets) for each in expr.generators):  # none is shadowed
+        tests = (test for each in expr.generators for test in each.conditions)
+        determined.update(*(_fixed_by(test, targets) for test in tests))
     for each in reversed(expr.generators):
         match each.iterable:  # a destructured variable is determined by its items
             case ListLiteral((Local(unpacked),)) if each.unpack and determined.issuperset(
@@ -274,6 +278,25 @@ def _check_key_collisions(expr: MapComprehension) -> Iterator[Diagnostic]:
         if not set(needed) <= determined:
             yield CollidingKeys(_describe_iterable(each.iterable), span=expr.key.span)
             return
+
+
+def _fixed_by(condition: Expr, targets: set[str]) -> set[str]:
+    """Return the loop variables that `condition` equates with one value for all iterations."""
+    match condition:
+        case And(operands):
+            return set[str]().union(*(_fixed_by(each, targets) for each in operands))
+        case Compare(Relation.EQ, left, right):
+            return {
+                name
+                for variable, value in ((left, right), (right, left))
+                if not any(
+                    isinstance(each, OneOf) or (isinstance(each, Local) and each.name in targets)
+                    for each in walk(value)
+                )
+                for name in _determined_by_key(variable)
+            }
+        case _:
+            return set()
 
 
 def _determined_by_key(key: Expr) -> set[str]:

@@ -58,6 +58,12 @@ class Box:
 class Flagged:
     value: Any = False
 
+@dataclass(frozen=True)
+class Frozen:
+    value: Any
+
+THREE = Frozen(3)
+
 @dataclass
 class Short:
     items: Annotated[list, MaxLen(1)]
@@ -104,6 +110,12 @@ FORMS: Final = {
     "records": (
         "box = Box()\nbox.items.append(self.n)\nbox.owner = 3\nself.r = box.items[0] + box.owner",
         "ps = []\nps.append(Pair(self.n, 'x'))\nself.r = ps[0]._replace(b='y').a",
+    ),
+    "keys": (
+        (
+            "pairs = {(x % 2, x // 2) for x in self.xs}\n"
+            "self.r = sum({b: a + b for a, b in pairs if a == self.n}.values())"
+        ),
     ),
     "values": (
         "self.r = self.n.bit_length() + 4 * (3 * self.n).bit_count() + bin(self.n).count('1')",
@@ -156,6 +168,10 @@ def test_a_form_raises_where_cpython_does(form: str, tmp_path: Path) -> None:
         "self.r = len(''.join('ab'[x % 2] for x in set(self.xs)).split('a')[0])",
         "self.r = int(''.join('ab'[x % 2] for x in set(self.xs)) == 'ab')",
         "self.r = int(Flagged(3).value == Flagged().value)",
+        "self.r = sum({b: a for a, b in {(0, 1), (self.n, 1)} if a == 0 or b == 1}.values())",
+        "self.r = sum({b: a for a, b in {(0, 1), (self.n, 1)} if a == a * b}.values())",
+        "self.r = {0: a for a in {0} if a == 0 for a in set(self.xs)}[0]",
+        "self.r = int(Frozen(True).value == THREE.value)",
         "self.r = len(Short([1, 2]).items)",
     ],
 )

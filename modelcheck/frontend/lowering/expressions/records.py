@@ -14,7 +14,6 @@ from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringE
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.core.type_error_messages import format_type
-from modelcheck.frontend.lowering.inference.type_merging import merge_types
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import raw_annotations
 from modelcheck.frontend.lowering.resolution.constants import to_ir_constant
 from modelcheck.frontend.lowering.resolution.record_classes import find_default_factory
@@ -24,6 +23,8 @@ from modelcheck.frontend.lowering.resolution.type_analysis import (
 )
 from modelcheck.ir.expr import Attribute, Expr, Literal, MakeRecord
 from modelcheck.ir.type_relations.accessors import is_partial_type, union_members
+from modelcheck.ir.type_relations.compatibility import is_assignable
+from modelcheck.ir.type_relations.overlap import is_overlapping
 from modelcheck.ir.types import NEVER, RecordType, Type, is_mutable
 from modelcheck.source.span import Span
 
@@ -79,11 +80,17 @@ def _fit_inferred_field(cls: type, name: str, value: Expr, type_: Type, scope: S
     """Extend a field's type by `value`, or check `value` against it once it is settled."""
     inference = scope.context.inference
     if is_dataclass(cls) or not any(map(is_mutable, union_members(value.type))):
-        merged = merge_types(inference.record_fields.get((cls, name), NEVER), value.type)
-        if merged is not None:
-            inference.observe_record_field(cls, name, merged, value.span)
+        known = inference.record_fields.get((cls, name), NEVER)
+        if is_assignable(known, value.type) or _adds_member(known, value.type):
+            inference.observe_record_field(cls, name, value.type, value.span)
     # A later round has the wider type; going on lets this one see the other fields.
     return value if inference.unsettled else dispatch.check_type(value, type_)
+
+
+def _adds_member(known: Type, new: Type) -> bool:
+    """Return whether `known | new` is a union whose members can be told apart."""
+    added = (each for each in union_members(new) if not is_assignable(each, known))
+    return not any(is_overlapping(a, b) for a in added for b in union_members(known))
 
 
 def check_inferred_fields(context: LoweringContext, span: Span) -> None:

@@ -36,7 +36,7 @@ class Worker(Spec):
         self.waiting.add(j)  # error: MC139
         self.waiting.push(j)  # error: MC139
         self.waiting.apend(j)  # error: MC139
-        self.count = self.count.bit_length()  # error: MC139
+        self.count = self.count.conjugate()  # error: MC139
         self.count = j.next()  # error: MC139
         table = {j: 1}
         table.popitem()  # error: MC139
