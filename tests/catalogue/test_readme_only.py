@@ -29,12 +29,13 @@ SEARCHED: Final = [*EXPECTED] if IS_FULL else Random(0).sample(sorted(EXPECTED),
 
 COMPILED: Final = {
     *("causal_chat", "circuit_breaker", "condvar_queue", "lease_fencing", "payment_retries"),
+    *("hash_ring", "timer_scheduler"),
     *("quorum_store", "raft_votes", "write_skew"),
     *("bakery_tickets", "ring_election", "rwlock_bits", "saga_orders", "sliding_window"),
     *("swim_gossip", "treiber_aba"),
 }
 
-KEEPS_DICT_ORDER: Final = {"hash_ring", "rolling_deploy", "timer_scheduler"}
+KEEPS_DICT_ORDER: Final = {"rolling_deploy"}
 """On the Python tier these have more states, because the independent search ignores that order."""
 
 

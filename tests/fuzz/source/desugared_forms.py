@@ -41,6 +41,8 @@ _EXPRESSIONS: Final = (
     "sum(y - x for x, y in itertools.pairwise(itertools.chain([{a}], [{b}])))",
     "max(itertools.accumulate(itertools.islice([{a}, {b}, 1], 2)))",
     "len(list(itertools.takewhile(lambda x: x > 0, [{a}, {b}])))",
+    "bisect.bisect_left([{a}, 1, {b}], 1)",
+    "sum(heapq.nsmallest({a} % 3, copy.copy([{b}, 1])))",
     "Counter([{a} % 2, {b} % 2]).most_common(1)[0][1]",
 )
 _BLOCKS: Final = (
@@ -53,6 +55,8 @@ _BLOCKS: Final = (
         "{v} += len({t})",
     ),
     ("{t} = [{a}, 1, 2]", "{t}[1:2] = [{b}]", "del {t}[:1]", "{t}.reverse()", "{v} = {t}[-1]"),
+    ("{t} = [{a}, 1]", "heapq.heappush({t}, {b})", "{v} = heapq.heappop({t}) - {t}[0]"),
+    ("{t} = [{a}, 1]", "bisect.insort({t}, {b})", "heapq.heapify({t})", "{v} = {t}[1]"),
     ("{t}, {v} = map(abs, [{a}, {b}])", "{v} += {t}"),
     ("{t} = list({{{a} % 3, {b} % 3}})", "{v} = len({t}) + sum({t})"),
     ("{t} = {{{a} % 2, {b} % 2}}", "{v} = 2", "if len({t}) == 1:", "    {v} = {t}.pop()"),

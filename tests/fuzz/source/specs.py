@@ -12,7 +12,7 @@ HEADER = '''"""A generated spec."""
 
 from __future__ import annotations
 
-import itertools
+import bisect, copy, heapq, itertools
 from collections import Counter, defaultdict, deque, namedtuple
 from enum import Enum
 from typing import Annotated, Final, Literal, NamedTuple

@@ -16,6 +16,7 @@ from modelcheck.frontend.errors.expressions import UnknownField, UnknownName
 from modelcheck.frontend.errors.typing import UnsupportedType, VoidResultUsed
 from modelcheck.frontend.lowering.calls import helper_calls
 from modelcheck.frontend.lowering.calls.closures import lower_closure_call
+from modelcheck.frontend.lowering.calls.library.calls import lower_library_call
 from modelcheck.frontend.lowering.calls.method_calls import lower_method_call
 from modelcheck.frontend.lowering.calls.starred_arguments import (
     expand_starred_arguments,
@@ -51,7 +52,6 @@ from modelcheck.lang.marks import MARK
 
 _STDLIB_HINTS: Final = {
     "random": "write `oneof(options)`, which tries every option",
-    "copy": "write `x.copy()` for a set, dict, list or Counter; immutable values need no copy",
     "typing": "import `Counter` from `collections`",
 }
 """Hints for calls into unsupported standard library modules."""
@@ -181,6 +181,8 @@ def _lower_global_call(node: ast.Call, callee: object, scope: Scope, expected: T
     for primitive, lower in (*INTRINSICS, *BUILTINS):
         if callee is primitive:
             return lower(node, scope, expected)
+    if (result := lower_library_call(callee, node, scope)) is not None:
+        return result
     if (converted := strings.lower_conversion(callee, node, scope)) is not None:
         return converted
     if is_sort_or_enum(callee):

@@ -11,6 +11,7 @@ from modelcheck.frontend.lowering.core.assigned_names import function_locals
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.inference import LocalFacts
 from modelcheck.frontend.lowering.core.iterable_properties import reject_iterator
+from modelcheck.frontend.lowering.core.library_methods import with_method_syntax
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.inference.type_merging import merge_types
 from modelcheck.frontend.lowering.resolution.source_lookup import read_docstring
@@ -87,7 +88,10 @@ def lower_function(
         parameters,
         scope.call_stack[-1:],
     )
-    scope.facts = scope.context.inference.functions.setdefault(key, LocalFacts(definition))
+    known = scope.context.inference.functions
+    if key not in known:
+        known[key] = LocalFacts(with_method_syntax(definition, scope.unit.namespace))
+    scope.facts = known[key]
     definition = scope.facts.definition or definition
     scope.infers_result = result == NEVER
     scope.parameters = frozenset(name for name, _ in parameters)

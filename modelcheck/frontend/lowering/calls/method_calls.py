@@ -8,11 +8,13 @@ from typing import Final
 
 from modelcheck.frontend.errors.calls import MutationInExpression, UnknownMethod
 from modelcheck.frontend.errors.typing import NotNarrowed
+from modelcheck.frontend.lowering.calls.library import ordered_lists
 from modelcheck.frontend.lowering.calls.record_methods import lower_record_method
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import match_arguments
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import NeedsStatement
+from modelcheck.frontend.lowering.core.library_methods import HEAP_POPS
 from modelcheck.frontend.lowering.core.mistakes import lacks_attribute
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.tuples import as_variadic
@@ -42,7 +44,8 @@ from modelcheck.ir.types import (
 )
 from modelcheck.ir.values import is_tuple
 
-_VALUE_RETURNING_METHODS: Final = frozenset({"pop", "popleft", "setdefault"})
+POPPING_METHODS: Final = frozenset({"pop", "popleft", "popitem", *HEAP_POPS})
+_VALUE_RETURNING_METHODS: Final = frozenset({*POPPING_METHODS, "setdefault"})
 
 
 def lower_method_call(
@@ -123,7 +126,9 @@ def mutating_method_names(type_: Type) -> tuple[str, ...]:
 
 
 def _mutating_list_methods(type_: ListType) -> MethodTable[ListType]:
-    return deques.MUTATING_METHODS if type_.kind is ListKind.DEQUE else lists.MUTATING_METHODS
+    if type_.kind is ListKind.DEQUE:
+        return deques.MUTATING_METHODS
+    return {**lists.MUTATING_METHODS, **ordered_lists.MUTATING_METHODS}
 
 
 def _pure_list_methods(type_: ListType) -> MethodTable[ListType]:
@@ -152,12 +157,15 @@ def unknown_method_error(type_: Type, function: ast.Attribute, scope: Scope) -> 
             NotNarrowed(format_type(type_), member, span=scope.span(function.value))
         )
     methods = [*_pure_method_names(type_), *mutating_method_names(type_)]
+    methods = [each for each in methods if each.isidentifier()]
     hint = _METHOD_HINTS.get((collection_name(type_), function.attr))
     if hint is None:
         hint = spelling_hint(function.attr, methods)
         if not hint.startswith("did you"):
             hint = f"it has {', '.join(methods)}" if methods else "it has no methods"
-    is_mistake = lacks_attribute(type_, function.attr, scope.context.classes)
+    is_mistake = "." not in function.attr and lacks_attribute(
+        type_, function.attr, scope.context.classes
+    )
     return LoweringError(
         UnknownMethod(
             format_type_with_article(type_), function.attr, hint, span=span, is_mistake=is_mistake

@@ -97,7 +97,7 @@ class Scope:
     def attribute_span(self, node: ast.Attribute) -> Span:
         """Return the span of the name after the dot."""
         node_span = self.unit.span(node)
-        start = node_span.end_column - len(node.attr)
+        start = max(1, node_span.end_column - len(node.attr))
         return Span(
             node_span.path, node_span.end_line, start, node_span.end_line, node_span.end_column
         )

@@ -16,6 +16,7 @@ from typing import Final, TypeAlias
 
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.library_methods import INSERTIONS
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.type_error_messages import redefinition_error
 from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterable
@@ -38,7 +39,7 @@ from modelcheck.ir.types import (
 
 _Refinement: TypeAlias = Callable[[Type], Type]
 
-_INSERTING_METHODS: Final = frozenset({"add", "append", "appendleft", "insert"})
+_INSERTING_METHODS: Final = frozenset({"add", "append", "appendleft", "insert", *INSERTIONS})
 _EXTENDING_METHODS: Final = frozenset({"extend", "extendleft", "update"})
 
 

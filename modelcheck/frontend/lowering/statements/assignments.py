@@ -14,7 +14,10 @@ from modelcheck.frontend.lowering.calls.call_expressions import (
     check_returns_value,
     lower_call_allowing_effects,
 )
-from modelcheck.frontend.lowering.calls.method_calls import mutation_in_expression_error
+from modelcheck.frontend.lowering.calls.method_calls import (
+    POPPING_METHODS,
+    mutation_in_expression_error,
+)
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.access_paths import read_place
 from modelcheck.frontend.lowering.core.builders import as_list
@@ -51,6 +54,7 @@ from modelcheck.frontend.lowering.statements.mutating_calls import (
     lower_mutation,
     lower_pop,
 )
+from modelcheck.frontend.syntax.leading_guards import names_in
 from modelcheck.ir.expr import (
     Attribute,
     Call,
@@ -205,14 +209,15 @@ def _lower_pop_assignment(
     function = value.func
     if isinstance(function, ast.Attribute) and function.attr == "setdefault":
         return _lower_setdefault_assignment(target, value, function, scope, node)
-    if not (isinstance(function, ast.Attribute) and function.attr in {"pop", "popleft"}):
+    if not (isinstance(function, ast.Attribute) and function.attr in POPPING_METHODS):
         raise mutation_in_expression_error(value, scope)
     prelude, popped, removal = lower_pop(value, function, scope)
     place = _resolve_target(target, popped, scope)
     invalidate_mutated([removal], scope)
-    if isinstance(place, LocalPlace):
+    if isinstance(place, LocalPlace) and place.name not in names_in(value):
         narrow_after_assignment(place, popped, scope)
         return [*prelude, Assign(place, popped, span=scope.span(node)), removal]
+    narrow_after_assignment(place, popped, scope)
     name = fresh_local_name("popped", scope)
     type_ = erase_bounds(popped.type)
     scope.declare(name, type_)

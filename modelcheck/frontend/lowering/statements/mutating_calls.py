@@ -7,6 +7,7 @@ from typing import Final
 
 from modelcheck.frontend.errors.statements import InvalidAssignmentTarget
 from modelcheck.frontend.errors.typing import NotNarrowed
+from modelcheck.frontend.lowering.calls.library.ordered_lists import lower_popped_item
 from modelcheck.frontend.lowering.calls.method_calls import (
     lower_mutating_method,
     mutating_method_names,
@@ -19,6 +20,7 @@ from modelcheck.frontend.lowering.core.builders import default_value
 from modelcheck.frontend.lowering.core.checked_narrowing import narrow_operand
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import NeedsStatement, is_nondeterministic
+from modelcheck.frontend.lowering.core.library_methods import HEAP_POPS
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.expressions.lvalues import (
     fresh_local_name,
@@ -162,6 +164,8 @@ def lower_pop(
                 popped = GetOr(current, key, default_value(factory, value, span), value, span=span)
             else:
                 popped = Lookup(current, key, value, span=span)
+        case ListType() if function.attr in HEAP_POPS:
+            popped = lower_popped_item(function.attr, current, current.type, node, scope)
         case ListType(element=element):
             arguments, _ = match_arguments(node, scope, "items.pop(index)", min_args=0, max_args=1)
             popped = Index(current, lower_pop_index(node, scope), element, span=span)

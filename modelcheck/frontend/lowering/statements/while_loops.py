@@ -23,6 +23,7 @@ from modelcheck.frontend.errors.statements import LoopElse
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.assigned_names import block_locals
 from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.library_methods import INSERTIONS
 from modelcheck.frontend.lowering.expressions.lvalues import fresh_local_name
 from modelcheck.frontend.lowering.statements.control_flow import (
     lower_for,
@@ -53,7 +54,9 @@ _SWAPPED_RELATION: Final[dict[type[ast.cmpop], type[ast.cmpop]]] = {
 }
 
 
-_GROWING_METHODS: Final = frozenset({"add", "append", "appendleft", "extend", "insert", "update"})
+_GROWING_METHODS: Final = frozenset(
+    {"add", "append", "appendleft", "extend", "insert", "update", *INSERTIONS}
+)
 
 _DEFAULT_LIMIT: Final = 64
 """The iteration limit of a loop without an estimate.  Solvers unroll this many iterations."""
@@ -118,7 +121,10 @@ def _shrinking_size(node: ast.While, scope: Scope) -> ast.expr | None:
         match each:
             case (
                 ast.Call(
-                    func=ast.Attribute(value=place, attr="pop" | "popleft" | "remove" | "discard")
+                    func=ast.Attribute(
+                        value=place,
+                        attr="pop" | "popleft" | "popitem" | "remove" | "discard" | "heapq.heappop",
+                    )
                 )
                 | ast.Subscript(value=place, ctx=ast.Del())
             ) if ast.unparse(place) in tested and not _has_varying_key(place, node, scope):

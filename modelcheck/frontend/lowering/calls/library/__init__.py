@@ -1,0 +1,1 @@
+"""Lower calls into the standard library: `heapq`, `bisect`, `copy` and `math`."""
