@@ -54,6 +54,7 @@ from modelcheck.frontend.lowering.core.access_paths import (
     writes,
 )
 from modelcheck.frontend.lowering.core.effects import root_place
+from modelcheck.frontend.lowering.core.library_methods import DEEP_COPY
 from modelcheck.ir.expr import Call, Expr, FieldRead, Items, Keys, Local
 from modelcheck.ir.module import Module
 from modelcheck.ir.stmt import (
@@ -431,6 +432,8 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
 
         Inside an expression, a callee that mutates an argument through an alias is reported.
         """
+        if call.function.name == DEEP_COPY:
+            self._require_unshared_parts(arguments[0], call.span)
         outer = self.frame
         self.frame = (*outer, id(call))
         names = (self._local_root(parameter.name) for parameter in call.function.parameters)
@@ -458,6 +461,14 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
             if root != _RESULT and root.frame[:inner] != (*outer, id(call))
         }
         return caller_state, result
+
+    def _require_unshared_parts(self, shape: Shape, span: Span) -> None:
+        """Treat the operand of a deep copy as mutated: CPython's copy would keep any sharing."""
+        if any(each.repeated for each in mark_repeats_across_levels(shape)):
+            self.diagnostics.append(SharedEntries("the original", span=span))
+        for region in _all_regions(shape[1:]):
+            owner = region.owner.replace("old(self)", "self")
+            self.mutations.setdefault(owner, {}).setdefault(region.level, span)
 
     def _check_lazy_argument(self, statement: Assign, state: AliasState) -> None:
         """Report a generator that reads the collection which a method adds its items to."""

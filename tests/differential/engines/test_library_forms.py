@@ -144,6 +144,7 @@ def test_a_form_raises_where_cpython_does(form: str, tmp_path: Path) -> None:
         "heappush = 1\nheappush(self.xs, 1)",
         "for x in self.xs:\n    heappush(self.xs, x)",
         "self.r = heapq.heappushpop(self.xs, oneof([0, 1]))",
+        "c = copy.deepcopy(self.rows)\nc[0].pop()\nself.rows = self.rows[:1] + self.rows[:1]",
         "row = [1]\nrows = copy.deepcopy([row, row])\nrows[0].pop()\nself.xs = rows[1]",
     ],
 )

@@ -16,6 +16,8 @@ from typing import Final
 
 from modelcheck.frontend.syntax.traversal import walk
 
+DEEP_COPY: Final = "copy.deepcopy"
+"""The name of the generated helper, by which the alias analysis knows it."""
 HEAP_POPS: Final = ("heapq.heappop", "heapq.heapreplace", "heapq.heappushpop")
 INSERTIONS: Final = (
     *("heapq.heappush", "heapq.heapreplace", "heapq.heappushpop"),

@@ -8,25 +8,26 @@ from typing import Final
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import (
     match_arguments,
-    require_deterministic,
     signature_error,
 )
 from modelcheck.frontend.lowering.core.builders import bind
 from modelcheck.frontend.lowering.core.effects import is_mutable_inside
+from modelcheck.frontend.lowering.core.library_methods import DEEP_COPY
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.ir.expr import (
     Attribute,
+    Call,
     Convert,
     Expr,
-    FieldRead,
-    Index,
     Keys,
     ListComprehension,
+    Local,
     Lookup,
     MakeRecord,
     MapComprehension,
-    Narrow,
 )
+from modelcheck.ir.stmt import Function, Parameter, Return
+from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.types import BagType, IterableType, ListType, MapType, RecordType, SetType
 
 _COPY_HOOKS: Final = ("__copy__", "__deepcopy__", "__reduce", "__getstate__", "__setstate__")
@@ -37,25 +38,21 @@ def lower_copy(node: ast.Call, scope: Scope, *, is_deep: bool) -> Expr:
 
     Raises: `LoweringError` (MC159) for other values, and if a class may customise copying.
     """
-    usage = f"{ast.unparse(node.func)}(self.field), with a collection or a dataclass"
+    usage = f"{ast.unparse(node.func)}(x), with a collection or a dataclass"
     (operand,), _ = match_arguments(node, scope, usage, min_args=1)
-    value = require_deterministic(dispatch.lower_expr(operand, scope), node, scope)
+    value = dispatch.lower_expr(operand, scope)
     loaded = scope.context.loaded
     sources = (loaded.source, *(each.source for each in loaded.imported.values()))
     has_hooks = any(hook in each.text for each in sources for hook in _COPY_HOOKS)
-    result = None if has_hooks else _copy(value, 0, is_deep=is_deep)
-    # A deep copy keeps the sharing among the parts of its operand.  Those of a field share nothing.
-    if result is None or not (_is_in_state(value) or result == _copy(value, 0, is_deep=False)):
+    span, type_ = value.span, erase_bounds(value.type)
+    original = Local("original", type_, span=span)
+    copied = None if has_hooks else _copy(original, 0, is_deep=is_deep)
+    if copied is None:
         raise signature_error(node, scope, usage)
-    return result
-
-
-def _is_in_state(value: Expr) -> bool:
-    match value:
-        case Lookup(operand) | Index(operand) | Attribute(operand) | Narrow(operand):
-            return _is_in_state(operand)
-        case _:
-            return isinstance(value, FieldRead)
+    parameters = (Parameter(original.name, type_, span=span),)
+    body = (Return(copied, span=span),)
+    function = Function(DEEP_COPY if is_deep else "copy.copy", parameters, body, type_, span=span)
+    return Call(function, (value,), False, type_, span=scope.span(node))
 
 
 def _copy(value: Expr, depth: int, *, is_deep: bool) -> Expr | None:
