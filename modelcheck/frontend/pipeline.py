@@ -13,6 +13,7 @@ from modelcheck.frontend.loader.abstract_spec import check_parameters_match, loa
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.lowering.core.component_instances import Instance
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, Visitors
+from modelcheck.frontend.lowering.core.dict_shapes import DictShapes, find_dict_shapes
 from modelcheck.frontend.lowering.core.inference import Inference
 from modelcheck.frontend.lowering.declarations.decorated_methods import PyDomain
 from modelcheck.frontend.lowering.declarations.parameter_usage import analyse_parameter_usage
@@ -48,7 +49,7 @@ from modelcheck.ir.types import Type
 from modelcheck.lang import Spec
 from modelcheck.lang.components import Wiring
 from modelcheck.lang.marks import Mark, Role
-from modelcheck.source.diagnostic import Diagnostic, SpecError
+from modelcheck.source.diagnostic import Diagnostic, NotCompilable, SpecError
 from modelcheck.source.span import SourceFile, Span
 
 if TYPE_CHECKING:
@@ -90,7 +91,37 @@ def lower(
     skipped.  `field_types` replaces the declared types of some fields.
     Raises: `SpecError` with all diagnostics; `ConfigError` if there is no such class.
     """
-    cls, inference = loaded.get_spec(name).cls, Inference()
+    errors: list[SpecError] = []
+    shapes: DictShapes | None = find_dict_shapes(loaded)
+    while shapes is not None:
+        inference = Inference(shapes=shapes)
+        try:
+            return _lower_to_fixpoint(loaded, name, inference, field_types, is_refined=is_refined)
+        except SpecError as error:
+            errors.append(_as_notes(error) if shapes.classes else error)
+        shapes = shapes.next_attempt(inference.record_fields)
+    raise min(errors, key=lambda each: len(each.diagnostics))
+
+
+def _as_notes(error: SpecError) -> SpecError:
+    """Return `error` without certain mistakes: a dict can do more than the record for it."""
+    return SpecError(
+        *(
+            replace(each, is_mistake=False) if isinstance(each, NotCompilable) else each
+            for each in error.diagnostics
+        )
+    )
+
+
+def _lower_to_fixpoint(
+    loaded: LoadedFile,
+    name: str,
+    inference: Inference,
+    field_types: Mapping[str, Type] | None,
+    *,
+    is_refined: bool,
+) -> LoadedSpec:
+    cls = loaded.get_spec(name).cls
     visitors = Visitors(lower_expression, lower_block)
     while True:
         context = LoweringContext(

@@ -12,7 +12,7 @@ from operator import lt
 from types import MappingProxyType
 from typing import Final, TypeAlias
 
-from modelcheck.ir.values import Value, format_value, is_tuple, tuple_name
+from modelcheck.ir.values import Value, format_value, is_dict_name, is_tuple, tuple_name
 
 NOT_IN_DIGEST: Final = MappingProxyType({"digest": False})
 """Metadata of an attribute on which no back end depends."""
@@ -86,7 +86,7 @@ class SortType:
 
 @dataclass(frozen=True, slots=True)
 class RecordType:
-    """A `NamedTuple`, a tuple or a dataclass."""
+    """A `NamedTuple`, a tuple, a class, or a dict with fixed keys."""
 
     name: str
     fields: tuple[tuple[str, Type], ...]
@@ -96,6 +96,10 @@ class RecordType:
     """Whether `<` compares the fields."""
     mutable: bool = field(default=False, kw_only=True, compare=False, repr=False)
     """True for a dataclass that is not frozen or has mutable fields; back ends ignore it."""
+    by_identity: bool = field(default=False, kw_only=True, compare=False, repr=False)
+    """True for a plain class, whose instances compiled code never compares."""
+    special_methods: tuple[str, ...] = field(default=(), kw_only=True, compare=False, repr=False)
+    """The class's own `__len__` and the like, which the front end turns into calls."""
 
     def field_type(self, name: str) -> Type | None:
         """Return the type of the field `name`, or `None` if there is no such field."""
@@ -226,6 +230,11 @@ def is_text(type_: Type) -> bool:
     return isinstance(type_, ListType) and type_.kind is ListKind.STR
 
 
+def is_dict_record(type_: Type) -> bool:
+    """Return whether the type is a dict with fixed keys."""
+    return isinstance(type_, RecordType) and is_dict_name(type_.name)
+
+
 def is_mutable(type_: Type) -> bool:
     """Return whether values of the type are mutable in CPython."""
     match type_:
@@ -254,6 +263,8 @@ def show_type(type_: Type) -> str:
             return "None"
         case RecordType(name, fields) if is_tuple(name):
             return f"tuple[{', '.join(show_type(each) for _, each in fields)}]"
+        case RecordType(name, fields) if is_dict_name(name):
+            return f"dict with keys {{{', '.join(key for key, _ in fields)}}}"
         case StrType(members=members, is_literal=True):
             return f"Literal[{', '.join(map(format_value, members))}]"
         case EnumType(name) | SortType(name) | RecordType(name):

@@ -47,6 +47,16 @@ def is_tuple(type_name: str) -> bool:
     return type_name.startswith("(")
 
 
+def dict_record_name(keys: Iterable[str]) -> str:
+    """Return the synthetic record name for dicts with these keys, in order."""
+    return f"dict__{'_'.join(keys)}"
+
+
+def is_dict_name(type_name: str) -> bool:
+    """Return whether a record's type name is that of a dict with fixed keys."""
+    return type_name.startswith("dict__")
+
+
 def format_selector(name: str) -> str:
     """Format the selector of a record field or tuple item: `.voter` or `[0]`."""
     return f"[{name}]" if name.isdecimal() else f".{name}"
@@ -192,6 +202,8 @@ def format_value(value: Value) -> str:
             return string_literal("".join(value))
         case Atom(_, name, _):
             return name
+        case Record(type_name, names, values) if is_dict_name(type_name):
+            return format_value(MapValue(zip(names, values, strict=True)))
         case Record(type_name, _, values):
             name = "" if is_tuple(type_name) else type_name
             return f"{name}({', '.join(map(format_value, values))})"

@@ -19,9 +19,13 @@ from modelcheck.explicit.cpython.state_proxies import (
     make_proxy_class,
     repr_attributes,
 )
-from modelcheck.explicit.cpython.value_conversion import PyObject, to_object, to_value
+from modelcheck.explicit.cpython.value_conversion import (
+    PyObject,
+    to_declared_value,
+    to_object,
+    to_value,
+)
 from modelcheck.explicit.cpython.value_interning import TypeMismatch
-from modelcheck.ir.tuple_values import as_declared
 from modelcheck.lang import Disabled
 from modelcheck.lang.defaults import assign_defaults
 from modelcheck.lang.intrinsics import OutsideRunError, current_run
@@ -137,7 +141,7 @@ class InstanceFactory:
         """Return an instance's fields without checking bounds; `None` if one is not a value."""
         try:
             return tuple(
-                as_declared(to_value(attrgetter(each.name)(instance)), each.type)
+                to_declared_value(attrgetter(each.name)(instance), each.type)
                 for each in self._fields
             )
         except (AttributeError, TypeError):

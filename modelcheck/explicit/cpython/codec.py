@@ -16,12 +16,12 @@ from modelcheck.explicit.cpython import value_interning
 from modelcheck.explicit.cpython.value_conversion import (
     PyObject,
     StoredText,
+    build_record,
     format_object,
+    to_declared_value,
     to_object,
-    to_value,
 )
 from modelcheck.explicit.cpython.value_interning import Freezer, Frozen, TypeMismatch
-from modelcheck.ir.tuple_values import as_declared
 from modelcheck.ir.types import (
     BagType,
     BoolType,
@@ -38,6 +38,7 @@ from modelcheck.ir.types import (
     StrType,
     Type,
     UnionType,
+    is_dict_record,
     show_type,
 )
 from modelcheck.ir.values import is_tuple
@@ -161,9 +162,10 @@ class Codecs:
                 cls, parts = self.classes[name], {each: self.for_type(t) for each, t in fields}
                 freezers = {each: codec.freeze for each, codec in parts.items()}
                 freeze = value_interning.mutable_record_freezer(cls, freezers, type_)
-                return Codec(
-                    (cls,), is_mutable=True, freeze=freeze, thaw=_record_thawer(cls, parts)
-                )
+                thaw = _record_thawer(cls, parts)
+                if is_dict_record(type_):
+                    cls, freeze = dict, value_interning.dict_record_freezer(freezers, type_)
+                return Codec((cls,), is_mutable=True, freeze=freeze, thaw=thaw)
             case UnionType(members):
                 return self._build_union_codec(type_, tuple(map(self.for_type, members)))
             case _:
@@ -184,7 +186,7 @@ class Codecs:
 def describe_type_error(error: TypeMismatch, obj: PyObject, type_: Type, place: str) -> str:
     """Describe the part of `obj`, named `place`, for which `freeze` raised `error`."""
     try:
-        violation = bounds_violation(as_declared(to_value(obj), type_), type_, place)
+        violation = bounds_violation(to_declared_value(obj, type_), type_, place)
     except TypeError:
         violation = None
     class_name, text = type(error.obj).__name__, format_object(error.obj)
@@ -244,7 +246,8 @@ def _record_thawer(cls: type, parts: Mapping[str, Codec]) -> Thaw:
     thawers = [(name, codec.thaw) for name, codec in parts.items()]
 
     def thaw_value(frozen: PyObject) -> PyObject:
-        return cls(**{name: thaw(part) for (name, thaw), part in zip(thawers, frozen, strict=True)})
+        pairs = zip(thawers, frozen, strict=True)
+        return build_record(cls, {name: thaw(part) for (name, thaw), part in pairs})
 
     return thaw_value
 

@@ -9,9 +9,17 @@ from typing import TypeAlias
 
 from modelcheck.explicit.cpython.codec import Codecs
 from modelcheck.explicit.cpython.loaded_spec import Domain, Program
-from modelcheck.explicit.cpython.value_conversion import PyObject, to_object, to_value
+from modelcheck.explicit.cpython.value_conversion import (
+    PyObject,
+    is_record_of,
+    to_declared_value,
+    to_object,
+    to_value,
+)
 from modelcheck.ir.stmt import Function, Parameter
+from modelcheck.ir.type_relations.accessors import dict_shapes
 from modelcheck.ir.types import EnumType, SortType, StrType, Type
+from modelcheck.ir.values import sorted_canonically
 from modelcheck.lang.order import class_of, place_of
 from modelcheck.semantics.interpreter.domains import enumerate_type
 from modelcheck.semantics.trace import Binding
@@ -116,7 +124,19 @@ def _dynamic_domain(
             values = sorted_cache[container] = sorted(accepted, key=place_of)
         return values
 
-    return sorted_members
+    def sorted_dicts(instance: PyObject, prefix: Arguments) -> list[PyObject] | DomainError:
+        try:
+            container = list(domain(instance, *prefix))
+        except MemoryError:
+            raise
+        except Exception as error:  # noqa: BLE001  # user code may raise anything
+            return DomainError(domain, prefix, error)
+        accepted = (e for e in container if any(is_record_of(e, shape) for shape in shapes))
+        values = sorted_canonically({to_declared_value(each, parameter.type) for each in accepted})
+        return [to_object(each, parameter.type, classes) for each in values]
+
+    shapes = dict_shapes(parameter.type)
+    return sorted_dicts if shapes else sorted_members
 
 
 def _enumerate_objects(type_: Type, classes: Mapping[str, type]) -> list[PyObject]:

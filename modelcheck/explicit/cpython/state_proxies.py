@@ -11,7 +11,11 @@ from dataclasses import dataclass, field
 from operator import attrgetter
 
 from modelcheck.explicit.cpython.codec import Codec
-from modelcheck.explicit.cpython.value_conversion import PyObject, format_object, to_value
+from modelcheck.explicit.cpython.value_conversion import (
+    PyObject,
+    format_object,
+    to_declared_value,
+)
 from modelcheck.explicit.cpython.value_interning import Frozen
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import Value
@@ -55,7 +59,8 @@ class InternTable:
     def value(self, value_id: int) -> Value:
         """Return the value with this id."""
         if value_id not in self._decoded:
-            self._decoded[value_id] = to_value(self.codec.thaw(self.values[value_id]))
+            thawed = self.codec.thaw(self.values[value_id])
+            self._decoded[value_id] = to_declared_value(thawed, self.type)
         return self._decoded[value_id]
 
 

@@ -21,9 +21,8 @@ from modelcheck.explicit.cpython.parameter_domains import (
     DomainError,
     binding_enumerator,
 )
-from modelcheck.explicit.cpython.value_conversion import PyObject, to_value
+from modelcheck.explicit.cpython.value_conversion import PyObject, to_declared_value, to_value
 from modelcheck.explicit.model import INIT_ACTION, StepError
-from modelcheck.ir.tuple_values import as_declared
 from modelcheck.ir.values import Value
 from modelcheck.lang import Disabled
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Binding, State, Step
@@ -225,7 +224,7 @@ class TransitionSystem:
         """Pair the arguments, as values, with the names of the leading parameters."""
         pairs = zip(parameters, arguments, strict=False)
         return tuple(
-            (each.name, as_declared(to_value(argument), each.type)) for each, argument in pairs
+            (each.name, to_declared_value(argument, each.type)) for each, argument in pairs
         )
 
 

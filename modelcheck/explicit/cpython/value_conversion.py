@@ -8,6 +8,8 @@ from enum import Enum
 from functools import partial
 from typing import Any, TypeAlias
 
+from modelcheck.ir.tuple_values import as_declared
+from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.types import (
     BagType,
     BoolType,
@@ -23,6 +25,8 @@ from modelcheck.ir.types import (
     StrType,
     Type,
     UnionType,
+    is_dict_record,
+    is_mutable,
     show_type,
 )
 from modelcheck.ir.values import (
@@ -96,6 +100,44 @@ def _container_to_value(obj: PyObject) -> Value:
     raise TypeError(message)
 
 
+def to_declared_value(obj: PyObject, type_: Type) -> Value:
+    """Like `to_value`, for an object whose representation depends on its type."""
+    for member in union_members(type_):
+        match member:
+            case RecordType(name, fields, mutable=True) if is_record_of(obj, member):
+                parts = obj if is_dict_record(member) else {k: getattr(obj, k) for k, _ in fields}
+                values = tuple(to_declared_value(parts[key], each) for key, each in fields)
+                return Record(name, tuple(key for key, _ in fields), values)
+            case ListType(element) if is_mutable(member) and is_a(obj, (list, deque)):
+                return tuple(to_declared_value(each, element) for each in obj)
+            case MapType(key, item) if class_of(obj) in {dict, defaultdict}:
+                return MapValue(
+                    (to_declared_value(k, key), to_declared_value(v, item)) for k, v in obj.items()
+                )
+            case _:
+                pass
+    return as_declared(to_value(obj), type_)
+
+
+def is_record_of(obj: PyObject, type_: RecordType) -> bool:
+    """Return whether an object has the class, or the keys, of a record type."""
+    if is_dict_record(type_):
+        return class_of(obj) is dict and obj.keys() == dict(type_.fields).keys()
+    return class_of(obj).__name__ == type_.name
+
+
+def build_record(cls: type, fields: dict[str, PyObject]) -> PyObject:
+    """Return an instance of a record's class, without running a plain class's `__init__`."""
+    if issubclass(cls, dict):
+        return fields
+    if issubclass(cls, tuple) or field_names(cls) is not None:
+        return cls(**fields)
+    instance = object.__new__(cls)
+    for name, value in fields.items():
+        setattr(instance, name, value)
+    return instance
+
+
 def format_object(obj: PyObject) -> str:
     """Format an object as a value, or by its class if it is not a value."""
     try:
@@ -120,7 +162,7 @@ def to_object(value: Value, type_: Type, classes: Mapping[str, type]) -> PyObjec
             pairs = zip(values, fields, strict=True)
             parts = tuple(to_object(part, each, classes) for part, (_, each) in pairs)
             named = zip((field for field, _ in fields), parts, strict=True)
-            return parts if is_tuple(name) else classes[name](**dict(named))
+            return parts if is_tuple(name) else build_record(classes[name], dict(named))
         case ListType(kind=ListKind.STR), tuple():
             return StoredText("".join(map(str, value)))
         case UnionType(options), _:

@@ -11,7 +11,8 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, TypeAlias
 
 from modelcheck.explicit.cpython.value_conversion import PyObject, StoredText
-from modelcheck.ir.types import Type
+from modelcheck.ir.type_relations.accessors import union_members
+from modelcheck.ir.types import RecordType, Type, is_dict_record
 from modelcheck.lang import Map
 from modelcheck.lang.order import class_of, field_names, place_of
 from modelcheck.lang.values import VariadicTuple
@@ -100,6 +101,18 @@ def mutable_record_freezer(cls: type, parts: Mapping[str, Freezer], type_: Type)
         if class_of(obj) is not cls:
             raise TypeMismatch(obj, type_)
         return tuple([freeze_part(getattr(obj, name)) for name, freeze_part in fields])
+
+    return freeze
+
+
+def dict_record_freezer(parts: Mapping[str, Freezer], type_: Type) -> Freezer:
+    """Return a freezer from a dict with the keys of `parts` to the tuple of its frozen values."""
+    fields = tuple(parts.items())
+
+    def freeze(obj: PyObject) -> Frozen:
+        if class_of(obj) is not dict or obj.keys() != parts.keys():
+            raise TypeMismatch(obj, type_)
+        return tuple([freeze_part(obj[name]) for name, freeze_part in fields])
 
     return freeze
 
@@ -259,9 +272,15 @@ UnionMember: TypeAlias = tuple[tuple[type, ...], Freezer]
 def union_freezer(members: Sequence[UnionMember], type_: Type) -> Freezer:
     """Return a freezer from a union to the pair of its member's index and frozen value."""
     by_class = _members_by_class(members)
+    by_keys = {
+        frozenset(dict(option.fields)): (index, members[index][1])
+        for index, option in enumerate(union_members(type_))
+        if isinstance(option, RecordType) and is_dict_record(option)
+    }
 
     def freeze(obj: PyObject) -> Frozen:
-        member = by_class.get(class_of(obj))
+        is_shape = by_keys and class_of(obj) is dict
+        member = by_keys.get(frozenset(obj)) if is_shape else by_class.get(class_of(obj))
         if member is None:
             raise TypeMismatch(obj, type_)
         index, freeze_member = member

@@ -9,6 +9,7 @@ from modelcheck.frontend.checks.call_graph import CallGraph
 from modelcheck.frontend.checks.counter_zero_entries import find_zero_counts
 from modelcheck.frontend.checks.definite_assignment import check_definite_assignment
 from modelcheck.frontend.checks.ghost_taint import check_ghost_flow
+from modelcheck.frontend.checks.identity import check_identity
 from modelcheck.frontend.checks.iteration_order import check_order_independence
 from modelcheck.frontend.checks.loop_commutativity import find_symmetry_breaks
 from modelcheck.frontend.checks.parameter_binding_limit import check_binding_limit
@@ -50,6 +51,7 @@ def run_checks(module: Typed) -> tuple[Diagnostic, ...]:
         *check_ghost_flow(module),
         *find_zero_counts(module),
         *check_type_overlap(module, call_graph),
+        *check_identity(module, call_graph),
         *aliasing,
     )
     ordered = sorted(diagnostics, key=lambda each: (each.span, each.code, each.message))

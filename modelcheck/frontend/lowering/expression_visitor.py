@@ -33,12 +33,14 @@ from modelcheck.frontend.lowering.expressions.collection_literals import (
     lower_collection_literal,
 )
 from modelcheck.frontend.lowering.expressions.comprehensions import lower_comprehension
+from modelcheck.frontend.lowering.expressions.dict_records import lower_dict_display
 from modelcheck.frontend.lowering.expressions.member_access import lower_attribute, lower_subscript
 from modelcheck.frontend.lowering.expressions.operators import (
     lower_binary,
     lower_compare,
     lower_negation,
 )
+from modelcheck.frontend.lowering.expressions.records import RecordDisplay, lower_record_display
 from modelcheck.frontend.lowering.resolution.name_resolution import lower_name
 from modelcheck.ir.expr import Conditional, Expr, Literal, Not
 from modelcheck.ir.type_relations.joins import assignable_join
@@ -85,6 +87,10 @@ def _lower_node(node: ast.expr, scope: Scope, expected: Type | None) -> Expr:
             return lower_compare(node, scope)
         case ast.IfExp(test=test, body=body, orelse=orelse):
             return _lower_conditional(node, test, body, orelse, scope, expected)
+        case RecordDisplay():
+            return lower_record_display(node, scope)
+        case ast.Dict() if (record := lower_dict_display(node, scope, expected)) is not None:
+            return record
         case ast.Call():
             return lower_call(node, scope, expected)
         case ast.Set() | ast.List() | ast.Dict() | ast.Tuple() if (

@@ -15,12 +15,20 @@ from modelcheck.ir.types import (
     TupleType,
     Type,
     UnionType,
+    is_dict_record,
 )
 
 
 def union_members(type_: Type) -> tuple[Type, ...]:
     """Return the members of a union; any other type is its own sole member."""
     return type_.options if isinstance(type_, UnionType) else (type_,)
+
+
+def dict_shapes(type_: Type) -> tuple[RecordType, ...]:
+    """Return the members of a type if all are dicts with fixed keys, and otherwise none."""
+    members = union_members(type_)
+    records = tuple(each for each in members if isinstance(each, RecordType))
+    return records if all(map(is_dict_record, members)) else ()
 
 
 def string_types(type_: Type) -> tuple[StrType, ...]:

@@ -26,6 +26,7 @@ from modelcheck.ir.types import (
     StrType,
     Type,
     UnionType,
+    is_dict_record,
 )
 
 
@@ -48,6 +49,11 @@ def may_compare_equal(left: Type, right: Type) -> bool:
             RecordType() as record,
         ):
             return items.kind is ListKind.TUPLE and not record.by_class
+        case (RecordType() as record, MapType() | BagType()) | (
+            MapType() | BagType(),
+            RecordType() as record,
+        ):
+            return is_dict_record(record)
         case (IntType() as number, BoolType()) | (BoolType(), IntType() as number):
             return _range_contains(number, 0) or _range_contains(number, 1)
         case IntType(low, high), IntType(other_low, other_high):
@@ -121,6 +127,8 @@ def _find_overlapping_pair(left: Type, right: Type) -> tuple[Type, Type] | None:
             | (BoolType(), IntType())
             | (RecordType() | StrType(), ListType())
             | (ListType(), RecordType() | StrType())
+            | (RecordType(), MapType() | BagType())
+            | (MapType() | BagType(), RecordType())
         ):
             return (left, right) if may_compare_equal(left, right) else None
         case (EnumType(values=(_, *_)), _) | (_, EnumType(values=(_, *_))) if left != right:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ast
-from typing import Final
+from typing import Final, is_typeddict
 
 from modelcheck.frontend.errors.calls import (
     ImpureCallInExpression,
@@ -16,6 +16,7 @@ from modelcheck.frontend.errors.expressions import UnknownField, UnknownName
 from modelcheck.frontend.errors.typing import UnsupportedType, VoidResultUsed
 from modelcheck.frontend.lowering.calls import helper_calls
 from modelcheck.frontend.lowering.calls.closures import lower_closure_call
+from modelcheck.frontend.lowering.calls.constructors import lower_plain_constructor
 from modelcheck.frontend.lowering.calls.library.calls import lower_library_call
 from modelcheck.frontend.lowering.calls.method_calls import lower_method_call
 from modelcheck.frontend.lowering.calls.starred_arguments import (
@@ -28,6 +29,10 @@ from modelcheck.frontend.lowering.core.effects import NeedsStatement, has_effect
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.core.type_error_messages import element_by_index_error
 from modelcheck.frontend.lowering.expressions import strings
+from modelcheck.frontend.lowering.expressions.dict_records import (
+    as_dict_display,
+    lower_dict_display,
+)
 from modelcheck.frontend.lowering.expressions.records import lower_record_constructor
 from modelcheck.frontend.lowering.primitives.builtin_functions import BUILTINS, UNSUPPORTED_BUILTINS
 from modelcheck.frontend.lowering.primitives.intrinsics import INTRINSICS
@@ -41,6 +46,7 @@ from modelcheck.frontend.lowering.resolution.name_resolution import (
     spelling_hint,
     suggest_self_member,
 )
+from modelcheck.frontend.lowering.resolution.plain_classes import is_plain_class
 from modelcheck.frontend.lowering.resolution.type_analysis import (
     analyse_annotation,
     is_record_class,
@@ -178,6 +184,11 @@ def _lower_call_on_value(node: ast.Call, scope: Scope, expected: Type | None) ->
 
 def _lower_global_call(node: ast.Call, callee: object, scope: Scope, expected: Type | None) -> Expr:
     name = ast.unparse(node.func)
+    if (callee is dict or is_typeddict(callee)) and (display := as_dict_display(node)):
+        if (record := lower_dict_display(display, scope, expected)) is not None:
+            return record
+    if isinstance(callee, type) and is_plain_class(callee, scope.context):
+        return lower_plain_constructor(callee, node, scope)
     for primitive, lower in (*INTRINSICS, *BUILTINS):
         if callee is primitive:
             return lower(node, scope, expected)

@@ -70,6 +70,8 @@ class Helper:
     instance: Instance
     reads_pre_state: bool = False
     receiver: Expr | None = None
+    definition: ast.FunctionDef | None = None
+    """A generated body that replaces that of `function`, and has no result annotation."""
 
 
 def resolve_helper(node: ast.Call, scope: Scope) -> Helper | None:
@@ -259,12 +261,15 @@ def _bind_call(helper: Helper, node: ast.Call, scope: Scope) -> _BoundCall:
     unit, definition = find_definition(helper.function, scope.context, span, ast.unparse(node.func))
     _check_parameter_kinds(definition.args, node, scope, is_method=helper.owner is not None)
     definition = with_plain_parameters(definition)
+    definition = helper.definition or definition
     names = _parameter_names(definition, unit, is_method=helper.owner is not None)
     calls = (*scope.call_stack, helper.instance.qualified_name(qualified_name(helper.function)))
     if calls[-1] in scope.call_stack:
         path = " -> ".join(each.rpartition(".")[2] for each in calls)
         raise LoweringError(RecursiveHelper(definition.name, path, span=span))
     hints = _annotations(helper.function, names, scope)
+    if helper.definition is not None:
+        hints["return"] = Any
     type_arguments = dict(helper.instance.type_arguments)
     spans = annotation_spans(definition, unit)
     arguments, types = _lower_arguments(helper, node, scope, names, hints, type_arguments, spans)

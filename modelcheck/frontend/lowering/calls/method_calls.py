@@ -24,12 +24,14 @@ from modelcheck.frontend.lowering.core.type_error_messages import (
     format_type_with_article,
 )
 from modelcheck.frontend.lowering.expressions import strings
+from modelcheck.frontend.lowering.expressions.dict_records import lower_dict_method
 from modelcheck.frontend.lowering.expressions.integers import count_bits
 from modelcheck.frontend.lowering.expressions.records import lower_record_update
 from modelcheck.frontend.lowering.primitives import counters, deques, dicts, lists, sets
 from modelcheck.frontend.lowering.primitives.collections import MethodTable
 from modelcheck.frontend.lowering.resolution.name_resolution import lookup_qualified, spelling_hint
 from modelcheck.ir.expr import Expr
+from modelcheck.ir.type_relations.accessors import dict_shapes
 from modelcheck.ir.types import (
     BagType,
     IntType,
@@ -71,6 +73,8 @@ def lower_method_call(
         match_arguments(node, scope, f"n.{name}()", min_args=0)
         return count_bits(operand, only_ones=name == "bit_count")
     type_ = operand.type
+    if dict_shapes(type_):
+        return lower_dict_method(operand, node, function, scope)
     if (
         name == "_replace"
         and isinstance(type_, RecordType)

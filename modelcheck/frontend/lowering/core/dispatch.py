@@ -8,7 +8,7 @@ from __future__ import annotations
 import ast
 
 from modelcheck.frontend.errors.typing import BoolAsInt, NotACondition, NotNarrowed
-from modelcheck.frontend.lowering.core.builders import as_int
+from modelcheck.frontend.lowering.core.builders import as_int, checked, compare
 from modelcheck.frontend.lowering.core.checked_narrowing import narrow_operand, without_none
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
@@ -16,6 +16,7 @@ from modelcheck.frontend.lowering.core.enum_values import enum_value
 from modelcheck.frontend.lowering.core.final_stores import stays_in_state
 from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.core.special_methods import defines, method_call
 from modelcheck.frontend.lowering.core.type_error_messages import format_type, type_mismatch_error
 from modelcheck.ir.expr import (
     And,
@@ -99,10 +100,22 @@ def lower_condition(node: ast.expr, scope: Scope) -> Expr:
     if isinstance(node, ast.BoolOp):
         return lower_bool_op(node, scope, is_test=True)
     value = lower_expr(node, scope, BOOL)
+    if defines(value.type, "__bool__"):
+        return lower_as(method_call(node, "__bool__"), scope, BOOL)
+    if defines(value.type, "__len__") and isinstance(value.type, RecordType):
+        value = lower_length(node, scope)
     condition = truth_test(value)
     if condition is not None:
         return condition
     raise _not_a_condition_error(value, node)
+
+
+def lower_length(node: ast.expr, scope: Scope) -> Expr:
+    """Lower `len(node)` for a record that defines `__len__`; a negative result raises."""
+    length = lower_as(method_call(node, "__len__"), scope, INT)
+    if is_nondeterministic(length):
+        raise _not_a_condition_error(length, node)
+    return checked(length, compare(length, ">=", 0))
 
 
 def lower_bool_op(node: ast.BoolOp, scope: Scope, *, is_test: bool) -> Expr:
@@ -215,6 +228,8 @@ def _is_always_truthy(type_: Type) -> bool:
             return False
         case EnumType(values=values):
             return all(values)
+        case RecordType(special_methods=methods) if {"__bool__", "__len__"} & {*methods}:
+            return False
         case RecordType(fields=fields, by_class=by_class):
             return by_class or bool(fields)
         case _:

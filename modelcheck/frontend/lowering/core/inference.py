@@ -11,9 +11,22 @@ from typing import Final
 
 from modelcheck.frontend.errors.expressions import StringValue
 from modelcheck.frontend.errors.typing import RecursiveType
+from modelcheck.frontend.lowering.core.dict_shapes import DictShapes
 from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.type_relations.joins import assignable_join
-from modelcheck.ir.types import NEVER, STR, TEXT, MapType, Type
+from modelcheck.ir.types import (
+    NEVER,
+    STR,
+    TEXT,
+    BagType,
+    ListType,
+    MapType,
+    RecordType,
+    SetType,
+    Type,
+    UnionType,
+)
+from modelcheck.ir.values import is_tuple
 from modelcheck.source.diagnostic import Diagnostic, SpecError
 from modelcheck.source.span import Span
 
@@ -51,6 +64,7 @@ class Inference:
     functions: dict[object, LocalFacts] = field(default_factory=dict[object, LocalFacts])
     folded: dict[str, Span] = field(default_factory=dict[str, Span])
     """The constants whose values were used at compile time, each with such a place."""
+    shapes: DictShapes = field(default_factory=DictShapes)
     unsettled: Diagnostic | None = None
     """Set if this round changed a fact: the error to report if the rounds run out."""
     rounds: int = 0
@@ -61,7 +75,36 @@ class Inference:
         self.rounds += 1
         if unsettled is not None and self.rounds == _MAX_ROUNDS:
             raise SpecError(unsettled)
+        if self.record_fields:
+            self._refresh_records()
         return unsettled is None
+
+    def _refresh_records(self) -> None:
+        """Give the records inside every inferred type the field types found since."""
+        latest = {(cls.__name__, name): each for (cls, name), each in self.record_fields.items()}
+
+        def refresh(type_: Type, enclosing: tuple[str, ...] = ()) -> Type:
+            match type_:
+                case RecordType(name, fields) if name not in enclosing or is_tuple(name):
+                    inner = (*enclosing, name)
+                    parts = ((k, refresh(latest.get((name, k), old), inner)) for k, old in fields)
+                    return replace(type_, fields=tuple(parts))
+                case UnionType(options):
+                    members = tuple(dict.fromkeys(refresh(each, enclosing) for each in options))
+                    return UnionType(members) if len(members) > 1 else members[0]
+                case ListType(element) | SetType(element) | BagType(element):
+                    return replace(type_, element=refresh(element, enclosing))
+                case MapType(key, item):
+                    return replace(
+                        type_, key=refresh(key, enclosing), value=refresh(item, enclosing)
+                    )
+                case _:
+                    return type_
+
+        for key, type_ in self.record_fields.items():
+            self.record_fields[key] = refresh(type_, (key[0].__name__,))
+        for types in (self.fields, *(each.types for each in self.functions.values())):
+            types.update({name: refresh(each) for name, each in types.items()})
 
     def observe_pool(self, pool: tuple[str, ...]) -> None:
         if self.pool_reader is not None and not {*pool} <= {*self.pool}:

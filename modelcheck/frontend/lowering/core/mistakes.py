@@ -78,6 +78,8 @@ def lacks_attribute(type_: Type, name: str, classes: Mapping[str, type]) -> bool
     cls = classes.get(class_name) or _BUILTIN_CLASSES.get(class_name)
     if cls is None or hasattr(cls, "__post_init__"):
         return False
+    if isinstance(type_, RecordType) and type_.by_identity:  # any method may add an attribute
+        return False
     owners = [*cls] if issubclass(cls, Enum) else [cls, *type.__subclasses__(cls)]
     if cls in _BUILTIN_CLASSES.values():
         owners = [cls]

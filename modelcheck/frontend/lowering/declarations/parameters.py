@@ -18,7 +18,7 @@ from typing import Final, cast
 from modelcheck.frontend.errors.classes import UnboundedParameter
 from modelcheck.frontend.errors.typing import UnsupportedParameter
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.effects import is_nondeterministic
+from modelcheck.frontend.lowering.core.effects import is_mutable_inside, is_nondeterministic
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.type_error_messages import format_type, type_mismatch_error
 from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterable
@@ -36,7 +36,7 @@ from modelcheck.frontend.syntax.leading_guards import Guard, MethodSite, conjunc
 from modelcheck.ir.bit_width import cardinality, is_bounded
 from modelcheck.ir.expr import Call, Domain, Expr, FieldRead, Local
 from modelcheck.ir.traversal import walk
-from modelcheck.ir.type_relations.accessors import element_type, union_members
+from modelcheck.ir.type_relations.accessors import dict_shapes, element_type, union_members
 from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.type_relations.joins import interval_join
@@ -137,7 +137,8 @@ class _SignatureBuilder:
         if not any(is_assignable(each, type_) for each in union_members(element)):
             raise LoweringError(type_mismatch_error(element, type_, lowered.span))
         # A choice made during the step cannot bound a parameter of the step.
-        if is_nondeterministic(lowered) or any(map(is_mutable, union_members(type_))):
+        is_value = not any(map(is_mutable, union_members(type_))) or self._is_read_only(type_)
+        if is_nondeterministic(lowered) or not is_value:
             return None
         if declared is None and isinstance(lowered, Domain):
             self.implied += domain.guards
@@ -163,6 +164,13 @@ class _SignatureBuilder:
         if hull is not None and is_typed and domain.is_exact and cardinality(hull) == len(values):
             self.implied += domain.guards
         return hull if is_typed else None
+
+    def _is_read_only(self, type_: Type) -> bool:
+        """Return whether a type is of dicts that nothing changes, so a copy can stand for one."""
+        stored, shapes = self.scope.context.inference.shapes.stored, dict_shapes(type_)
+        parts = (part for each in shapes for part in each.fields)
+        is_fixed = not any(key in stored or is_mutable_inside(each) for key, each in parts)
+        return bool(shapes) and is_fixed and self.role is Role.ACTION
 
     def _enumerable(self, name: str, type_: Type | None) -> Type:
         """Return `type_` if its values can be enumerated."""

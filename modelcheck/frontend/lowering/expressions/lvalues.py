@@ -42,7 +42,7 @@ from modelcheck.ir.stmt import (
     Place,
     Stmt,
 )
-from modelcheck.ir.type_relations.accessors import union_members
+from modelcheck.ir.type_relations.accessors import dict_shapes, union_members
 from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.types import (
     INT,
@@ -52,6 +52,7 @@ from modelcheck.ir.types import (
     RecordType,
     Type,
     UnionType,
+    is_dict_record,
     is_mutable,
 )
 
@@ -92,6 +93,8 @@ def lower_place(node: ast.expr, scope: Scope, verb: str = "assigned to") -> Plac
             raise NeedsStatement(InvalidAssignmentTarget(verb, span=span), node)
         case ast.Subscript(value=value, slice=key) if not isinstance(key, ast.Slice):
             base = lower_place(value, scope, verb)
+            if (entry := _dict_record_place(base, node, scope)) is not None:
+                return entry
             key_type, item = _key_and_item_types(base, scope, value)
             return KeyPlace(base, dispatch.lower_as(key, scope, key_type), item, span=span)
         case _:
@@ -108,6 +111,8 @@ def _lower_record_place(node: ast.Attribute, scope: Scope, verb: str) -> Place |
         return None
     members = union_members(place_type(base, scope))
     records = [each for each in members if isinstance(each, RecordType) and each.mutable]
+    if any(map(is_dict_record, records)):
+        return None
     types = [each.field_type(node.attr) for each in records]
     if not types or types[0] is None or any(each != types[0] for each in types):
         return None
@@ -123,6 +128,17 @@ def _lower_record_place(node: ast.Attribute, scope: Scope, verb: str) -> Place |
             raise NeedsStatement(diagnostic, node.value)
         raise LoweringError(diagnostic)
     return KeyPlace(base, selector(node.attr), types[0], span=scope.span(node))
+
+
+def _dict_record_place(base: Place, node: ast.Subscript, scope: Scope) -> Place | None:
+    """Lower `base["key"]` if every shape of `base` has the key, with one type."""
+    key = node.slice.value if isinstance(node.slice, ast.Constant) else None
+    if not isinstance(key, str) or isinstance(node.ctx, ast.Del):
+        return None
+    types = [each.field_type(key) for each in dict_shapes(place_type(base, scope))]
+    if not types or types[0] is None or any(each != types[0] for each in types):
+        return None
+    return KeyPlace(base, selector(key), types[0], span=scope.span(node))
 
 
 def abstract_field_place(node: ast.expr, scope: Scope) -> LocalPlace | None:

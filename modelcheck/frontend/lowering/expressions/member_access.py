@@ -23,12 +23,14 @@ from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.frontend.lowering.core.mistakes import lacks_attribute
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
+from modelcheck.frontend.lowering.core.special_methods import defines, method_call
 from modelcheck.frontend.lowering.core.type_error_messages import (
     element_by_index_error,
     format_type,
     not_indexable_error,
 )
 from modelcheck.frontend.lowering.expressions import strings
+from modelcheck.frontend.lowering.expressions.dict_records import lower_item
 from modelcheck.frontend.lowering.expressions.sequences import lower_slice, ranked_count
 from modelcheck.frontend.lowering.resolution.name_resolution import (
     MISSING,
@@ -52,7 +54,7 @@ from modelcheck.ir.expr import (
     Lookup,
     Range,
 )
-from modelcheck.ir.type_relations.accessors import union_members
+from modelcheck.ir.type_relations.accessors import dict_shapes, union_members
 from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.type_relations.joins import assignable_join
 from modelcheck.ir.types import (
@@ -67,6 +69,7 @@ from modelcheck.ir.types import (
     SortType,
     Type,
     UnionType,
+    is_dict_record,
 )
 from modelcheck.ir.values import Atom
 from modelcheck.lang import Component, Spec
@@ -275,7 +278,8 @@ def _lower_record_attribute(operand: Expr, node: ast.Attribute, scope: Scope) ->
 
 
 def _record_field_type(type_: Type, name: str) -> Type | None:
-    return type_.field_type(name) if isinstance(type_, RecordType) else None
+    has_attributes = isinstance(type_, RecordType) and not is_dict_record(type_)
+    return type_.field_type(name) if has_attributes else None
 
 
 def _lower_tuple_item(operand: Expr, type_: RecordType, index: int, span: Span) -> Expr:
@@ -325,6 +329,10 @@ def lower_subscript(node: ast.Subscript, scope: Scope) -> Expr:
     span = scope.span(node)
     if (string := strings.lower_string_subscript(operand, node, scope)) is not None:
         return string
+    if dict_shapes(operand.type):
+        return lower_item(operand, dispatch.lower_expr(node.slice, scope))
+    if defines(operand.type, "__getitem__"):
+        return dispatch.lower_expr(method_call(node.value, "__getitem__", node.slice), scope)
     if isinstance(node.slice, ast.Slice):
         return lower_slice(operand, node, node.slice, scope)
     if _literal_index(node.slice) == 1 and (count := ranked_count(operand)) is not None:

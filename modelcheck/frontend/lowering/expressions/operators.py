@@ -31,10 +31,15 @@ from modelcheck.frontend.lowering.core.type_error_messages import (
 )
 from modelcheck.frontend.lowering.expressions import strings
 from modelcheck.frontend.lowering.expressions.collection_literals import check_hashable
+from modelcheck.frontend.lowering.expressions.comparison_rewrites import (
+    as_method_call,
+    compare_items,
+)
 from modelcheck.frontend.lowering.expressions.comprehensions import (
     as_iterable,
     tuple_literal_as_list,
 )
+from modelcheck.frontend.lowering.expressions.dict_records import lower_has_key
 from modelcheck.frontend.lowering.expressions.integers import build_integer_op
 from modelcheck.frontend.lowering.expressions.sequences import build_sequence_op, extend
 from modelcheck.frontend.lowering.resolution.record_classes import is_frozen
@@ -63,7 +68,7 @@ from modelcheck.ir.expr import (
     SetBinary,
     SetOp,
 )
-from modelcheck.ir.type_relations.accessors import try_element_type, union_members
+from modelcheck.ir.type_relations.accessors import dict_shapes, try_element_type, union_members
 from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.type_relations.compatibility import is_assignable, is_comparable
 from modelcheck.ir.type_relations.joins import assignable_join
@@ -86,6 +91,7 @@ from modelcheck.ir.types import (
     SortType,
     Type,
     UnionType,
+    is_dict_record,
     is_mutable,
     is_text,
 )
@@ -140,6 +146,13 @@ def lower_binary(node: ast.BinOp, scope: Scope, expected: Type | None = None) ->
     left = dispatch.lower_expr(
         node.left, scope, None if expected and is_text(expected) else expected
     )
+    if (
+        dict_shapes(left.type)
+        and isinstance(node.op, ast.BitOr)
+        and isinstance(node.right, ast.Dict)
+    ):
+        merged = ast.Dict([None, *node.right.keys], [node.left, *node.right.values])
+        return dispatch.lower_expr(ast.copy_location(merged, node), scope)
     right = dispatch.lower_expr(node.right, scope, left.type)
     return build_binary_op(left, node.op, right, node, scope)
 
@@ -237,6 +250,8 @@ def lower_compare(node: ast.Compare, scope: Scope) -> Expr:
 
     Raises: `LoweringError` if the operand types do not support it.
     """
+    if (rewritten := as_method_call(node, scope) or compare_items(node, scope)) is not None:
+        return dispatch.lower_as(rewritten, scope, BOOL)
     left = dispatch.lower_expr(node.left, scope)
     comparisons: list[Expr] = []
     for index, (op, right_node) in enumerate(zip(node.ops, node.comparators, strict=True)):
@@ -282,6 +297,7 @@ def _keeps_identity(type_: Type, scope: Scope) -> bool:
     return isinstance(type_, BoolType | SortType) or all(
         isinstance(each, RecordType)
         and each.mutable
+        and not is_dict_record(each)
         and not is_frozen(scope.context.classes[each.name])
         for each in union_members(type_)
         if each != NONE
@@ -409,6 +425,8 @@ def build_membership_test(element: Expr, container: Expr, scope: Scope, node: as
     substring = strings.lower_substring_test(element, container, scope, scope.span(node))
     if substring is not None:
         return substring
+    if dict_shapes(container.type):
+        return lower_has_key(container, element)
     container = as_variadic(container)
     item_type = try_element_type(container.type)
     if item_type is None:

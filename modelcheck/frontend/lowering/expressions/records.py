@@ -25,8 +25,28 @@ from modelcheck.ir.expr import Attribute, Expr, Literal, MakeRecord
 from modelcheck.ir.type_relations.accessors import is_partial_type, union_members
 from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.type_relations.overlap import is_overlapping
-from modelcheck.ir.types import NEVER, RecordType, Type, is_mutable
+from modelcheck.ir.types import NEVER, RecordType, Type, is_dict_record, is_mutable
 from modelcheck.source.span import Span
+
+
+class RecordDisplay(ast.Call):
+    """Generated code that builds a record from keywords; `func` is the name of its class."""
+
+
+def lower_record_display(node: RecordDisplay, scope: Scope) -> Expr:
+    """Lower a record whose class is already analysed, without calling `__init__`."""
+    cls, span = scope.context.classes[ast.literal_eval(node.func)], scope.span(node)
+    type_ = analyse_record_class(cls, scope.context, span)
+    pairs = zip(type_.fields, node.keywords, strict=True)
+    values = (_lower_field_value(cls, name, each.value, t, scope) for (name, t), each in pairs)
+    return MakeRecord(tuple(values), type_, span=span)
+
+
+def fit_field(cls: type, name: str, value: Expr, type_: Type, scope: Scope) -> Expr:
+    """Return `value` as that of a record's field, whose type may be inferred."""
+    if is_inferred_field(cls, name, scope.context):
+        return _fit_inferred_field(cls, name, value, type_, scope)
+    return dispatch.check_type(value, type_)
 
 
 def lower_record_constructor(cls: type, node: ast.Call, scope: Scope) -> Expr:
@@ -79,7 +99,7 @@ def _lower_field_value(cls: type, name: str, node: ast.expr, type_: Type, scope:
 def _fit_inferred_field(cls: type, name: str, value: Expr, type_: Type, scope: Scope) -> Expr:
     """Extend a field's type by `value`, or check `value` against it once it is settled."""
     inference = scope.context.inference
-    if is_dataclass(cls) or not any(map(is_mutable, union_members(value.type))):
+    if not issubclass(cls, tuple) or not any(map(is_mutable, union_members(value.type))):
         known = inference.record_fields.get((cls, name), NEVER)
         if is_assignable(known, value.type) or _adds_member(known, value.type):
             inference.observe_record_field(cls, name, value.type, value.span)
@@ -101,7 +121,11 @@ def check_inferred_fields(context: LoweringContext, span: Span) -> None:
             hint = f"annotate its fields in `class {name}(typing.NamedTuple):` (`import typing`)"
             if raw_annotations(context.classes[name]):
                 hint = "complete the annotations of its fields, as in `list[int]`"
-            context.report(UnsupportedType(name, hint, span=span))
+            if record.by_identity:
+                hint = "annotate its fields in `__init__`, as in `self.items: list[int] = []`"
+            elif is_dict_record(record):
+                hint = "declare its keys in a `typing.TypedDict` (`import typing`)"
+            context.report(UnsupportedType(format_type(record), hint, span=span))
 
 
 def _field_defaults(cls: type) -> Mapping[str, object]:
@@ -153,7 +177,11 @@ def lower_replace(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
     span = scope.span(node)
     operand = dispatch.lower_expr(node.args[0], scope) if len(node.args) == 1 else None
-    if operand is None or not isinstance(operand.type, RecordType) or not operand.type.by_class:
+    if (
+        operand is None
+        or not isinstance(operand.type, RecordType)
+        or not is_dataclass(scope.context.classes.get(operand.type.name))
+    ):
         problem = "`replace` takes a dataclass, and fields by name"
         raise LoweringError(
             WrongArguments(problem, "record, name=value", span=span, is_mistake=False)

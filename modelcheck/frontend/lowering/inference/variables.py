@@ -11,7 +11,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from dataclasses import is_dataclass, replace
+from dataclasses import replace
 from typing import Final, TypeAlias
 
 from modelcheck.frontend.lowering.core import dispatch
@@ -146,6 +146,8 @@ def _observe_method(
 
 def _observe(place: ast.expr, refine: _Refinement, scope: Scope) -> None:
     """Apply `refine` to the part of an inferred variable's type that `place` selects."""
+    if isinstance(place, ast.Name) and (source := _aliased_place(place.id, scope)) is not None:
+        _observe(source, refine, scope)
     match place:
         case ast.Name(id=name) if name in scope.facts.types:
             _extend_local(name, _each_member(scope.facts.types[name], refine), place, scope)
@@ -162,9 +164,11 @@ def _observe(place: ast.expr, refine: _Refinement, scope: Scope) -> None:
                         name, known, refined, scope.span(place)
                     )
                     scope.report(inference.unsettled)  # this round's fields are out of date
-        case ast.Attribute():
-            _observe_record_field(place, refine, scope)
+        case ast.Attribute(attr=name):
+            _observe_record_field(place, name, refine, scope)
         case ast.Subscript(value=base, slice=key) if not isinstance(key, ast.Slice):
+            if isinstance(key, ast.Constant) and isinstance(key.value, str):
+                _observe_record_field(place, key.value, refine, scope)
             item = refine if _is_store(place) else lambda type_: _each_member(type_, refine)
             _observe(base, lambda type_: _at_key(type_, key, item, scope), scope)
         case ast.Call(func=ast.Attribute(value=base, attr="setdefault"), args=[key, default]):
@@ -177,17 +181,35 @@ def _observe(place: ast.expr, refine: _Refinement, scope: Scope) -> None:
             pass
 
 
-def _observe_record_field(place: ast.Attribute, refine: _Refinement, scope: Scope) -> None:
+def _observe_record_field(
+    place: ast.Attribute | ast.Subscript, field: str, refine: _Refinement, scope: Scope
+) -> None:
     inference = scope.context.inference
-    if all(name != place.attr for _, name in inference.record_fields):
+    if all(name != field for _, name in inference.record_fields):
         return
     with suppress(LoweringError):  # reported when the statement is lowered
         for owner in union_members(dispatch.lower_expr(place.value, scope).type):
             cls = scope.context.classes.get(owner.name) if isinstance(owner, RecordType) else None
-            if cls and is_dataclass(cls) and (cls, place.attr) in inference.record_fields:
-                known = inference.record_fields[cls, place.attr]
+            if cls and not issubclass(cls, tuple) and (cls, field) in inference.record_fields:
+                known = inference.record_fields[cls, field]
                 refined = refine(known) if _is_store(place) else _each_member(known, refine)
-                inference.observe_record_field(cls, place.attr, refined, scope.span(place))
+                inference.observe_record_field(cls, field, refined, scope.span(place))
+
+
+def _aliased_place(name: str, scope: Scope) -> ast.expr | None:
+    """Return the `self.…` place in the first assignment to a local whose type is still open."""
+    if not is_partial_type(scope.locals.get(name, NONE)) and name not in scope.facts.types:
+        return None
+    for node in (each for statement in scope.statements for each in walk(statement)):
+        match node:
+            case ast.Assign(targets=[ast.Name(id=target)], value=value) if target == name:
+                root = value
+                while isinstance(root, ast.Attribute | ast.Subscript):
+                    root = root.value
+                return value if scope.is_self(root) and root is not value else None
+            case _:
+                pass
+    return None
 
 
 def _is_store(place: ast.Attribute | ast.Subscript) -> bool:

@@ -14,6 +14,7 @@ from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.frontend.lowering.core.enum_values import is_subclass
 from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.core.special_methods import defines, has_special_methods
 from modelcheck.frontend.lowering.core.tuples import as_variadic, is_variadic_tuple
 from modelcheck.frontend.lowering.core.type_error_messages import format_type, type_mismatch_error
 from modelcheck.frontend.lowering.expressions import strings
@@ -100,6 +101,12 @@ from modelcheck.ir.types import (
 def _lower_len(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     del expected
     (operand,), _ = match_arguments(node, scope, "len(x)", min_args=1)
+    if (
+        has_special_methods(scope.context)
+        and not isinstance(operand, ast.Tuple)
+        and defines(dispatch.lower_expr(operand, scope).type, "__len__")
+    ):
+        return dispatch.lower_length(operand, scope)
     iterable, span = lower_iterable(operand, scope), scope.span(node)
     return strings.folded_length(iterable, span) or Size(iterable, span=span)
 

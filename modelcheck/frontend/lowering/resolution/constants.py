@@ -6,17 +6,20 @@ import ast
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from enum import Enum
-from typing import cast
+from typing import Any, cast
 
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
+from modelcheck.frontend.lowering.inference.type_merging import merge_types
 from modelcheck.frontend.lowering.resolution.type_analysis import (
     analyse_annotation,
+    analyse_shape,
     is_inferred_field,
     is_record_class,
 )
 from modelcheck.frontend.syntax.traversal import names_in_functions, walk
 from modelcheck.ir.module import NamedConstant
 from modelcheck.ir.type_relations.accessors import union_members
+from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.type_relations.joins import assignable_join
 from modelcheck.ir.types import (
     BOOL,
@@ -79,6 +82,8 @@ def to_ir_constant(obj: object, context: LoweringContext, span: Span) -> tuple[V
             return frozenset(cast("tuple[Value, ...]", items[0])), SetType(
                 items[1].element, frozen=isinstance(obj, frozenset)
             )
+        case dict() if type(obj) is dict and context.inference.shapes.is_record(cast("Any", obj)):
+            return _dict_record_constant(cast("Mapping[str, object]", obj), context, span)
         case Map() | dict() if isinstance(obj, Map) or type(obj) is dict:
             return _map_constant(cast("Mapping[object, object]", obj), context, span)
         case _:
@@ -117,6 +122,24 @@ def _record_constant(
                 return None
             context.inference.observe_record_field(cls, name, item[1], span)
     return Record(type_.name, tuple(name for name, _ in type_.fields), tuple(field_values)), type_
+
+
+def _dict_record_constant(
+    items: Mapping[str, object], context: LoweringContext, span: Span
+) -> tuple[Value, Type] | None:
+    shape = tuple(sorted(items))
+    type_ = analyse_shape(shape, context, span)
+    cls, values = context.classes[type_.name], list[Value]()
+    for key, declared in type_.fields:
+        if (item := to_nested_constant(items[key], context, span)) is None:
+            return None
+        if is_inferred_field(cls, key, context):
+            merged = merge_types(context.inference.record_fields[cls, key], item[1])
+            context.inference.observe_record_field(cls, key, merged or item[1], span)
+        if not (context.inference.unsettled or is_assignable(item[1], declared)):
+            return None
+        values.append(item[0])
+    return Record(type_.name, shape, tuple(values)), type_
 
 
 def _list_constant(

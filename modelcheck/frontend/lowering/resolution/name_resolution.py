@@ -7,7 +7,7 @@ import builtins
 from dataclasses import replace
 from enum import Enum
 from types import FunctionType, ModuleType
-from typing import Final, TypeGuard
+from typing import Final, TypeGuard, is_typeddict
 
 from modelcheck.frontend.errors.expressions import (
     NotAValue,
@@ -16,7 +16,7 @@ from modelcheck.frontend.errors.expressions import (
 )
 from modelcheck.frontend.errors.refinements import AbstractStateRead
 from modelcheck.frontend.errors.statements import NestedDefinition
-from modelcheck.frontend.errors.typing import PossiblyUndefined
+from modelcheck.frontend.errors.typing import PossiblyUndefined, UnsupportedType
 from modelcheck.frontend.lowering.core.component_instances import Callback, Instance
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.scope import Scope
@@ -242,6 +242,9 @@ def resolve_class_type(node: ast.expr, scope: Scope) -> Type:
         raise LoweringError(
             UnknownName(text, spelling_hint(text, _visible_names(scope)), span=span)
         )
+    if is_typeddict(obj):
+        hint = "a `TypedDict` is no class at run time: test a key, as in `'key' in d`"
+        raise LoweringError(UnsupportedType(ast.unparse(node), hint, span=span))
     return analyse_annotation(obj, scope.context, span, bounded=False)
 
 

@@ -29,7 +29,7 @@ def _subclasses(cls: type, context: LoweringContext) -> Iterator[type]:
 def is_frozen(cls: type) -> bool:
     """Return whether assigning to a field of an instance raises."""
     options = vars(cls).get("__dataclass_params__")
-    return options is None or options.frozen
+    return issubclass(cls, tuple) if options is None else options.frozen
 
 
 def find_member(name: str, classes: tuple[type, ...]) -> tuple[type, object] | None:

@@ -31,6 +31,7 @@ from typing import (
     cast,
     get_args,
     get_origin,
+    is_typeddict,
 )
 
 from annotated_types import Ge, GroupedMetadata, Gt, Le, Lt, MaxLen
@@ -43,6 +44,7 @@ from modelcheck.frontend.errors.typing import (
     UnsupportedType,
 )
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
+from modelcheck.frontend.lowering.core.dict_shapes import Shape, typed_dict_shapes
 from modelcheck.frontend.lowering.core.effects import is_mutable_inside
 from modelcheck.frontend.lowering.core.type_error_messages import overlap_error
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
@@ -61,11 +63,18 @@ from modelcheck.frontend.lowering.resolution.open_annotations import (
     fill_open_parts,
     is_open,
 )
+from modelcheck.frontend.lowering.resolution.plain_classes import (
+    SPECIAL_METHODS,
+    assigned_fields,
+    is_plain_class,
+    unsupported_method,
+)
 from modelcheck.frontend.lowering.resolution.record_classes import concrete_classes, is_property
+from modelcheck.frontend.lowering.resolution.source_lookup import find_source_unit
 from modelcheck.frontend.syntax.traversal import module_classes
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.type_relations.bounds import erase_bounds
-from modelcheck.ir.type_relations.joins import interval_join
+from modelcheck.ir.type_relations.joins import assignable_join, interval_join
 from modelcheck.ir.type_relations.overlap import is_overlapping
 from modelcheck.ir.types import (
     BOOL,
@@ -87,6 +96,7 @@ from modelcheck.ir.types import (
     Type,
     TypeDeclaration,
     UnionType,
+    is_dict_record,
     is_mutable,
     literal_type,
     show_type,
@@ -96,6 +106,8 @@ from modelcheck.lang import Map, Ordered, Symmetric
 from modelcheck.lang.order import field_names
 from modelcheck.lang.values import GhostMark
 from modelcheck.source.span import Span
+
+_Named = TypeVar("_Named", SortType, EnumType, RecordType)
 
 MAX_COUNT: Final = 255
 """Default maximum count of an element in a `Counter`, chosen to fit in a byte."""
@@ -143,6 +155,14 @@ def analyse_record_class(cls: type, context: LoweringContext, span: Span) -> Rec
     Raises: `LoweringError` if a field has an unsupported type.
     """
     return _TypeAnalyser(context, span, {}, bounded=False).analyse_record(cls)
+
+
+def analyse_shape(shape: Shape, context: LoweringContext, span: Span) -> RecordType:
+    """Return the record type of the dicts that have the keys `shape`.
+
+    Raises: `LoweringError` if a `TypedDict` gives a key an unsupported type.
+    """
+    return _TypeAnalyser(context, span, {}, bounded=False).analyse_shape(shape)
 
 
 def is_ghost(annotation: object) -> bool:
@@ -376,6 +396,10 @@ class _TypeAnalyser:
         return members[0] if len(members) == 1 else UnionType(members)
 
     def _analyse_class(self, cls: type) -> Type:
+        if is_typeddict(cls) and (shapes := typed_dict_shapes(cls)):
+            return self._make_union([self.analyse_shape(each) for each in shapes])
+        if is_plain_class(cls, self.context):
+            return self.analyse_record(cls)
         if is_record_class(cls) and (classes := concrete_classes(cls, self.context)):
             return self._make_union([self.analyse_record(each) for each in classes])
         declaration = self.context.named_types.get(cls.__name__)
@@ -396,9 +420,15 @@ class _TypeAnalyser:
             UnsupportedType(cls.__name__, suggest_annotation(cast("object", cls)), span=self.span)
         )
 
-    def _register_type(self, cls: type, result: SortType | EnumType | RecordType) -> Type:
-        self._check_no_special_methods(cls)
-        if self.context.classes.get(cls.__name__, cls) is not cls or cls.__name__ == STR.name:
+    def _register_type(self, cls: type, result: _Named) -> _Named:
+        if isinstance(result, RecordType) and result.by_class:
+            defined = (
+                each for each in SPECIAL_METHODS if _is_user_defined(getattr(cls, each, None))
+            )
+            result = replace(result, special_methods=tuple(sorted(defined)))
+        self._check_no_special_methods(cls, result)
+        is_reserved = cls.__name__ == STR.name or is_dict_record(result) != issubclass(cls, dict)
+        if self.context.classes.get(cls.__name__, cls) is not cls or is_reserved:
             hint = f"there is another `{cls.__name__}` in the spec: rename one of them"
             raise LoweringError(UnsupportedType(cls.__name__, hint, span=self.span))
         doc = cleandoc(cls.__doc__ or "").split("\n")[0]
@@ -408,16 +438,18 @@ class _TypeAnalyser:
         self.context.named_types[cls.__name__] = TypeDeclaration(result, doc)
         return result
 
-    def _check_no_special_methods(self, cls: type) -> None:
+    def _check_no_special_methods(self, cls: type, type_: Type) -> None:
         """Check that user code does not override how values compare.
 
         Raises: `LoweringError` if `cls` or a user-defined base defines such a special method.
         """
+        is_unordered = isinstance(type_, RecordType) and type_.by_class and not type_.ordered
         for base in cls.__mro__:
             overridden = [
                 name
                 for name in _FORBIDDEN_SPECIAL_METHODS
                 if _is_user_defined(vars(base).get(name))
+                and not (is_unordered and name in SPECIAL_METHODS)
             ]
             if overridden and self.context.loaded.local_module(base.__module__) is not None:
                 hint = f"remove `{overridden[0]}`: compiled records compare field by field"
@@ -464,6 +496,8 @@ class _TypeAnalyser:
         is_same_class = self.context.classes.get(cls.__name__) is cls
         if declaration is not None and is_same_class and isinstance(declaration.type, RecordType):
             return declaration.type
+        if is_plain_class(cls, self.context):
+            return self._analyse_plain_class(cls)
         if (hint := _unsupported_dataclass_hint(cls)) is not None:
             raise LoweringError(UnsupportedType(cls.__name__, hint, span=self.span))
         if cls in self.context.records_in_progress:
@@ -498,8 +532,59 @@ class _TypeAnalyser:
             holds_objects = any(is_mutable_inside(each) for _, each in field_types)
             mutable = holds_objects or not options.frozen
             result = replace(result, by_class=True, ordered=options.order, mutable=mutable)
-        self._register_type(cls, result)
-        return result
+        return self._register_type(cls, result)
+
+    def analyse_shape(self, shape: Shape) -> RecordType:
+        shapes = self.context.inference.shapes
+        owners = [evaluated_annotations(e, self.context) for e in shapes.declared.get(shape, ())]
+        hints = {key: [_without_requirement(each[key]) for each in owners] for key in shape}
+        return self._analyse_mutable_record(shapes.class_of(shape), hints)
+
+    def _analyse_plain_class(self, cls: type) -> RecordType:
+        assigned = assigned_fields(cls, self.context, self.span)
+        hint = "assign its fields in `__init__`, with names that are no members of the class"
+        if (method := unsupported_method(cls)) is not None:
+            hint = f"remove `{method}`, or make it a `@dataclass`"
+        is_shadowed = any(hasattr(type(vars(cls).get(each)), "__get__") for each in assigned)
+        is_private = any(each.startswith("__") for each in assigned)
+        if method or not assigned or is_private or (is_shadowed and "__slots__" not in vars(cls)):
+            raise LoweringError(UnsupportedType(cls.__name__, hint, span=self.span))
+        namespace = find_source_unit(cls.__module__, self.context, "", self.span).namespace
+        hints = {
+            name: [evaluate_annotation(ast.unparse(each), namespace)] if each else []
+            for name, each in assigned.items()
+        }
+        return self._analyse_mutable_record(cls, hints)
+
+    def _analyse_mutable_record(self, cls: type, hints: Mapping[str, list[object]]) -> RecordType:
+        """Return a record whose fields have the join of their annotations, or are inferred."""
+        context = self.context
+        declaration = context.named_types.get(cls.__name__)
+        is_known = context.classes.get(cls.__name__) is cls
+        if is_known and declaration is not None and isinstance(declaration.type, RecordType):
+            return declaration.type
+        if cls in (outer := context.records_in_progress):
+            raise LoweringError(RecursiveType(cls.__name__, span=self.span))
+        context.records_in_progress = (*outer, cls)
+        try:
+            parts = tuple(
+                (name, reduce(assignable_join, map(self.analyse, annotations)))
+                if annotations and not any(map(is_open, annotations))
+                else (name, context.inference.record_fields.setdefault((cls, name), NEVER))
+                for name, annotations in hints.items()
+            )
+        finally:
+            context.records_in_progress = outer
+        is_plain = not issubclass(cls, dict)
+        result = RecordType(
+            cls.__name__, parts, by_class=True, ordered=False, mutable=True, by_identity=is_plain
+        )
+        return self._register_type(cls, result)
+
+
+def _without_requirement(annotation: object) -> object:
+    is_wrapped = get_origin(annotation) in {typing.Required, typing.NotRequired}
+    return get_args(annotation)[0] if is_wrapped else annotation
 
 
 def _mixin_values(cls: type[Enum]) -> tuple[int, ...] | tuple[str, ...] | None:

@@ -20,6 +20,7 @@ from modelcheck.frontend.lowering.core.type_error_messages import (
     type_mismatch_error,
 )
 from modelcheck.frontend.lowering.expressions import strings
+from modelcheck.frontend.lowering.expressions.dict_records import lower_has_key, lower_item
 from modelcheck.frontend.lowering.expressions.lvalues import (
     check_assignable_name,
 )
@@ -46,7 +47,7 @@ from modelcheck.ir.expr import (
     Size,
     Slice,
 )
-from modelcheck.ir.type_relations.accessors import union_members
+from modelcheck.ir.type_relations.accessors import dict_shapes, union_members
 from modelcheck.ir.type_relations.compatibility import is_comparable
 from modelcheck.ir.types import (
     BOOL,
@@ -114,6 +115,8 @@ def compile_pattern(pattern: ast.pattern, subject: Expr, scope: Scope) -> Patter
             return _compile_class_pattern(pattern, subject, scope)
         case ast.MatchSequence(patterns=patterns):
             return _compile_sequence_pattern(pattern, patterns, subject, scope)
+        case ast.MatchMapping(rest=None) if dict_shapes(subject.type):
+            return _compile_shape_pattern(pattern, subject, scope)
         case ast.MatchMapping(rest=None) if isinstance(subject.type, MapType):
             return _compile_mapping_pattern(pattern, subject, subject.type, scope)
         case _:
@@ -247,6 +250,15 @@ def _compile_mapping_pattern(
         key, span = dispatch.lower_as(node, scope, type_.key), scope.span(node)
         tests.append(PatternTest((Membership(key, subject, span=span),)))
         tests.append(compile_pattern(inner, Lookup(subject, key, type_.value, span=span), scope))
+    return _all_of(tests)
+
+
+def _compile_shape_pattern(pattern: ast.MatchMapping, subject: Expr, scope: Scope) -> PatternTest:
+    """Compile a mapping pattern against dicts that are records."""
+    keys = [dispatch.lower_expr(each, scope) for each in pattern.keys]
+    tests = [PatternTest(tuple(lower_has_key(subject, each) for each in keys))]
+    for key, inner in zip(keys, pattern.patterns, strict=True):
+        tests.append(compile_pattern(inner, lower_item(subject, key), scope))
     return _all_of(tests)
 
 

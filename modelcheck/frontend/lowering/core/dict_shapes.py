@@ -1,0 +1,123 @@
+"""Decide which dicts are records.  A dict's *shape* is its sorted string keys.
+
+Each shape is one record type, whose field types come from the `TypedDict`s with those keys or else
+from inference.  Dicts of several shapes in one place are a union.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from itertools import combinations
+from typing import Any, Final, TypeAlias, is_typeddict
+
+from modelcheck.frontend.loader.loader import LoadedFile
+from modelcheck.frontend.syntax.traversal import walk
+from modelcheck.ir.types import NEVER, Type
+from modelcheck.ir.values import dict_record_name
+
+Shape: TypeAlias = tuple[str, ...]
+
+_MAX_OPTIONAL_KEYS: Final = 4
+
+
+@dataclass
+class DictShapes:
+    """What a spec's files say about dicts with string keys."""
+
+    declared: dict[Shape, list[type]] = field(default_factory=dict[Shape, list[type]])
+    """The `TypedDict`s that admit each shape."""
+    selected: frozenset[str] = frozenset()
+    """The keys that are written as literals in a lookup."""
+    stored: frozenset[str] = frozenset()
+    """Those of `selected` that are assigned to."""
+    infers: bool = False
+    """Whether a shape without a `TypedDict` is a record if one of its keys is selected."""
+    excluded: frozenset[Shape] = frozenset()
+    has_candidates: bool = False
+    """Set when lowering meets a dict that `infers` would make a record."""
+    classes: dict[Shape, type] = field(default_factory=dict[Shape, type])
+    """A class for each shape in use, which identifies it as a record's class does."""
+
+    def is_record(self, keys: Iterable[object]) -> bool:
+        """Return whether a dict that is written with these keys is a record."""
+        shape = as_shape(keys)
+        if shape is None or shape in self.declared:
+            return shape is not None
+        is_candidate = not self.selected.isdisjoint(shape) and shape not in self.excluded
+        self.has_candidates |= is_candidate
+        return is_candidate and self.infers
+
+    def next_attempt(self, field_types: Mapping[tuple[type, str], Type]) -> DictShapes | None:
+        """Return the choice of records to try after lowering has failed with this one, if any.
+
+        The first has only `TypedDict`s, the second every candidate, and the third leaves out those
+        that look like tables: values of one type, and no key in common with a record.
+        """
+        if not self.infers:
+            return replace(self, infers=True, classes={}) if self.has_candidates else None
+        records = {
+            shape
+            for shape, cls in self.classes.items()
+            if len({field_types.get((cls, key), NEVER) for key in shape} - {NEVER}) != 1
+        }
+        keys = {key for shape in records for key in shape}
+        tables = frozenset(each for each in self.classes if keys.isdisjoint(each))
+        if self.excluded or not tables or not records:
+            return None
+        return replace(self, excluded=tables, classes={})
+
+    def class_of(self, shape: Shape) -> type:
+        """Return the class that stands for a shape."""
+        if shape not in self.classes:
+            self.classes[shape] = type(dict_record_name(shape), (dict,), {})
+        return self.classes[shape]
+
+
+def as_shape(keys: Iterable[object]) -> Shape | None:
+    """Return the shape of a dict; `None` unless it has keys, all distinct ASCII identifiers."""
+    listed = list(keys)
+    names = {e for e in listed if type(e) is str and e.isidentifier() and e.isascii()}
+    return tuple(sorted(names)) if names and len(names) == len(listed) else None
+
+
+def typed_dict_shapes(cls: type) -> list[Shape]:
+    """Return the shapes that a `TypedDict` admits; none if they cannot all be records."""
+    declaration: Any = cls
+    required, optional = declaration.__required_keys__, sorted(declaration.__optional_keys__)
+    if len(optional) > _MAX_OPTIONAL_KEYS or as_shape(required) is None:
+        return []
+    subsets = (each for n in range(len(optional) + 1) for each in combinations(optional, n))
+    shapes = [as_shape([*required, *each]) for each in subsets]
+    return [] if None in shapes else [each for each in shapes if each]
+
+
+def find_dict_shapes(loaded: LoadedFile) -> DictShapes:
+    """Collect the `TypedDict`s and the literal keys of a spec's files."""
+    files = [loaded, *loaded.imported.values()]
+    declared: dict[Shape, list[type]] = {}
+    objects = (each for file in files for each in file.namespace.values())
+    for cls in dict.fromkeys(e for e in objects if isinstance(e, type) and is_typeddict(e)):
+        for shape in typed_dict_shapes(cls):
+            declared.setdefault(shape, []).append(cls)
+    uses = [each for file in files for node in walk(file.tree) for each in _literal_keys(node)]
+    stored = frozenset(key for key, is_store in uses if is_store)
+    return DictShapes(declared, frozenset(key for key, _ in uses), stored)
+
+
+def _literal_keys(node: ast.AST) -> Iterator[tuple[str, bool]]:
+    """Yield the literal keys that a node looks up, and whether it assigns to them."""
+    keys: list[ast.expr] = []
+    match node:
+        case ast.Subscript(slice=ast.IfExp(body=first, orelse=second)):
+            keys = [first, second]
+        case ast.Subscript(slice=key) | ast.Call(func=ast.Attribute(attr="get"), args=[key, *_]):
+            keys = [key]
+        case ast.MatchMapping():
+            keys = node.keys
+        case _:
+            pass
+    for each in keys:
+        if isinstance(each, ast.Constant) and isinstance(each.value, str):
+            yield each.value, isinstance(getattr(node, "ctx", None), ast.Store)
