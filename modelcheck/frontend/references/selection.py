@@ -41,6 +41,7 @@ from modelcheck.ir.expr import (
     Size,
 )
 from modelcheck.ir.stmt import Assign, If, LocalPlace, Stmt
+from modelcheck.ir.traversal import walk
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.types import INT, IntType, ListType, MapType, is_mutable
 
@@ -99,8 +100,15 @@ def split_selection(binding: Assign, names: NameSupply) -> tuple[Stmt, ...] | No
 def _matching_indexes(items: Expr, names: NameSupply) -> tuple[Index, Expr] | None:
     """For `[x for x in xs if test]`, return `xs[index]` and the indexes that pass the test."""
     match items.operand if isinstance(items, Convert) else items:
-        case ListComprehension(Local(name), (Generator((target,), False, source) as tested,)) if (
+        case ListComprehension(
+            Local(name), (*outer, Generator((target,), False, source) as tested)
+        ) if (
             name == target
+            and not any(
+                isinstance(node, Local) and node.name in each.targets
+                for each in outer
+                for node in walk(source)
+            )
             and isinstance(source.type, ListType)
             and as_place(source) is not None
             and not is_nondeterministic(items)
@@ -108,6 +116,7 @@ def _matching_indexes(items: Expr, names: NameSupply) -> tuple[Index, Expr] | No
             variable, indexes, element = indexes_and_element(source, names)
             single = ListLiteral((element,), ListType(element.type), span=source.span)
             generators = (
+                *outer,  # the extreme key of `max(xs, key=...)`
                 Generator((variable,), False, indexes, ()),
                 replace(tested, iterable=single),
             )

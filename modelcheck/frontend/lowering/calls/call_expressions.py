@@ -184,9 +184,9 @@ def _lower_call_on_value(node: ast.Call, scope: Scope, expected: Type | None) ->
 
 def _lower_global_call(node: ast.Call, callee: object, scope: Scope, expected: Type | None) -> Expr:
     name = ast.unparse(node.func)
-    if (callee is dict or is_typeddict(callee)) and (display := as_dict_display(node)):
-        if (record := lower_dict_display(display, scope, expected)) is not None:
-            return record
+    display = as_dict_display(node) if callee is dict or is_typeddict(callee) else None
+    if display and (record := lower_dict_display(display, scope, expected)) is not None:
+        return record
     if isinstance(callee, type) and is_plain_class(callee, scope.context):
         return lower_plain_constructor(callee, node, scope)
     for primitive, lower in (*INTRINSICS, *BUILTINS):

@@ -31,7 +31,8 @@ def lower_defaults(instance: Instance, context: LoweringContext) -> tuple[Stmt, 
         value = _ClassScope(owner, names_in(default) & vars(owner).keys()).visit(deepcopy(default))
         target = ast.Attribute(ast.Name(_SELF, ast.Load()), name, ast.Store())
         assignment = ast.copy_location(ast.Assign([target], value), default)
-        statements += dispatch.lower_block([ast.fix_missing_locations(assignment)], scope)[0]
+        scope.statements = [ast.fix_missing_locations(assignment)]
+        statements += dispatch.lower_block([assignment], scope)[0]
     return tuple(statements)
 
 

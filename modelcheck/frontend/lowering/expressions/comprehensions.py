@@ -232,6 +232,7 @@ def loop_targets(
         case ast.Name(id=name):
             return {name: element}, []
         case ast.Tuple(elts=elements) | ast.List(elts=elements):
+            elements = _without_unread_star(elements, len(item_types(element) or ()), scope)
             for each in elements:
                 if isinstance(each, ast.Starred):
                     raise LoweringError(StarredArgument(span=scope.span(each)))
@@ -248,6 +249,22 @@ def loop_targets(
             return _name_unpacked_items(elements, types, scope)
         case _:
             raise LoweringError(InvalidAssignmentTarget("a loop variable", span=scope.span(target)))
+
+
+def _without_unread_star(elements: list[ast.expr], count: int, scope: Scope) -> list[ast.expr]:
+    """Replace `*_` by as many `_` as make `count` targets, if the function never reads `_`."""
+    stars = [n for n, each in enumerate(elements) if isinstance(each, ast.Starred)]
+    if not stars or ast.unparse(elements[stars[0]]) != "*_" or not scope.statements:
+        return elements
+    names = (e for each in scope.statements for e in ast.walk(each) if isinstance(e, ast.Name))
+    if count < len(elements) or any(e.id == "_" and isinstance(e.ctx, ast.Load) for e in names):
+        return elements
+    wildcard = ast.copy_location(ast.Name("_", ast.Store()), elements[stars[0]])
+    return [
+        *elements[: stars[0]],
+        *[wildcard] * (count - len(elements) + 1),
+        *elements[stars[0] + 1 :],
+    ]
 
 
 def _name_unpacked_items(

@@ -1,0 +1,103 @@
+"""Dicts with fixed keys, plain classes and special methods keep their meaning when compiled."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from textwrap import indent
+from typing import Final
+
+import pytest
+from support.engines import explore_native
+
+from modelcheck.commands.common.loader import build_program
+from modelcheck.explicit.engines.python_engine import Options, explore
+from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import LoadedSpec
+from modelcheck.frontend.tiers import select_tier
+from modelcheck.ir.verifier import verify_module
+
+SOURCE: Final = """
+from modelcheck import Spec, action, invariant, require
+
+class Tally:
+    def __init__(self, start):
+        self.count = start
+        self.seen = set()
+
+    def __len__(self):
+        return len(self.seen)
+
+    def __contains__(self, key):
+        return key in self.seen
+
+    def __lt__(self, other):
+        return self.count > other.count
+
+class Records(Spec):
+    messages = [{"kind": "ask", "to": 0}, {"kind": "vote", "to": 1, "ok": True}]
+    node = {"phase": "idle", "term": 0}
+    tallies = [Tally(0), Tally(1)]
+    n: int = 0
+
+    @action
+    def mark(self, k: int):
+        require(k in range(2))
+        self.tallies[k].seen.add(k)
+        self.node["term"] = k
+
+    @action
+    def step(self, k: int):
+        require(k in range(2))
+        m = self.messages[k]
+BODY
+
+    @invariant
+    def is_valid(self):
+        return self.messages[0]["to"] >= 0
+"""
+
+COMPILED: Final = [
+    'self.n = 1 if m.get("ok") else 2 if "ok" in m else 3 + m.get("none", 1)',
+    'self.n = int(m["ok"])',
+    'self.messages[k] = {**m, "to": 2}\nself.node = dict(self.node, phase="busy")',
+    'self.n = int(m == {"to": 0, "kind": "ask"}) + k',
+    'match m:\n    case {"ok": True, "to": to}:\n        self.n = to + 1',
+    "a = self.tallies[k]\nself.n = len(a) + 2 * (k in a) + (4 if a else 0)",
+    "self.n = int(self.tallies[k] > self.tallies[0])",
+]
+
+NOT_COMPILED: Final = [
+    "self.n = int(self.tallies[k] == Tally(k))",
+    "self.n = int(Tally(k) in self.tallies)",
+    "self.n = self.tallies.count(Tally(k))",
+    'self.node["leader"] = k\nself.node["term"] += 0',
+    "self.n = len([key for key in m])",
+]
+
+
+def load(body: str, folder: Path) -> LoadedSpec:
+    path = folder / "records.py"
+    path.write_text(SOURCE.replace("BODY", indent(body, " " * 8)), encoding="utf-8")
+    return select_tier(load_spec_file(path, {}), "Records")
+
+
+@pytest.mark.parametrize("body", COMPILED)
+def test_both_engines_agree(body: str, tmp_path: Path) -> None:
+    spec, options = load(body, tmp_path), Options(keep_going=True)
+    assert not spec.reasons
+    verify_module(spec.module)
+    program = build_program(spec)
+    python, native = (
+        explore(program, options),
+        explore_native(program, options, 1, (OptLevel.NONE,)),
+    )
+    assert native.statistics.distinct == python.statistics.distinct
+    assert [type(e.verdict) for e in native.properties] == [
+        type(e.verdict) for e in python.properties
+    ]
+
+
+@pytest.mark.parametrize("body", NOT_COMPILED)
+def test_what_a_record_cannot_express_runs_on_the_python_tier(body: str, tmp_path: Path) -> None:
+    assert load(body, tmp_path).reasons
