@@ -100,6 +100,8 @@ def lower(
         except SpecError as error:
             errors.append(_as_notes(error) if shapes.classes else error)
         shapes = shapes.next_attempt(inference.record_fields)
+    if not any(each.rejects for each in errors[0].diagnostics):
+        errors.reverse()  # on a tie, report what remains once dicts are records
     raise min(errors, key=lambda each: len(each.diagnostics))
 
 

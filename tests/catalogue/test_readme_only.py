@@ -29,15 +29,12 @@ SEARCHED: Final = [*EXPECTED] if IS_FULL else Random(0).sample(sorted(EXPECTED),
 
 COMPILED: Final = {
     *("causal_chat", "circuit_breaker", "condvar_queue", "lease_fencing", "payment_retries"),
-    *("hash_ring", "timer_scheduler"),
+    *("consumer_group", "hash_ring", "timer_scheduler"),
     *("bank_locks", "or_set", "rolling_deploy", "two_phase_json", "work_stealing"),
     *("quorum_store", "raft_votes", "write_skew"),
     *("bakery_tickets", "ring_election", "rwlock_bits", "saga_orders", "sliding_window"),
     *("swim_gossip", "treiber_aba"),
 }
-
-KEEPS_DICT_ORDER: Final = {"rolling_deploy"}
-"""On the Python tier these have more states, because the independent search ignores that order."""
 
 
 def load(name: str) -> LoadedSpec:
@@ -63,5 +60,4 @@ def test_a_spec_agrees_with_an_independent_search(name: str) -> None:
     found = {key: each.trace.depth for key, each in verdicts.items() if isinstance(each, Violated)}
     depths = {**expected["invariants"], "deadlock": expected["deadlock"]}
     assert found == {key: depth for key, depth in depths.items() if depth is not None}
-    if name not in KEEPS_DICT_ORDER:
-        assert result.statistics.distinct == expected["states"]
+    assert result.statistics.distinct == expected["states"]

@@ -132,7 +132,7 @@ def build_record(cls: type, fields: dict[str, PyObject]) -> PyObject:
         return fields
     if issubclass(cls, tuple) or field_names(cls) is not None:
         return cls(**fields)
-    instance = object.__new__(cls)
+    instance: PyObject = object.__new__(cls)
     for name, value in fields.items():
         setattr(instance, name, value)
     return instance

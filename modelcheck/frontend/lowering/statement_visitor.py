@@ -31,12 +31,12 @@ from modelcheck.frontend.lowering.core.effects import NeedsStatement, has_effect
 from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.core.type_error_messages import type_mismatch_error
+from modelcheck.frontend.lowering.core.type_merging import merge_types
 from modelcheck.frontend.lowering.expressions.lvalues import (
     encapsulation_error,
     invalidate_mutated,
     lower_place,
 )
-from modelcheck.frontend.lowering.inference.type_merging import merge_types
 from modelcheck.frontend.lowering.inference.variables import observe_skipped_blocks, observe_stores
 from modelcheck.frontend.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.frontend.lowering.statements.assignments import (

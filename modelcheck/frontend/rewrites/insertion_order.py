@@ -21,6 +21,7 @@ from modelcheck.ir.expr import (
     And,
     Arith,
     Call,
+    Compare,
     Constant,
     Domain,
     Expr,
@@ -53,6 +54,7 @@ from modelcheck.ir.stmt import (
     KeyPlace,
     LocalPlace,
     Require,
+    Return,
 )
 from modelcheck.ir.traversal import Node, replace_children, walk
 from modelcheck.ir.type_relations.ordering import unorderable_component
@@ -87,7 +89,8 @@ def _has_fixed_keys(name: str, bodies: Sequence[tuple[Function, Sequence[Node]]]
                     Assign(KeyPlace(FieldPlace(field), key))
                     | CallStmt(result=KeyPlace(FieldPlace(field), key))
                 ) if field == name and not _reads_entry_first(node, name, key):
-                    stores.append((function, key))
+                    if not _follows_lookup(node, function, name, key):
+                        stores.append((function, key))
                 case _:
                     pass
     source = sources.pop() if len(sources) == 1 else None
@@ -147,6 +150,19 @@ def _reads_entry_first(statement: Node, name: str, key: Expr) -> bool:
             return False
 
 
+def _follows_lookup(store: Node, function: Function, name: str, key: Expr) -> bool:
+    """Return whether the statement before a store to `name[key]` raises if the key is missing."""
+    for previous, statement in pairwise(function.body):
+        match previous:
+            case Require(Compare(left=Lookup(FieldRead(field), Local() as other))) if (
+                statement is store
+            ):
+                return field == name and other == key
+            case _:
+                pass
+    return False
+
+
 def _is_existing_key(key: Expr, name: str, source: Expr, function: Function) -> bool:
     """Return whether `key` is one of the constant keys, or a variable that ranges over them."""
 
@@ -154,6 +170,11 @@ def _is_existing_key(key: Expr, name: str, source: Expr, function: Function) -> 
         match container:
             case FieldRead(field) | Keys(FieldRead(field)):
                 return field == name
+            case Call(Function(body=(Return(ListComprehension(Local(item), (clause,))),))):
+                keys = clause.iterable
+                if clause.unpack and isinstance(keys, Items):
+                    return clause.targets[0] == item and has_only_keys(keys.operand)
+                return not clause.unpack and clause.targets == (item,) and has_only_keys(keys)
             case _:
                 return container == source
 

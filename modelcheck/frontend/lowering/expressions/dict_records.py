@@ -58,7 +58,7 @@ def lower_dict_display(node: ast.Dict, scope: Scope, expected: Type | None) -> E
     hints = union_members(expected or NEVER)
     if not any(map(is_dict_record, hints)) and any(isinstance(each, MapType) for each in hints):
         return None
-    is_expected = as_shape(keys) in (_keys(each) for each in hints if is_dict_record(each))
+    is_expected = any(is_dict_record(each) and _keys(each) == as_shape(keys) for each in hints)
     if is_expected or scope.context.inference.shapes.is_record(keys):
         return _build(items, None, node, scope)
     return None

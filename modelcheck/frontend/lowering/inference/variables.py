@@ -19,10 +19,10 @@ from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.library_methods import INSERTIONS
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.type_error_messages import redefinition_error
+from modelcheck.frontend.lowering.core.type_merging import merge_types
 from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterable
 from modelcheck.frontend.lowering.expressions.lvalues import fresh_local_name
 from modelcheck.frontend.lowering.inference.live_ranges import split_live_range
-from modelcheck.frontend.lowering.inference.type_merging import merge_types
 from modelcheck.frontend.syntax.traversal import child_nodes, walk
 from modelcheck.ir.type_relations.accessors import element_type, is_partial_type, union_members
 from modelcheck.ir.types import (

@@ -31,7 +31,7 @@ class Plain:
 class Info(TypedDict):
     """A dict with keys."""
 
-    paid: bool
+    paid: bytes
 
 
 class Row(NamedTuple):
