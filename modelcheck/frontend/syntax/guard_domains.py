@@ -29,6 +29,14 @@ _Bound: TypeAlias = tuple[ast.expr, int, tuple[Guard, ...]]
 """An inclusive bound as an expression plus an offset, and the guards that imply it."""
 
 _ELEMENT: Final = "_element"
+
+_NEGATED_ORDERINGS: Final[Mapping[type[ast.cmpop], ast.cmpop]] = {
+    ast.Lt: ast.GtE(),
+    ast.LtE: ast.Gt(),
+    ast.Gt: ast.LtE(),
+    ast.GtE: ast.Lt(),
+}
+"""Valid for the bounds of an integer, since integers are totally ordered."""
 _TUPLE: Final = "_tuple"
 
 
@@ -260,8 +268,15 @@ class _DomainFinder:
 
     def _comparisons(self) -> Iterator[tuple[Guard, ast.expr, ast.cmpop, ast.expr]]:
         for guard in self.guards:
-            if isinstance(guard.test, ast.Compare):
-                yield guard, guard.test.left, guard.test.ops[0], guard.test.comparators[0]
+            match guard.test:
+                case ast.Compare(left, [operator], [right]):
+                    yield guard, left, operator, right
+                case ast.UnaryOp(ast.Not(), ast.Compare(left, [operator], [right])) if (
+                    type(operator) in _NEGATED_ORDERINGS
+                ):
+                    yield guard, left, _NEGATED_ORDERINGS[type(operator)], right
+                case _:
+                    pass
 
     def _parameters_in(self, node: ast.expr) -> list[str]:
         names = names_in(node)

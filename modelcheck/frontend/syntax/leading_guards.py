@@ -10,11 +10,12 @@ import builtins
 from collections.abc import Iterator, Mapping
 from copy import deepcopy
 from dataclasses import dataclass, replace
+from functools import lru_cache
 from types import FunctionType, ModuleType
 from typing import Final
 
-from modelcheck.frontend.syntax.traversal import walk
-from modelcheck.lang import oneof, require
+from modelcheck.frontend.syntax.traversal import child_nodes, module_classes, walk
+from modelcheck.lang import Spec, oneof, require
 from modelcheck.lang.marks import Role
 
 MUTATING_METHODS: Final = frozenset(
@@ -45,11 +46,8 @@ _VACUOUS_RESULTS: Final = {
 _NEGATIONS: Final[Mapping[type[ast.cmpop], type[ast.cmpop]]] = {
     ast.NotIn: ast.In,
     ast.NotEq: ast.Eq,
-    ast.Lt: ast.GtE,
-    ast.LtE: ast.Gt,
-    ast.Gt: ast.LtE,
-    ast.GtE: ast.Lt,
 }
+"""The orderings are missing because `not a < b` does not mean `a >= b` for sets."""
 _FRESH_VALUES: Final = (
     *(ast.List, ast.Set, ast.Dict, ast.ListComp, ast.SetComp, ast.DictComp),
     *(ast.Constant, ast.BinOp),
@@ -147,7 +145,7 @@ def leading_guards(definition: ast.FunctionDef, site: MethodSite, role: Role) ->
     A guard is a `require` or, in a claim, a test that makes the result vacuous. After a conjunct
     that may have an effect, those that read the state are left out.
     """
-    collector = _GuardCollector(definition.args.args[0].arg)
+    collector = _GuardCollector(definition)
     collector.collect(definition, site, {}, _VACUOUS_RESULTS.get(role))
     return collector.guards
 
@@ -170,11 +168,13 @@ def conjuncts(test: ast.expr, *, truth: bool = True) -> Iterator[ast.expr]:
 
 
 class _GuardCollector:
-    def __init__(self, self_name: str) -> None:
-        self.self_name = self_name
+    def __init__(self, definition: ast.FunctionDef) -> None:
+        self.self_name, *self._parameters = (each.arg for each in definition.args.args)
         self.guards: list[Guard] = []
         self._is_after_effect = False
         self._active: list[ast.FunctionDef] = []
+        self._subscripted: set[str] = set()
+        """The source of each `defaultdict` into which a guard so far may have inserted."""
 
     def collect(
         self,
@@ -201,7 +201,7 @@ class _GuardCollector:
                     self._add(result, statement, site, values, truth=not vacuous)
                     return False
                 case ast.Assign(targets=[ast.Name(id=name)], value=value):
-                    inlined = _substitute(value, values)
+                    inlined = self._inline(value, values)
                     if inlined is None or self._has_effect(inlined, site):
                         return False
                     values = {**values, name: inlined}
@@ -225,12 +225,14 @@ class _GuardCollector:
         for conjunct in conjuncts(test, truth=truth):
             if isinstance(conjunct, ast.Call):
                 self._add_predicate(conjunct, statement, site, values)
-            inlined = _substitute(conjunct, values)
+            inlined = self._inline(conjunct, values)
             if inlined is None:
                 return False
             if self._has_effect(inlined, site):
                 self._is_after_effect = True
-            elif not (self._is_after_effect and self.self_name in names_in(inlined)):
+            elif not self._sees_inserted_keys(inlined, site) and not (
+                self._is_after_effect and self.self_name in names_in(inlined)
+            ):
                 self.guards.append(Guard(inlined, statement))
         return True
 
@@ -249,7 +251,7 @@ class _GuardCollector:
         values: Mapping[str, ast.expr],
         vacuous: bool | None = None,
     ) -> bool:
-        function = _substitute(call.func, values)
+        function = self._inline(call.func, values)
         callee = None if function is None else site.callee(function, self.self_name)
         if callee is None or callee[0] in self._active:
             return False
@@ -259,7 +261,7 @@ class _GuardCollector:
         if site.resolve(call.func) is None and names:
             arguments[names.pop(0)] = ast.copy_location(ast.Name(self.self_name, ast.Load()), call)
         given = (*zip(names, call.args, strict=False), *((k.arg, k.value) for k in call.keywords))
-        arguments |= {name: _substitute(value, values) for name, value in given}
+        arguments |= {name: self._inline(value, values) for name, value in given}
         for name, default in zip(names[::-1], definition.args.defaults[::-1], strict=False):
             arguments.setdefault(name, default if isinstance(default, ast.Constant) else None)
         bound = {
@@ -274,8 +276,54 @@ class _GuardCollector:
         self._active.pop()
         return is_only_guards
 
+    def _inline(self, node: ast.expr, values: Mapping[str, ast.expr]) -> ast.expr | None:
+        """Apply `_substitute`, unless a parameter of the method hides a global of a helper."""
+        is_captured = self._active and (names_in(node) - values.keys()) & {*self._parameters}
+        return None if is_captured else _substitute(node, values)
+
+    def _sees_inserted_keys(self, test: ast.expr, site: MethodSite) -> bool:
+        """Return whether `test` reads all of a container into which a guard may have inserted."""
+        containers = {each.value for each in ast.walk(test) if isinstance(each, ast.Subscript)}
+        whole = (x for x in ast.walk(test) if isinstance(x, ast.expr) and x not in containers)
+        is_seen = any(ast.unparse(x) in self._subscripted for x in whole if self._subscripted)
+        self._subscripted |= {ast.unparse(x) for x in containers if _is_defaultdict(x, site.tree)}
+        return is_seen
+
     def _has_effect(self, node: ast.AST, site: MethodSite) -> bool:
         return _has_effect(node, site, self.self_name, set())
+
+
+def _is_defaultdict(container: ast.expr, tree: ast.Module, depth: int = 0) -> bool:
+    """Return whether the module assigns a `defaultdict` to this attribute, or nests one there."""
+    if isinstance(container, ast.Subscript):
+        return _is_defaultdict(container.value, tree, depth + 1)
+    return isinstance(container, ast.Attribute) and (container.attr, depth) in _defaultdicts(tree)
+
+
+@lru_cache(maxsize=16)
+def _defaultdicts(tree: ast.Module) -> frozenset[tuple[str, int]]:
+    """Return the fields that hold a `defaultdict`, each with the number of subscripts before it."""
+    return frozenset(
+        (target.attr if isinstance(target, ast.Attribute) else target.id, depth)
+        for node in walk(tree)
+        if isinstance(node, ast.Assign | ast.AnnAssign) and node.value is not None
+        for depth in _defaultdict_depths(node.value, 0)
+        for target in walk(node)
+        if isinstance(target, ast.Attribute | ast.Name) and isinstance(target.ctx, ast.Store)
+    )
+
+
+def _defaultdict_depths(node: ast.AST, depth: int) -> Iterator[int]:
+    match node:
+        case ast.Call(ast.Name("defaultdict") | ast.Attribute(attr="defaultdict")):
+            yield depth
+            depth += 1
+        case ast.List() | ast.ListComp() | ast.Dict() | ast.DictComp():
+            depth += 1
+        case _:
+            pass
+    for child in child_nodes(node):
+        yield from _defaultdict_depths(child, depth)
 
 
 def _is_exit(statement: ast.stmt, site: MethodSite, vacuous: bool | None) -> bool:
@@ -291,17 +339,15 @@ def _is_exit(statement: ast.stmt, site: MethodSite, vacuous: bool | None) -> boo
 def _has_effect(node: ast.AST, site: MethodSite, self_name: str, seen: set[ast.AST]) -> bool:
     """Return whether `node`, or a function that it calls, visibly mutates or makes a choice."""
     seen.add(node)
-    fresh = {
-        target.id
-        for each in ast.walk(node)
-        if isinstance(each, ast.Assign | ast.AnnAssign) and _is_fresh(each.value)
-        for target in (each.targets if isinstance(each, ast.Assign) else [each.target])
-        if isinstance(target, ast.Name)
-    }
+    fresh = _fresh_locals(node, site)
+    called = {each.func for each in ast.walk(node) if isinstance(each, ast.Call)}
     for each in ast.walk(node):
         match each:
             case ast.Starred() if each is node:
                 return True
+            case ast.AugAssign(ast.Name(name), _, value) if name not in fresh:
+                if not isinstance(value, ast.Constant):
+                    return True
             case (
                 ast.Attribute(value=changed, ctx=ast.Store() | ast.Del())
                 | ast.Subscript(value=changed, ctx=ast.Store() | ast.Del())
@@ -319,14 +365,52 @@ def _has_effect(node: ast.AST, site: MethodSite, self_name: str, seen: set[ast.A
                     return True
             case ast.Call(func=function) if site.resolve(function) is oneof:
                 return True
+            case ast.Attribute(attr=name):
+                for method in _methods_named(name, site, is_call=each in called):
+                    receiver = method.args.args[0].arg
+                    if method not in seen and _has_effect(method, site, receiver, seen):
+                        return True
             case _:
                 pass
     return False
 
 
-def _is_fresh(value: ast.expr | None) -> bool:
-    is_constructor = isinstance(value, ast.Call) and isinstance(value.func, ast.Name)
-    return is_constructor or isinstance(value, _FRESH_VALUES)
+def _fresh_locals(node: ast.AST, site: MethodSite) -> set[str]:
+    """Return the locals that only ever name objects which `node` creates."""
+    fresh: set[ast.expr] = set()
+    for each in ast.walk(node):
+        match each:
+            case ast.Assign(targets, value) if _is_fresh(value, site):
+                fresh.update(targets)
+            case ast.AnnAssign(target, value=value) if value is None or _is_fresh(value, site):
+                fresh.add(target)
+            case ast.AugAssign(target):
+                fresh.add(target)
+            case _:
+                pass
+    stores = [x for x in ast.walk(node) if isinstance(x, ast.Name) and isinstance(x.ctx, ast.Store)]
+    borrowed = {each.id for each in stores if each not in fresh}
+    borrowed |= {each.arg for each in ast.walk(node) if isinstance(each, ast.arg)}
+    return {each.id for each in stores} - borrowed
+
+
+def _is_fresh(value: ast.expr, site: MethodSite) -> bool:
+    if isinstance(value, ast.Call):
+        function = site.resolve(value.func)
+        return isinstance(function, type) or any(function is each for each in (sorted, len, sum))
+    return isinstance(value, _FRESH_VALUES)
+
+
+def _methods_named(name: str, site: MethodSite, *, is_call: bool) -> Iterator[ast.FunctionDef]:
+    """Yield the methods of other objects than the spec, or the properties, with this name."""
+    for cls in module_classes(site.tree):
+        owner = site.namespace.get(cls.name)
+        is_spec = isinstance(owner, type) and issubclass(owner, Spec)
+        for each in cls.body:
+            if isinstance(each, ast.FunctionDef) and each.name == name and each.args.args:
+                is_property = any("property" in ast.unparse(x) for x in each.decorator_list)
+                if is_property or (is_call and not is_spec):
+                    yield each
 
 
 def _substitute(node: ast.expr, values: Mapping[str, ast.expr]) -> ast.expr | None:
