@@ -31,7 +31,7 @@ from modelcheck.source.span import Span
 _MAX_UNROLLED_EXPONENT: Final = 8
 _MAX_LITERAL_EXPONENT: Final = 256
 _MAX_BITS: Final = 62
-"""`x & y` of two variables is an evaluation error if both need more bits."""
+"""The iteration limit of the loops over bits; CPython goes on beyond it."""
 
 
 def build_integer_op(left: Expr, op: ast.operator, right: Expr, span: Span) -> Expr | None:
@@ -122,7 +122,7 @@ def _bitwise_and(left: Expr, right: Expr) -> Expr:
         _assign(result, integer(0, span)),
         _assign(bit, integer(1, span)),
         For(("_",), False, indexes(integer(_MAX_BITS, span)), step, span=span),
-        Fail(f"a bitwise operator has operands of over {_MAX_BITS} bits", span=span),
+        Fail(f"a bitwise operator has operands of over {_MAX_BITS} bits", is_limit=True, span=span),
     )
     return _call("bitwise_and", {x: left, y: right}, body, span)
 
@@ -140,7 +140,7 @@ def count_bits(number: Expr, *, only_ones: bool) -> Expr:
         _assign(x, Conditional(compare(x, "<", 0), arith(x, "*", -1), x, INT, span=span)),
         _assign(result, integer(0, span)),
         For(("_",), False, indexes(integer(_MAX_BITS, span)), step, span=span),
-        Fail(f"the number has {_MAX_BITS} bits or more", span=span),
+        Fail(f"the number has {_MAX_BITS} bits or more", is_limit=True, span=span),
     )
     return _call("bit_count" if only_ones else "bit_length", {x: number}, body, span)
 
