@@ -12,6 +12,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Generator, Mapping
 from contextlib import contextmanager
+from contextvars import ContextVar
 from typing import Final, NamedTuple, TypeVar
 
 from modelcheck.frontend.syntax.loop_limits import COUNTER_NAME, iteration_counter, limit_loops
@@ -25,6 +26,8 @@ _IN_ORDER_NAME: Final = "__in_order__"
 _PRINT_NAME: Final = "__print__"
 _SEQUENCE_CONSTRUCTORS: Final = ("list", "tuple")
 _ORDERED_BUILTINS: Final = ("range", "sorted")
+
+_is_importing: Final = ContextVar("is_importing", default=False)
 
 
 def canonicalise_iteration(tree: _N) -> _N:
@@ -62,8 +65,13 @@ def _print_nothing(*_: object, **__: object) -> None:
     return
 
 
+def _in_order_unless_importing(iterable: object) -> object:
+    keeps_order = _is_importing.get() and type(iterable) not in {set, frozenset}
+    return iterable if keeps_order else in_order(iterable)
+
+
 INJECTED_GLOBALS: Final = {
-    _IN_ORDER_NAME: in_order,
+    _IN_ORDER_NAME: _in_order_unless_importing,
     COUNTER_NAME: iteration_counter,
     _PRINT_NAME: _unless_checking,
 }
@@ -71,17 +79,16 @@ INJECTED_GLOBALS: Final = {
 
 
 @contextmanager
-def dicts_in_insertion_order(namespace: dict[str, object]) -> Generator[None]:
-    """Keep CPython's order of dicts while a module computes its constants, as in `list(TABLE)`."""
-    namespace[_IN_ORDER_NAME] = _sets_in_order
+def dicts_in_insertion_order() -> Generator[None]:
+    """Keep CPython's order of dicts while a module computes its constants, as in `list(TABLE)`.
+
+    This also applies to the functions of other modules that it calls.
+    """
+    token = _is_importing.set(True)
     try:
         yield
     finally:
-        namespace[_IN_ORDER_NAME] = in_order
-
-
-def _sets_in_order(iterable: object) -> object:
-    return in_order(iterable) if type(iterable) in {set, frozenset} else iterable
+        _is_importing.reset(token)
 
 
 class Instrumentation(NamedTuple):

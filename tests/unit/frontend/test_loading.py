@@ -638,3 +638,13 @@ def test_every_loading_diagnostic_is_listed_and_has_a_unique_code() -> None:
     assert codes == [
         f"MC{number}" for number in (*range(101, 107), *range(108, 120), 281, 282, 284, 285)
     ]
+
+
+@pytest.mark.parametrize("is_imported", [False, True])
+def test_a_function_that_computes_a_constant_sees_dicts_in_insertion_order(
+    tmp_path: Path, *, is_imported: bool
+) -> None:
+    helper = "def keys(table):\n    return [key for key in table]\n"
+    text = "from tables import keys\n" if is_imported else helper
+    text += "from modelcheck.lang import Spec\nKEYS = keys({2: 0, 1: 0})\nclass S(Spec): ...\n"
+    assert load(tmp_path, text, tables=helper).namespace["KEYS"] == [2, 1]
