@@ -176,7 +176,7 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
             span=spec.span,
         )
     )
-    module, violations = _check(module, has_defaultdicts=context.has_defaultdicts)
+    module, violations = _check(module, context)
     if violations or uncalled:
         raise SpecError(*violations, *uncalled)
     pool = string_pool([module])
@@ -196,9 +196,9 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
     )
 
 
-def _check(module: Typed, *, has_defaultdicts: bool) -> tuple[Typed, tuple[Diagnostic, ...]]:
+def _check(module: Typed, context: LoweringContext) -> tuple[Typed, tuple[Diagnostic, ...]]:
     """Run the static checks; return the module with value semantics, and their diagnostics."""
-    if has_defaultdicts:
+    if context.has_defaultdicts:
         from modelcheck.frontend.rewrites.default_reads import insert_defaults
 
         module = insert_defaults(module)
@@ -210,7 +210,11 @@ def _check(module: Typed, *, has_defaultdicts: bool) -> tuple[Typed, tuple[Diagn
         resolved = resolve_references(module)
         if not writes_in_expressions(_with_all_claim_bodies(resolved)):
             module, violations = resolved, run_checks(_with_all_claim_bodies(resolved))
-    if any(isinstance(each, ORDER_DIAGNOSTICS) for each in violations):
+    if context.has_ordered_dicts and all(isinstance(e, ORDER_DIAGNOSTICS) for e in violations):
+        from modelcheck.frontend.rewrites.association_lists import store_as_association_lists
+
+        module, violations = _refine_order(store_as_association_lists(module), violations)
+    elif any(isinstance(each, ORDER_DIAGNOSTICS) for each in violations):
         module, violations = _refine_order(module, violations)
     if has_record_places(_with_all_claim_bodies(module)):
         module = eliminate_record_places(module)

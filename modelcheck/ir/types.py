@@ -137,6 +137,8 @@ class MapType:
     frozen: bool = False
     default: DefaultFactory | None = field(default=None, kw_only=True, metadata=NOT_IN_DIGEST)
     """Makes it a `defaultdict`.  The front end turns its insertions into assignments."""
+    is_ordered: bool = field(default=False, kw_only=True, repr=False, metadata=NOT_IN_DIGEST)
+    """Makes it an `OrderedDict`.  The front end turns it into a list of pairs."""
 
 
 class ListKind(Enum):
@@ -145,6 +147,8 @@ class ListKind(Enum):
     LIST = "list"
     TUPLE = "tuple"
     DEQUE = "deque"
+    ORDERED_DICT = "OrderedDict"
+    """A field that is stored as the list of its pairs."""
     STR = "str"
     """A string that grows, as a list of one-character strings."""
 
@@ -243,7 +247,7 @@ def is_mutable(type_: Type) -> bool:
         case SetType(frozen=frozen) | MapType(frozen=frozen):
             return not frozen
         case ListType(kind=kind):
-            return kind in {ListKind.LIST, ListKind.DEQUE}
+            return kind in {ListKind.LIST, ListKind.DEQUE, ListKind.ORDERED_DICT}
         case BagType():
             return True
         case _:
@@ -275,6 +279,10 @@ def show_type(type_: Type) -> str:
             return f"{'frozenset' if frozen else 'set'}[{show_type(element)}]"
         case MapType(key, value, default=DefaultFactory()):
             return f"defaultdict[{show_type(key)}, {show_type(value)}]"
+        case MapType(key, value, is_ordered=True) | ListType(
+            RecordType(_, ((_, key), (_, value))), kind=ListKind.ORDERED_DICT
+        ):
+            return f"OrderedDict[{show_type(key)}, {show_type(value)}]"
         case MapType(key, value, frozen):
             return f"{'Map' if frozen else 'dict'}[{show_type(key)}, {show_type(value)}]"
         case ListType(max_length=max_length, kind=ListKind.STR):

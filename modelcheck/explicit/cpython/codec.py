@@ -6,7 +6,7 @@ A frozen value is canonical.  Immutable values stand for themselves, a `set` bec
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict, deque
+from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import partial
@@ -43,6 +43,7 @@ from modelcheck.ir.types import (
 )
 from modelcheck.ir.values import is_tuple
 from modelcheck.lang import Map
+from modelcheck.lang.order import class_of
 from modelcheck.lang.values import VariadicTuple
 from modelcheck.semantics.interpreter.domains import bounds_violation
 from modelcheck.source.diagnostic import InternalError
@@ -129,6 +130,8 @@ class Codecs:
                     self.for_type(element).freeze, type_, is_sort=is_sort
                 )
                 return Codec((set,), is_mutable=True, freeze=freeze, thaw=set)
+            case ListType(RecordType(_, ((_, key), (_, item))), kind=ListKind.ORDERED_DICT):
+                return _ordered_dict_codec(self.for_type(key), self.for_type(item), type_)
             case ListType(element, bound, kind=ListKind.DEQUE, maxlen=maxlen):
                 inner = self.for_type(element)
                 freeze = value_interning.list_freezer(inner.freeze, bound, type_, deque)
@@ -197,6 +200,18 @@ def describe_type_error(error: TypeMismatch, obj: PyObject, type_: Type, place: 
 
 def _immutable_codec(cls: type, freeze: Freezer) -> Codec:
     return Codec((cls,), is_mutable=False, freeze=freeze, thaw=_identity)
+
+
+def _ordered_dict_codec(keys: Codec, items: Codec, type_: Type) -> Codec:
+    def freeze(obj: PyObject) -> Frozen:
+        if class_of(obj) is not OrderedDict:
+            raise TypeMismatch(obj, type_)
+        return tuple((keys.freeze(key), items.freeze(item)) for key, item in obj.items())
+
+    def thaw(frozen: PyObject) -> PyObject:
+        return OrderedDict((key, items.thaw(item)) for key, item in frozen)
+
+    return Codec((OrderedDict,), is_mutable=True, freeze=freeze, thaw=thaw)
 
 
 def _identity(frozen: PyObject) -> PyObject:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict, deque
+from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Mapping
 from enum import Enum
 from functools import partial
@@ -76,6 +76,12 @@ def to_value(obj: PyObject) -> Value:
     if isinstance(obj, Enum):
         return Atom(type(obj).__name__, obj.name or str(obj), member_index(obj))
     return _container_to_value(obj)
+
+
+def field_to_value(obj: PyObject, type_: Type) -> Value:
+    """Like `to_value`, for a field, which may be stored as the list of its pairs."""
+    is_pairs = isinstance(type_, ListType) and type_.kind is ListKind.ORDERED_DICT
+    return to_value(list(obj.items()) if is_pairs and is_a(obj, Mapping) else obj)
 
 
 def _container_to_value(obj: PyObject) -> Value:
@@ -177,6 +183,8 @@ def to_object(value: Value, type_: Type, classes: Mapping[str, type]) -> PyObjec
             return Map(pairs) if frozen else dict(pairs)
         case ListType(element, kind=kind, maxlen=maxlen), tuple():
             elements = [to_object(each, element, classes) for each in value]
+            if kind is ListKind.ORDERED_DICT:
+                return OrderedDict(elements)
             if kind is ListKind.DEQUE:
                 return deque(elements, maxlen)
             return VariadicTuple(elements) if kind is ListKind.TUPLE else elements

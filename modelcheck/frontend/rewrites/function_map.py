@@ -22,14 +22,15 @@ def map_functions(root: _T, rewrite: Callable[[Function], Function]) -> _T:
 
     def visit(node: object) -> object:
         if id(node) not in results:
-            result = _map_parts(node, visit)
+            result = map_parts(node, visit)
             results[id(node)] = rewrite(result) if isinstance(result, Function) else result
         return results[id(node)]
 
     return cast("_T", visit(root))
 
 
-def _map_parts(node: Any, visit: Callable[[object], object]) -> object:  # noqa: ANN401  # any IR class
+def map_parts(node: Any, visit: Callable[[object], object]) -> object:  # noqa: ANN401  # any IR class
+    """Return a tuple or a dataclass with `visit` applied to its parts, except types and spans."""
     if type(node) is tuple:
         items = tuple(map(visit, node))
         return node if all(map(is_, node, items)) else items

@@ -48,6 +48,7 @@ def is_assignable(source: Type, target: Type) -> bool:
             return (
                 source_arg.frozen == target_arg.frozen
                 and source_arg.default == target_arg.default
+                and source_arg.is_ordered == target_arg.is_ordered
                 and is_assignable(source_arg.key, target_arg.key)
                 and is_assignable(source_arg.value, target_arg.value)
             )

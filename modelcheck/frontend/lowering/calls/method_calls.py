@@ -27,7 +27,14 @@ from modelcheck.frontend.lowering.expressions import strings
 from modelcheck.frontend.lowering.expressions.dict_records import lower_dict_method
 from modelcheck.frontend.lowering.expressions.integers import count_bits
 from modelcheck.frontend.lowering.expressions.records import lower_record_update
-from modelcheck.frontend.lowering.primitives import counters, deques, dicts, lists, sets
+from modelcheck.frontend.lowering.primitives import (
+    counters,
+    deques,
+    dicts,
+    lists,
+    ordered_dicts,
+    sets,
+)
 from modelcheck.frontend.lowering.primitives.collections import MethodTable
 from modelcheck.frontend.lowering.resolution.name_resolution import lookup_qualified, spelling_hint
 from modelcheck.ir.expr import Expr
@@ -120,13 +127,17 @@ def mutating_method_names(type_: Type) -> tuple[str, ...]:
         case SetType(frozen=False):
             return tuple(sets.MUTATING_METHODS)
         case MapType(frozen=False):
-            return tuple(dicts.MUTATING_METHODS)
+            return tuple(_mutating_dict_methods(type_))
         case ListType() if is_mutable(type_):
             return tuple(_mutating_list_methods(type_))
         case BagType():
             return (*counters.MUTATING_METHODS, "subtract")
         case _:
             return ()
+
+
+def _mutating_dict_methods(type_: MapType) -> MethodTable[MapType]:
+    return ordered_dicts.MUTATING_METHODS if type_.is_ordered else dicts.MUTATING_METHODS
 
 
 def _mutating_list_methods(type_: ListType) -> MethodTable[ListType]:
@@ -208,8 +219,8 @@ def lower_mutating_method(name: str, receiver: Expr, node: ast.Call, scope: Scop
     match receiver.type:
         case SetType(frozen=False) as type_ if name in sets.MUTATING_METHODS:
             return sets.MUTATING_METHODS[name](receiver, type_, node, scope)
-        case MapType(frozen=False) as type_ if name in dicts.MUTATING_METHODS:
-            return dicts.MUTATING_METHODS[name](receiver, type_, node, scope)
+        case MapType(frozen=False) as type_ if name in _mutating_dict_methods(type_):
+            return _mutating_dict_methods(type_)[name](receiver, type_, node, scope)
         case ListType() as type_ if is_mutable(type_) and name in _mutating_list_methods(type_):
             return _mutating_list_methods(type_)[name](receiver, type_, node, scope)
         case BagType() as type_ if name in counters.MUTATING_METHODS:

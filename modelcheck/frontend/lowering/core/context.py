@@ -77,6 +77,7 @@ class LoweringContext:
     """Cache of lowered helpers."""
     records_in_progress: tuple[type, ...] = ()
     has_defaultdicts: bool = False
+    has_ordered_dicts: bool = False
 
     def report(self, diagnostic: Diagnostic) -> None:
         """Record a diagnostic, dropping duplicates from a body that is lowered twice."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ast
-from collections import Counter, defaultdict, deque
+from collections import Counter, OrderedDict, defaultdict, deque
 from typing import Final
 
 from modelcheck.frontend.errors.typing import NotACondition, TypeMismatch
@@ -236,6 +236,15 @@ def _lower_dict_call(node: ast.Call, scope: Scope, expected: Type | None) -> Exp
     return MapComprehension(key, value, (generator,), MapType(key.type, value.type), span=span)
 
 
+def _lower_ordered_dict_call(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    table = _lower_dict_call(node, scope, expected)
+    if not isinstance(table.type, MapType):
+        raise signature_error(node, scope, "OrderedDict(x), with a dict or pairs")
+    scope.context.has_ordered_dicts = True
+    type_ = MapType(table.type.key, table.type.value, is_ordered=True)
+    return Convert(table, type_, span=table.span)
+
+
 def _lower_counter_call(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     operands, _ = match_arguments(node, scope, "Counter(xs)", min_args=0, max_args=1)
     span = scope.span(node)
@@ -358,6 +367,7 @@ BUILTINS: Final[tuple[tuple[object, CallLowering], ...]] = (
     (tuple, _lower_tuple_call),
     (deque, lower_deque_call),
     (dict, _lower_dict_call),
+    (OrderedDict, _lower_ordered_dict_call),
     (defaultdict, lower_defaultdict_call),
     (Counter, _lower_counter_call),
     (sorted, _lower_sorted),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import types
-from collections import Counter, defaultdict, deque
+from collections import Counter, OrderedDict, defaultdict, deque
 from typing import Annotated, Any, Final, Literal, TypeVar, Union, get_args, get_origin
 
 from modelcheck.lang import Map
@@ -13,7 +13,7 @@ UNKNOWN = TypeVar("UNKNOWN")
 
 _ARITIES: Final[tuple[tuple[object, int], ...]] = (
     *((each, 1) for each in (list, set, frozenset, deque, Counter)),
-    *((each, 2) for each in (dict, defaultdict, Map)),
+    *((each, 2) for each in (dict, defaultdict, OrderedDict, Map)),
 )
 
 

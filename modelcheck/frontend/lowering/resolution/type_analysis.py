@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 import types
 import typing
-from collections import Counter, defaultdict, deque
+from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import (
     Collection,
     Iterable,
@@ -119,6 +119,7 @@ _ARITY: Final[Mapping[object, int]] = {
     deque: 1,
     Counter: 1,
     dict: 2,
+    OrderedDict: 2,
     Map: 2,
 }
 """Number of type arguments of each collection, which Python does not check at run time."""
@@ -321,7 +322,7 @@ class _TypeAnalyser:
             return SetType(
                 self._analyse_immutable(arguments[0], "a member of a set"), frozen=frozen
             )
-        if origin is dict or origin is Map:
+        if origin is dict or origin is Map or origin is OrderedDict:
             key = self._analyse_immutable(arguments[0], "a key")
             frozen = origin is Map
             value = (
@@ -329,7 +330,8 @@ class _TypeAnalyser:
                 if frozen
                 else self.analyse(arguments[1])
             )
-            return MapType(key, value, frozen=frozen)
+            self.context.has_ordered_dicts |= origin is OrderedDict
+            return MapType(key, value, frozen=frozen, is_ordered=origin is OrderedDict)
         if origin is list or origin is deque:
             kind = ListKind.LIST if origin is list else ListKind.DEQUE
             return ListType(self.analyse(arguments[0]), kind=kind)

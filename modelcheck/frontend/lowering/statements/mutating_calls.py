@@ -28,6 +28,7 @@ from modelcheck.frontend.lowering.expressions.lvalues import (
     lower_place,
 )
 from modelcheck.frontend.lowering.primitives.lists import lower_pop_index
+from modelcheck.frontend.lowering.primitives.ordered_dicts import lower_popped_pair
 from modelcheck.frontend.lowering.primitives.sets import arbitrary_member
 from modelcheck.frontend.lowering.statements.collection_updates import lower_subtract
 from modelcheck.ir.expr import (
@@ -149,6 +150,8 @@ def lower_pop(
     span = scope.span(node)
     popped: Expr
     match current.type:
+        case MapType() if function.attr == "popitem":
+            popped = lower_popped_pair(current, current.type, node, scope)
         case MapType(key=key_type, value=value):
             arguments, _ = match_arguments(
                 node, scope, "d.pop(key, default)", min_args=1, max_args=2
