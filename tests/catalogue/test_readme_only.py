@@ -29,7 +29,7 @@ SEARCHED: Final = [*EXPECTED] if IS_FULL else Random(0).sample(sorted(EXPECTED),
 
 COMPILED: Final = {
     *("causal_chat", "circuit_breaker", "condvar_queue", "lease_fencing", "payment_retries"),
-    *("consumer_group", "hash_ring", "timer_scheduler"),
+    *("cache_aside", "consumer_group", "hash_ring", "timer_scheduler"),
     *("bank_locks", "or_set", "rolling_deploy", "two_phase_json", "work_stealing"),
     *("quorum_store", "raft_votes", "write_skew"),
     *("bakery_tickets", "ring_election", "rwlock_bits", "saga_orders", "sliding_window"),

@@ -78,12 +78,6 @@ def to_value(obj: PyObject) -> Value:
     return _container_to_value(obj)
 
 
-def field_to_value(obj: PyObject, type_: Type) -> Value:
-    """Like `to_value`, for a field, which may be stored as the list of its pairs."""
-    is_pairs = isinstance(type_, ListType) and type_.kind is ListKind.ORDERED_DICT
-    return to_value(list(obj.items()) if is_pairs and is_a(obj, Mapping) else obj)
-
-
 def _container_to_value(obj: PyObject) -> Value:
     if is_a(obj, tuple) and hasattr(obj, "_fields"):
         return Record(type(obj).__name__, obj._fields, tuple(map(to_value, obj)))
@@ -114,6 +108,11 @@ def to_declared_value(obj: PyObject, type_: Type) -> Value:
                 parts = obj if is_dict_record(member) else {k: getattr(obj, k) for k, _ in fields}
                 values = tuple(to_declared_value(parts[key], each) for key, each in fields)
                 return Record(name, tuple(key for key, _ in fields), values)
+            case ListType(RecordType(_, ((_, key), (_, item)))) if is_a(obj, OrderedDict):
+                return tuple(
+                    make_tuple_value((to_declared_value(k, key), to_declared_value(v, item)))
+                    for k, v in obj.items()
+                )
             case ListType(element) if is_mutable(member) and is_a(obj, (list, deque)):
                 return tuple(to_declared_value(each, element) for each in obj)
             case MapType(key, item) if class_of(obj) in {dict, defaultdict}:

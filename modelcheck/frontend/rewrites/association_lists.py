@@ -143,7 +143,7 @@ class _Rewriter:
     def _rewrite(self, node: object) -> object:
         match node:
             case Refinement(function):
-                return replace(node, function=self.visit(function))
+                return replace(node, function=cast("Function", self.visit(function)))
             case Field(type=MapType(_, value) as type_) if not _has_ordered_dict(value):
                 return replace(node, type=_list_type(type_)) if type_.is_ordered else node
             case Function(body=body) | For(body=body):
@@ -242,7 +242,7 @@ class _Rewriter:
     def _whole_stores(self, statement: Stmt) -> Iterator[Stmt]:
         """Yield the statement, with a store into an entry replaced by one of the whole dict."""
         match statement:
-            case CallStmt(call, KeyPlace() as place) if _is_ordered_dict(root_place(place).type):
+            case CallStmt(_, KeyPlace() as place) if _is_ordered_dict(root_place(place).type):
                 result = self._temporary(place.type, place.span)
                 yield replace(statement, result=result)
                 assignment = Assign(place, _load(result), span=statement.span)

@@ -27,7 +27,7 @@ from modelcheck import Spec, action, final, init, oneof, require
 class Forms(Spec):
     d: OrderedDict[int, int] = OrderedDict({2: 0, 0: 1, 1: 2})
     e: OrderedDict[int, int] = OrderedDict([(0, 1), (1, 5), (2, 0), (1, 2)])
-    rows: OrderedDict[str, list[int]] = OrderedDict((k, [0]) for k in ["b", "a"])
+    rows: OrderedDict[str, list[int]] = OrderedDict({k: [0] for k in ["b", "a"]})
     xs: list[int] = []
     n: int = 0
     done: bool = False
