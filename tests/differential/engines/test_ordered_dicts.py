@@ -51,7 +51,7 @@ FORMS: Final = {
         "del self.d[0]\nself.d.setdefault(self.n, 5)\nself.d[1] += 1",
         "self.d.update({5: 1, self.n: 4})\nself.e.clear()",
         "self.e = self.d.copy()",
-        "self.rows['b'].append(self.n)\nself.rows.move_to_end('b')",
+        "self.rows['b'].append(self.n)\nself.rows['c'] = [1]",
         "for row in self.rows.values():\n    row.append(len(self.xs))\n    self.xs.append(0)",
     ],
     "reads": [
