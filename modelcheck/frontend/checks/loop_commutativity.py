@@ -16,9 +16,11 @@ from itertools import chain
 from typing import TypeAlias
 
 from modelcheck.frontend.checks.call_graph import CallGraph
-from modelcheck.frontend.checks.dataflow import ForwardAnalysis
+from modelcheck.frontend.checks.dataflow import Exits, ForwardAnalysis
 from modelcheck.frontend.checks.update_patterns import (
     changed_key,
+    fuse_groupings,
+    grouped_members,
     is_incremental_update,
     is_insertion,
     is_removal,
@@ -59,6 +61,7 @@ from modelcheck.ir.stmt import (
     CallStmt,
     FieldPlace,
     For,
+    Function,
     If,
     LocalPlace,
     Place,
@@ -90,6 +93,11 @@ class Removal:
     """Iterations remove members from a set, which commutes."""
 
 
+@dataclass(frozen=True, slots=True)
+class Grouping:
+    """Iterations add to the sets in a dict, creating those that are missing, which commutes."""
+
+
 KeyPosition: TypeAlias = tuple[tuple[int, ...], ...]
 """The index path of the loop element, or of each of its items, in a key: `b` is at 1 in `(a, b)`.
 """
@@ -111,7 +119,7 @@ class ConstantWrite:
     value: Literal
 
 
-WritePattern: TypeAlias = Insertion | Removal | DisjointWrite | ConstantWrite
+WritePattern: TypeAlias = Insertion | Removal | Grouping | DisjointWrite | ConstantWrite
 
 
 @dataclass(frozen=True, slots=True)
@@ -139,7 +147,7 @@ def find_symmetry_breaks(module: Module, call_graph: CallGraph) -> tuple[Diagnos
         loops = [each for each in call_graph.nodes(function) if isinstance(each, For)]
         loops = [each for each in loops if is_unordered_loop(each)]
         if loops:
-            analysis = _CommutativityAnalysis()
+            analysis = _CommutativityAnalysis(function)
             analysis.analyse_block(function.body, {})
             diagnostics += analysis.diagnostics
             for loop in loops:
@@ -267,7 +275,8 @@ def _find_breaks(body: tuple[Stmt, ...]) -> Iterator[Break]:
 
 
 class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
-    def __init__(self) -> None:
+    def __init__(self, function: Function) -> None:
+        self.function = function
         self.diagnostics: list[Diagnostic] = []
         self.loops: list[For] = []
         """The enclosing unordered loops, including those in callers."""
@@ -289,6 +298,9 @@ class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
                 existing.selectors | summary.selectors,
             )
         return joined
+
+    def analyse_block(self, body: tuple[Stmt, ...], state: WriteSummaries) -> Exits[WriteSummaries]:
+        return super().analyse_block(fuse_groupings(body, self.function), state)
 
     def visit_assign(self, statement: Assign, state: WriteSummaries) -> WriteSummaries:
         if not self.loops and not state:
@@ -409,6 +421,8 @@ class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
             yield ConstantWrite(len(keys), value)
         if is_removal(place, value):
             yield Removal()
+        if grouped_members(place, value) is not None:
+            yield Grouping()
         changed = changed_key(place, value)
         if changed is not None:
             for position in self._element_positions_in_key(changed, loop):
@@ -506,15 +520,15 @@ class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
         self, call: Call, state: WriteSummaries, shadowed: frozenset[str] = frozenset()
     ) -> WriteSummaries | None:
         """Return the state after a call; `shadowed` are comprehension names at the call site."""
-        outer = self.frame
-        self.frame = (*outer, id(call))
+        outer, caller = self.frame, self.function
+        self.frame, self.function = (*outer, id(call)), call.function
         for parameter, argument in zip(call.function.parameters, call.arguments, strict=True):
             if isinstance(argument, Local) and argument.name not in shadowed:
                 loop = self.element_variables.get(Root(argument.name, outer))
                 if loop is not None:
                     self.element_variables[Root(parameter.name, self.frame)] = loop
         after = self.analyse_function_body(call.function.body, state)
-        self.frame = outer
+        self.frame, self.function = outer, caller
         return after
 
     def _place_root(self, place: Place) -> Root:

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import cast
 
 from modelcheck.frontend.lowering.core.access_paths import selected_field
 from modelcheck.frontend.lowering.core.builders import default_value
+from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.ir.expr import (
     Arith,
     ArithOp,
@@ -29,9 +31,10 @@ from modelcheck.ir.expr import (
     SetOp,
     Store,
 )
-from modelcheck.ir.stmt import FieldPlace, KeyPlace, LocalPlace, Place
+from modelcheck.ir.stmt import Assign, FieldPlace, Function, KeyPlace, LocalPlace, Place, Stmt
 from modelcheck.ir.traversal import Node, children
 from modelcheck.ir.types import DefaultFactory, ListType, MapType
+from modelcheck.passes.expr_properties import use_count
 
 
 def key_path(place: Place) -> tuple[Expr, ...]:
@@ -98,6 +101,41 @@ def _is_default_insertion(place: Place, value: Expr) -> bool:
             return False
 
 
+def fuse_groupings(body: tuple[Stmt, ...], function: Function) -> tuple[Stmt, ...]:
+    """Return a block of `function` with each `d.setdefault(k, set()).add(x)` as one statement."""
+    fused: list[Stmt] = []
+    for statement in body:
+        fused.append(statement)
+        match fused[-3:]:
+            case [
+                Assign(place, Store(table, key, entry) as store) as first,
+                Assign(LocalPlace(alias), Lookup(source, read)),
+                Assign(KeyPlace(base, written), SetBinary(SetOp.UNION, left) as union),
+            ] if (source, read, base, written) == (table, key, place, key):
+                value = replace(store, value=replace(union, left=entry))
+                if (
+                    grouped_members(place, value) is not None
+                    and _reads_place(left, KeyPlace(place, key, left.type))
+                    and not is_nondeterministic(key)
+                    and not any(use_count(each, alias) for each in function.body)
+                ):
+                    fused[-3:] = [replace(first, value=value)]
+            case _:
+                pass
+    return tuple(fused)
+
+
+def grouped_members(place: Place, value: Expr) -> Expr | None:
+    """Return `members` if `place = value` is `place[k] = place.get(k, set()) | members`."""
+    match value:
+        case Store(
+            table, key, SetBinary(SetOp.UNION, GetOr(source, other, SetLiteral(())), members)
+        ) if _reads_place(table, place) and (source, other) == (table, key):
+            return members
+        case _:
+            return None
+
+
 def changed_key(place: Place, value: Expr) -> Expr | None:
     """Return the single key or member that `place = value` changes, if there is one."""
     match value:
@@ -128,6 +166,9 @@ def operands_besides_target(place: Place, value: Expr) -> Iterator[Node]:
         return
     if isinstance(value, Store) and _is_default_insertion(place, value):
         yield value.key
+        return
+    if isinstance(value, Store) and (members := grouped_members(place, value)) is not None:
+        yield from (value.key, members)
         return
     is_updated = False
     for each in children(value):

@@ -60,6 +60,7 @@ from modelcheck.frontend.lowering.statements.mutating_calls import (
     lower_mutation,
 )
 from modelcheck.frontend.lowering.statements.pattern_matching import lower_match
+from modelcheck.frontend.lowering.statements.try_statements import lower_try
 from modelcheck.frontend.lowering.statements.while_loops import lower_while
 from modelcheck.ir.expr import Call, Expr, Literal
 from modelcheck.ir.stmt import Break, CallStmt, Continue, If, Require, Return, Stmt
@@ -68,7 +69,6 @@ from modelcheck.lang import fail, require
 from modelcheck.source.diagnostic import Diagnostic
 
 _UNSUPPORTED_STATEMENTS: Final[dict[type[ast.stmt], type[Diagnostic]]] = {
-    ast.Try: TryStatement,
     ast.TryStar: TryStatement,
     ast.With: WithStatement,
     ast.Import: ImportInBody,
@@ -150,6 +150,8 @@ def _lower_without_hoisting(node: ast.stmt, scope: Scope) -> Block:
             return lower_while(node, scope)
         case ast.Match():
             return lower_match(node, scope)
+        case ast.Try():
+            return lower_try(node, scope)
         case ast.Assert():
             return _lower_assert(node, scope)
         case ast.Raise():

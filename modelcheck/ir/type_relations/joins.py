@@ -8,9 +8,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import replace
 
-from modelcheck.ir.type_relations.accessors import string_types, union_members
+from modelcheck.ir.type_relations.accessors import item_types, string_types, union_members
 from modelcheck.ir.type_relations.bounds import max_bound, same_erased_type
 from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.types import (
@@ -29,7 +30,9 @@ from modelcheck.ir.types import (
     TupleType,
     Type,
     UnionType,
+    tuple_type,
 )
+from modelcheck.ir.values import is_tuple
 
 
 def interval_join(left: Type, right: Type) -> Type:
@@ -105,7 +108,20 @@ def assignable_join(left: Type, right: Type) -> Type:
         return right
     if is_assignable(right, left):
         return left
-    return UnionType(tuple(dict.fromkeys((*union_members(left), *union_members(right)))))
+    members = _merge_tuples(dict.fromkeys((*union_members(left), *union_members(right))))
+    return members[0] if len(members) == 1 else UnionType(members)
+
+
+def _merge_tuples(members: Iterable[Type]) -> tuple[Type, ...]:
+    """Join the tuples of one length item by item, since a union tells records apart by name."""
+    merged: dict[Type | str, Type] = {}
+    for member in members:
+        if isinstance(member, RecordType) and is_tuple(member.name):
+            known, items = item_types(merged.get(member.name, member)), item_types(member)
+            merged[member.name] = tuple_type(tuple(map(assignable_join, known or (), items or ())))
+        else:
+            merged[member] = member
+    return tuple(merged.values())
 
 
 def unbounded_join(first: Type, second: Type) -> Type:

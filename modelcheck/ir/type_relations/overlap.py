@@ -28,6 +28,7 @@ from modelcheck.ir.types import (
     UnionType,
     is_dict_record,
 )
+from modelcheck.ir.values import is_tuple
 
 
 def may_compare_equal(left: Type, right: Type) -> bool:
@@ -89,6 +90,8 @@ def overlapping_members(type_: Type) -> tuple[Type, Type] | None:
             return overlapping_members(element)
         case MapType(key, value):
             return overlapping_members(key) or overlapping_members(value)
+        case RecordType(name, fields) if is_tuple(name):
+            return next(filter(None, (overlapping_members(each) for _, each in fields)), None)
         case _:
             return None
 

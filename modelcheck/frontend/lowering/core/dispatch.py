@@ -9,7 +9,7 @@ import ast
 
 from modelcheck.frontend.errors.typing import BoolAsInt, NotACondition, NotNarrowed
 from modelcheck.frontend.lowering.core.builders import as_int, checked, compare
-from modelcheck.frontend.lowering.core.checked_narrowing import narrow_operand, without_none
+from modelcheck.frontend.lowering.core.checked_narrowing import narrow_operand
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.frontend.lowering.core.enum_values import enum_value
@@ -18,6 +18,7 @@ from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.special_methods import defines, method_call
 from modelcheck.frontend.lowering.core.type_error_messages import format_type, type_mismatch_error
+from modelcheck.frontend.lowering.core.union_splitting import narrow_stored
 from modelcheck.ir.expr import (
     And,
     Compare,
@@ -65,10 +66,10 @@ def lower_expr(node: ast.expr, scope: Scope, expected: Type | None = None) -> Ex
     Raises: `LoweringError` at the first unsupported construct.
     """
     value = scope.context.visitors.expression(node, scope, expected)
-    is_optional = isinstance(value.type, UnionType) and NONE in value.type.options
-    excludes_none = is_optional and expected is not None and NONE not in union_members(expected)
-    if excludes_none and stays_in_state(node, scope):
-        return without_none(value)
+    if isinstance(value.type, UnionType) and expected is not None:
+        storable = narrow_stored(value, expected)
+        if storable is not value and stays_in_state(node, scope):
+            return storable
     return narrow_operand(value, node, scope)
 
 

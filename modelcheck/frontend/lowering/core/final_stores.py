@@ -14,7 +14,7 @@ from modelcheck.frontend.syntax.traversal import walk
 def stays_in_state(node: ast.expr, scope: Scope) -> bool:
     """Return whether an action stores `node` in a declared field and certainly ends with it there.
 
-    A `None` is then an evaluation error at the end of the step, which may as well be raised now.
+    A value of another type is then an error at the end of the step, so it may be raised now.
     """
     if scope.function_kind is not FunctionKind.STEP:
         return False
@@ -54,7 +54,8 @@ def _stored_parts(value: ast.expr, scope: Scope) -> Iterator[ast.expr]:
             yield from parts
         case ast.Call(func=ast.Name(id=name), args=parts, keywords=keywords):
             cls = scope.context.classes.get(name)
-            if cls is not None and not hasattr(cls, "__post_init__"):
+            is_inferred = any(each is cls for each, _ in scope.context.inference.record_fields)
+            if cls is not None and not (is_inferred or hasattr(cls, "__post_init__")):
                 yield from (*parts, *(each.value for each in keywords))
         case _:
             pass

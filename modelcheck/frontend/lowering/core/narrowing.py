@@ -8,11 +8,13 @@ from modelcheck.ir.expr import (
     And,
     Attribute,
     Compare,
+    Conditional,
     Constant,
     Expr,
     FieldRead,
     Index,
     IsInstance,
+    ListLiteral,
     Literal,
     Local,
     Lookup,
@@ -86,6 +88,8 @@ def is_narrowable(expr: Expr) -> bool:
             return True
         case Attribute(operand=operand) | Narrow(operand=operand):
             return is_narrowable(operand)
+        case Conditional(_, Narrow(operand), Index(ListLiteral(()))):  # see `narrow_checked`
+            return is_narrowable(operand)
         case Lookup(operand, key) | Index(operand, key):
             is_fixed = is_narrowable(key) or isinstance(key, Literal | Constant)
             return is_narrowable(operand) and is_fixed
@@ -101,6 +105,8 @@ def referenced_variables(place: Expr) -> frozenset[tuple[str, str]]:
         case Local(name=name):
             return frozenset({("local", name)})
         case Attribute(operand=operand) | Narrow(operand=operand):
+            return referenced_variables(operand)
+        case Conditional(_, Narrow(operand), Index(ListLiteral(()))):
             return referenced_variables(operand)
         case Lookup(operand, key) | Index(operand, key):
             return referenced_variables(operand) | referenced_variables(key)

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
+from modelcheck.frontend.lowering.core.union_splitting import is_splittable, join_all, split_union
 from modelcheck.ir.expr import Attribute, Expr, ListLiteral, MakeRecord
-from modelcheck.ir.type_relations.accessors import union_members
+from modelcheck.ir.type_relations.accessors import item_types, union_members
 from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.type_relations.joins import assignable_join
 from modelcheck.ir.types import NEVER, ListKind, ListType, RecordType, Type
@@ -17,6 +18,11 @@ def is_fixed_tuple(type_: Type) -> bool:
 
 def is_variadic_tuple(type_: Type) -> bool:
     return isinstance(type_, ListType) and type_.kind is ListKind.TUPLE
+
+
+def is_tuple_union(value: Expr) -> bool:
+    """Return whether `value` is a deterministic union of fixed tuples and `NamedTuple`s."""
+    return is_splittable(value) and all(map(item_types, union_members(value.type)))
 
 
 def tuple_items(expr: Expr) -> tuple[Expr, ...] | None:
@@ -33,6 +39,13 @@ def tuple_items(expr: Expr) -> tuple[Expr, ...] | None:
 
 def as_variadic(expr: Expr) -> Expr:
     """Convert a fixed tuple or `NamedTuple` to a sequence; return anything else unchanged."""
+    if is_tuple_union(expr):
+        members = union_members(expr.type)
+        joined = join_all(item for each in members for item in item_types(each) or ())
+        type_ = ListType(joined, kind=ListKind.TUPLE)
+        return split_union(
+            expr, lambda each: ListLiteral(tuple_items(each) or (), type_, span=expr.span)
+        )
     items = tuple_items(expr)
     if items is None:
         return expr

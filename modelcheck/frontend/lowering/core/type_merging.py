@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from modelcheck.ir.type_relations.accessors import union_members
-from modelcheck.ir.type_relations.bounds import erase_bounds
+from modelcheck.ir.type_relations.bounds import erase_bounds, same_erased_type
 from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.type_relations.overlap import is_overlapping
 from modelcheck.ir.types import (
@@ -39,10 +39,15 @@ def merge_types(known: Type, new: Type) -> Type | None:
                 members[index] = merged
                 break
         else:
-            if any(is_overlapping(member, added) for member in members):
+            if any(_is_ambiguous(member, added) for member in members):
                 return None
             members.append(added)
     return members[0] if len(members) == 1 else UnionType(tuple(members))
+
+
+def _is_ambiguous(left: Type, right: Type) -> bool:
+    are_records = isinstance(left, RecordType) and isinstance(right, RecordType)
+    return is_overlapping(left, right) or (are_records and same_erased_type(left, right))
 
 
 def merge_same_kind(known: Type, new: Type) -> Type | None:

@@ -30,6 +30,12 @@ from modelcheck.frontend.lowering.expressions.collection_literals import (
     infer_element_type,
 )
 from modelcheck.frontend.lowering.expressions.lvalues import fresh_local_name
+from modelcheck.frontend.lowering.expressions.tuple_unions import (
+    can_unpack,
+    narrow_unpacked,
+    star_index,
+    unpacked_items,
+)
 from modelcheck.ir.expr import (
     Expr,
     Generator,
@@ -48,6 +54,7 @@ from modelcheck.ir.types import (
     ListType,
     MapType,
     SetType,
+    TupleType,
     Type,
     UnionType,
 )
@@ -138,7 +145,7 @@ def lower_generators(
                 _shadow_targets(nodes, scope)
             names, nested = loop_targets(node.target, iterable, scope)
             _bind_targets(names, scope)
-            generators.append(_make_generator(node.target, names, iterable, scope))
+            generators.append(_make_generator(node.target, names, nested, iterable, scope))
             for subtarget, name in nested:
                 value = Local(name, names[name], span=scope.span(subtarget))
                 generators += _nested_target_bindings(subtarget, value, scope)
@@ -152,18 +159,30 @@ def lower_generators(
 
 
 def _make_generator(
-    target: ast.expr, names: dict[str, Type], iterable: Expr, scope: Scope
+    target: ast.expr,
+    names: dict[str, Type],
+    nested: list[tuple[ast.expr, str]],
+    iterable: Expr,
+    scope: Scope,
 ) -> Generator:
-    unpack = isinstance(target, ast.Tuple | ast.List)
+    unpack = is_unpacked_by_loop(target, nested)
     return Generator(tuple(names), unpack, iterable, (), span=scope.span(target))
 
 
 def _nested_target_bindings(target: ast.expr, value: Expr, scope: Scope) -> Iterator[Generator]:
     """Yield generators that unpack a nested target by iterating over `[value]`."""
+    if isinstance(target, ast.Tuple | ast.List) and _needs_assignment(target.elts, value.type):
+        value = narrow_unpacked(value, target.elts, scope)
+        if not can_unpack(value.type, target.elts):
+            raise _unpack_error(target, value.type, scope)
+        for each, item in zip(target.elts, unpacked_items(value, target.elts), strict=True):
+            inner = each.value if isinstance(each, ast.Starred) else each
+            yield from _nested_target_bindings(inner, item, scope)
+        return
     singleton = ListLiteral((value,), ListType(value.type), span=value.span)
     names, nested = loop_targets(target, singleton, scope)
     _bind_targets(names, scope)
-    yield _make_generator(target, names, singleton, scope)
+    yield _make_generator(target, names, nested, singleton, scope)
     for subtarget, name in nested:
         yield from _nested_target_bindings(
             subtarget, Local(name, names[name], span=scope.span(subtarget)), scope
@@ -233,6 +252,8 @@ def loop_targets(
             return {name: element}, []
         case ast.Tuple(elts=elements) | ast.List(elts=elements):
             elements = _without_unread_star(elements, len(item_types(element) or ()), scope)
+            if _needs_assignment(elements, element) and not isinstance(element, TupleType):
+                return _name_unpacked_items([target], (element,), scope)
             for each in elements:
                 if isinstance(each, ast.Starred):
                     raise LoweringError(StarredArgument(span=scope.span(each)))
@@ -242,10 +263,7 @@ def loop_targets(
                     )
             types = item_types(element)
             if types is None or len(types) != len(elements):
-                description = f"a value of type {format_type(element)}"
-                raise LoweringError(
-                    UnpackMismatch(str(len(elements)), description, span=scope.span(target))
-                )
+                raise _unpack_error(target, element, scope)
             return _name_unpacked_items(elements, types, scope)
         case _:
             raise LoweringError(InvalidAssignmentTarget("a loop variable", span=scope.span(target)))
@@ -265,6 +283,23 @@ def _without_unread_star(elements: list[ast.expr], count: int, scope: Scope) -> 
         *[wildcard] * (count - len(elements) + 1),
         *elements[stars[0] + 1 :],
     ]
+
+
+def is_unpacked_by_loop(target: ast.expr, nested: list[tuple[ast.expr, str]]) -> bool:
+    """Return whether the names from `loop_targets` are bound to the items of each element."""
+    return isinstance(target, ast.Tuple | ast.List) and target not in dict(nested)
+
+
+def _needs_assignment(targets: list[ast.expr], element: Type) -> bool:
+    """Return whether unpacking is beyond the IR's loops, which take tuples of one length."""
+    return isinstance(element, UnionType | ListType) or star_index(targets) is not None
+
+
+def _unpack_error(target: ast.Tuple | ast.List, type_: Type, scope: Scope) -> LoweringError:
+    description = f"a value of type {format_type(type_)}"
+    return LoweringError(
+        UnpackMismatch(str(len(target.elts)), description, span=scope.span(target))
+    )
 
 
 def _name_unpacked_items(

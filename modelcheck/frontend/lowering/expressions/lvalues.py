@@ -24,6 +24,7 @@ from modelcheck.frontend.lowering.core.effects import (
 from modelcheck.frontend.lowering.core.narrowing import is_narrowable
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.type_error_messages import format_type, not_indexable_error
+from modelcheck.frontend.lowering.core.union_splitting import narrow_index, narrow_key
 from modelcheck.frontend.lowering.expressions.member_access import field_type
 from modelcheck.frontend.lowering.expressions.record_update_hints import record_update_hint
 from modelcheck.frontend.lowering.resolution.name_resolution import (
@@ -61,9 +62,12 @@ _COMPONENT_ASSIGNMENT_HINT: Final = (
 )
 
 
-def lower_place(node: ast.expr, scope: Scope, verb: str = "assigned to") -> Place:
+def lower_place(
+    node: ast.expr, scope: Scope, verb: str = "assigned to", *, is_read: bool = False
+) -> Place:
     """Lower the target of an assignment or mutation to a place (an lvalue).
 
+    `is_read` says that the target is read first, as in `+=`.
     Raises: `LoweringError` if it is not a mutable place.
     """
     span = scope.span(node)
@@ -96,7 +100,15 @@ def lower_place(node: ast.expr, scope: Scope, verb: str = "assigned to") -> Plac
             if (entry := _dict_record_place(base, node, scope)) is not None:
                 return entry
             key_type, item = _key_and_item_types(base, scope, value)
-            return KeyPlace(base, dispatch.lower_as(key, scope, key_type), item, span=span)
+            lowered = dispatch.lower_expr(key, scope, key_type)
+            match place_type(base, scope):
+                case ListType():
+                    lowered = narrow_index(lowered)
+                case MapType(default=None) if is_read or not isinstance(node.ctx, ast.Store):
+                    lowered = narrow_key(lowered, key_type)
+                case _:
+                    pass
+            return KeyPlace(base, dispatch.check_type(lowered, key_type), item, span=span)
         case _:
             raise _invalid_target_error(node, scope, verb)
 

@@ -16,11 +16,12 @@ from modelcheck.frontend.errors.typing import (
     UnknownMember,
 )
 from modelcheck.frontend.lowering.core import dispatch
-from modelcheck.frontend.lowering.core.builders import as_list, integer
-from modelcheck.frontend.lowering.core.checked_narrowing import narrow_checked, without_none
+from modelcheck.frontend.lowering.core.builders import as_int, as_list, integer
+from modelcheck.frontend.lowering.core.checked_narrowing import narrow_checked
 from modelcheck.frontend.lowering.core.component_instances import Callback, Instance
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
+from modelcheck.frontend.lowering.core.enum_values import enum_value
 from modelcheck.frontend.lowering.core.mistakes import lacks_attribute
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.core.special_methods import defines, method_call
@@ -29,9 +30,11 @@ from modelcheck.frontend.lowering.core.type_error_messages import (
     format_type,
     not_indexable_error,
 )
+from modelcheck.frontend.lowering.core.union_splitting import narrow_index, narrow_key
 from modelcheck.frontend.lowering.expressions import strings
 from modelcheck.frontend.lowering.expressions.dict_records import lower_item
 from modelcheck.frontend.lowering.expressions.sequences import lower_slice, ranked_count
+from modelcheck.frontend.lowering.expressions.tuple_unions import lower_union_subscript
 from modelcheck.frontend.lowering.resolution.name_resolution import (
     MISSING,
     is_sort_or_enum,
@@ -58,6 +61,7 @@ from modelcheck.ir.type_relations.accessors import dict_shapes, union_members
 from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.type_relations.joins import assignable_join
 from modelcheck.ir.types import (
+    INT,
     NEVER,
     NONE,
     BagType,
@@ -315,8 +319,8 @@ def _literal_index(node: ast.expr) -> int | None:
 def _lower_key(node: ast.expr, table: MapType, scope: Scope) -> Expr:
     """Lower the key of a dict lookup, where `None` is a `KeyError` unless it can be a key."""
     key = dispatch.lower_expr(node, scope, table.key)
-    if table.default is None and NONE not in union_members(table.key):
-        key = without_none(key)
+    if table.default is None:
+        key = narrow_key(key, table.key)
     return dispatch.check_type(key, table.key)
 
 
@@ -326,6 +330,18 @@ def lower_subscript(node: ast.Subscript, scope: Scope) -> Expr:
     Raises: `LoweringError` if the operand is not subscriptable or the key has the wrong type.
     """
     operand = dispatch.lower_expr(node.value, scope)
+    if operand.type == NEVER:  # go on, since a later statement may give it a type
+        scope.report(not_indexable_error(NEVER, ast.unparse(node.value), operand.span))
+        return operand
+
+    def lower_member(member: Expr) -> Expr:
+        return _subscript(member, node, scope)
+
+    split = lower_union_subscript(operand, _literal_index(node.slice), lower_member)
+    return split or lower_member(operand)
+
+
+def _subscript(operand: Expr, node: ast.Subscript, scope: Scope) -> Expr:
     span = scope.span(node)
     if (string := strings.lower_string_subscript(operand, node, scope)) is not None:
         return string
@@ -344,7 +360,8 @@ def lower_subscript(node: ast.Subscript, scope: Scope) -> Expr:
             key = _lower_key(node.slice, operand.type, scope)
             return Lookup(operand, key, value, span=span)
         case ListType(element=element):
-            return Index(operand, dispatch.lower_int(node.slice, scope), element, span=span)
+            index = as_int(enum_value(narrow_index(dispatch.lower_expr(node.slice, scope, INT))))
+            return Index(operand, dispatch.check_type(index, INT), element, span=span)
         case BagType(element=element):
             counted = dispatch.lower_as(node.slice, scope, element)
             return CountOf(operand, counted, span=span)
@@ -352,8 +369,8 @@ def lower_subscript(node: ast.Subscript, scope: Scope) -> Expr:
             raise LoweringError(
                 NotNarrowed(format_type(operand.type), "`[...]`", span=operand.span)
             )
-        case RecordType(by_class=False) if (index := _literal_index(node.slice)) is not None:
-            return _lower_tuple_item(operand, operand.type, index, span)
+        case RecordType(by_class=False) if (number := _literal_index(node.slice)) is not None:
+            return _lower_tuple_item(operand, operand.type, number, span)
         case RecordType(by_class=False, fields=fields) if (
             element := _common_item_type(each for _, each in fields)
         ) is not None and not is_nondeterministic(operand):

@@ -29,6 +29,12 @@ from modelcheck.frontend.lowering.core.type_error_messages import (
     overlap_error,
     type_mismatch_error,
 )
+from modelcheck.frontend.lowering.core.union_splitting import (
+    has_distinct_classes,
+    is_splittable,
+    narrow_operands,
+    split_union,
+)
 from modelcheck.frontend.lowering.expressions import strings
 from modelcheck.frontend.lowering.expressions.collection_literals import check_hashable
 from modelcheck.frontend.lowering.expressions.comparison_rewrites import (
@@ -163,6 +169,7 @@ def build_binary_op(
     """Type-check and build `left op right` from lowered operands (also for `x += y`)."""
     span = scope.span(node)
     kind = type(op)
+    left, right = narrow_operands(left, op, right)
     if (string := strings.lower_string_operator(left, op, right, scope, span)) is not None:
         return string
     left, right = _keys_as_sets(enum_value(left), enum_value(right))
@@ -308,6 +315,11 @@ def _build_comparison(
     left: Expr, op: ast.cmpop, right: Expr, node: ast.Compare, scope: Scope
 ) -> Expr:
     span = scope.span(node)
+    if isinstance(op, ast.Lt | ast.LtE | ast.Gt | ast.GtE):
+        left, right = narrow_operands(left, op, right)
+        if all(is_splittable(each) and has_distinct_classes(each.type) for each in (left, right)):
+            other = right
+            return split_union(left, lambda each: _build_comparison(each, op, other, node, scope))
     left, right = strings.unify_operands(left, op, right, scope)
     if not isinstance(op, ast.In | ast.NotIn):
         left, right = _keys_as_sets(coerce_tuple(left, right.type), coerce_tuple(right, left.type))

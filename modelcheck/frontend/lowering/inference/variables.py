@@ -22,6 +22,7 @@ from modelcheck.frontend.lowering.core.type_error_messages import redefinition_e
 from modelcheck.frontend.lowering.core.type_merging import merge_types
 from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterable
 from modelcheck.frontend.lowering.expressions.lvalues import fresh_local_name
+from modelcheck.frontend.lowering.expressions.tuple_unions import pairs_as_dict
 from modelcheck.frontend.lowering.inference.live_ranges import split_live_range
 from modelcheck.frontend.syntax.traversal import child_nodes, walk
 from modelcheck.ir.type_relations.accessors import element_type, is_partial_type, union_members
@@ -246,7 +247,11 @@ def _extended(known: Type, values: ast.expr, scope: Scope) -> Type:
         with suppress(LoweringError):
             added = element_type(lower_iterable(values, scope).type)
             return replace(known, element=merge_types(known.element, added) or known.element)
-    return _merged(known, values, scope) if isinstance(known, MapType) else known
+    if isinstance(known, MapType):
+        with suppress(LoweringError):
+            entries = pairs_as_dict(dispatch.lower_expr(values, scope, known), scope)
+            return merge_types(known, entries.type) or known
+    return known
 
 
 def _extend_local(name: str, type_: Type, node: ast.expr, scope: Scope) -> None:

@@ -10,13 +10,15 @@ from modelcheck.frontend.errors.typing import NotACondition, TypeMismatch
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import match_arguments, signature_error
 from modelcheck.frontend.lowering.core.builders import bind, iterator, make_tuple
+from modelcheck.frontend.lowering.core.checked_narrowing import narrow_checked
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.frontend.lowering.core.enum_values import is_subclass
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.special_methods import defines, has_special_methods
-from modelcheck.frontend.lowering.core.tuples import as_variadic, is_variadic_tuple
+from modelcheck.frontend.lowering.core.tuples import as_variadic, is_tuple_union, is_variadic_tuple
 from modelcheck.frontend.lowering.core.type_error_messages import format_type, type_mismatch_error
+from modelcheck.frontend.lowering.core.union_splitting import first_case, has_distinct_classes
 from modelcheck.frontend.lowering.expressions import strings
 from modelcheck.frontend.lowering.expressions.collection_literals import (
     check_hashable,
@@ -30,6 +32,7 @@ from modelcheck.frontend.lowering.expressions.comprehensions import (
     lower_iterable,
 )
 from modelcheck.frontend.lowering.expressions.operators import check_orderable
+from modelcheck.frontend.lowering.expressions.tuple_unions import tuple_length
 from modelcheck.frontend.lowering.primitives import numbers
 from modelcheck.frontend.lowering.primitives.deques import lower_deque_call
 from modelcheck.frontend.lowering.primitives.dicts import lower_defaultdict_call
@@ -56,6 +59,7 @@ from modelcheck.frontend.lowering.resolution.name_resolution import (
     resolve_class_type,
 )
 from modelcheck.ir.expr import (
+    Conditional,
     Convert,
     Expr,
     Extremum,
@@ -84,6 +88,7 @@ from modelcheck.ir.type_relations.joins import assignable_join
 from modelcheck.ir.type_relations.ordering import has_iteration_order
 from modelcheck.ir.types import (
     NEVER,
+    NONE,
     BagType,
     IntType,
     IterableType,
@@ -96,6 +101,7 @@ from modelcheck.ir.types import (
     Type,
     UnionType,
 )
+from modelcheck.source.span import Span
 
 
 def _lower_len(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
@@ -108,6 +114,10 @@ def _lower_len(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     ):
         return dispatch.lower_length(operand, scope)
     iterable, span = lower_iterable(operand, scope), scope.span(node)
+    if isinstance(iterable, Conditional) and is_tuple_union(
+        value := dispatch.lower_expr(operand, scope)
+    ):
+        return tuple_length(value)
     return strings.folded_length(iterable, span) or Size(iterable, span=span)
 
 
@@ -166,6 +176,8 @@ def _min_max_lowering(extremum: Extremum) -> CallLowering:
                     raise LoweringError(type_mismatch_error(joined, item.type, item.span))
                 joined = assignable_join(joined, item.type)
             operand = ListLiteral(items, ListType(joined), span=span)
+        if has_distinct_classes(element_type(operand.type)) and not is_nondeterministic(operand):
+            return _min_max_of_one_class(extremum, operand, default, span)
         check_orderable(element_type(operand.type), operand)
         type_ = (
             element_type(operand.type)
@@ -175,6 +187,25 @@ def _min_max_lowering(extremum: Extremum) -> CallLowering:
         return MinMax(extremum, operand, default, type_, span=span)
 
     return lower
+
+
+def _min_max_of_one_class(
+    extremum: Extremum, items: Expr, default: Expr | None, span: Span
+) -> Expr:
+    """Build `min` or `max` over a union such as `int | str`, which raises if the classes mix."""
+    if default is not None and is_nondeterministic(default):
+        check_orderable(element_type(items.type), items)
+    item, generator = bind("the item", items)
+    tests: list[Expr] = []
+    results: list[Expr] = []
+    for member in union_members(item.type):
+        check_orderable(element_type(items.type) if member == NONE else member, items)
+        is_member = IsInstance(item, (member,), span=span)
+        tests.append(Quantified(Quantifier.ALL, is_member, (generator,), span=span))
+        members = iterator(narrow_checked(item, [member]), [generator], span)
+        type_ = member if default is None else assignable_join(member, default.type)
+        results.append(MinMax(extremum, members, default, type_, span=span))
+    return first_case(tests[:-1], results)
 
 
 def _set_constructor_lowering(frozen: bool) -> CallLowering:  # builds both `set` and `frozenset`

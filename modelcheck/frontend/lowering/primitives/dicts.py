@@ -9,6 +9,7 @@ from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import match_arguments, signature_error
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.expressions.collection_literals import expected_map_type
+from modelcheck.frontend.lowering.expressions.tuple_unions import pairs_as_dict
 from modelcheck.frontend.lowering.primitives.collections import (
     MethodTable,
     clear_lowering,
@@ -93,7 +94,7 @@ def _lower_pop(receiver: Expr, type_: MapType, node: ast.Call, scope: Scope) -> 
 
 def _lower_update(receiver: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:
     (argument,), _ = match_arguments(node, scope, "d.update(other)", min_args=1)
-    other = dispatch.lower_expr(argument, scope, type_)
+    other = pairs_as_dict(dispatch.lower_expr(argument, scope, type_), scope)
     frozen = isinstance(other.type, MapType) and other.type.frozen
     default = other.type.default if isinstance(other.type, MapType) else None
     dispatch.check_type(other, MapType(type_.key, type_.value, frozen=frozen, default=default))

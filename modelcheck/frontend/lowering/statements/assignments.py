@@ -22,7 +22,11 @@ from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.access_paths import read_place
 from modelcheck.frontend.lowering.core.builders import as_list
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.effects import NeedsStatement, has_effect
+from modelcheck.frontend.lowering.core.effects import (
+    NeedsStatement,
+    has_effect,
+    is_nondeterministic,
+)
 from modelcheck.frontend.lowering.core.iterable_properties import reject_iterator
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.type_error_messages import (
@@ -30,7 +34,6 @@ from modelcheck.frontend.lowering.core.type_error_messages import (
     missing_annotation_error,
     redefinition_error,
 )
-from modelcheck.frontend.lowering.expressions.collection_literals import infer_element_type
 from modelcheck.frontend.lowering.expressions.lvalues import (
     abstract_field_place,
     check_assignable_name,
@@ -42,6 +45,12 @@ from modelcheck.frontend.lowering.expressions.lvalues import (
     narrow_after_assignment,
 )
 from modelcheck.frontend.lowering.expressions.operators import build_binary_op, strip_narrowing
+from modelcheck.frontend.lowering.expressions.tuple_unions import (
+    can_unpack,
+    narrow_unpacked,
+    star_index,
+    unpacked_items,
+)
 from modelcheck.frontend.lowering.inference.variables import rebinding_error
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import evaluate_annotation
 from modelcheck.frontend.lowering.resolution.container_options import OptionReader
@@ -56,12 +65,10 @@ from modelcheck.frontend.lowering.statements.mutating_calls import (
 )
 from modelcheck.frontend.syntax.leading_guards import names_in
 from modelcheck.ir.expr import (
-    Attribute,
     Call,
     Compare,
     Expr,
     Index,
-    ListLiteral,
     Literal,
     Local,
     Relation,
@@ -72,7 +79,6 @@ from modelcheck.ir.stmt import Assign, CallStmt, If, LocalPlace, Place, Stmt
 from modelcheck.ir.type_relations.accessors import (
     element_type,
     is_partial_type,
-    item_types,
     union_members,
 )
 from modelcheck.ir.type_relations.bounds import erase_bounds
@@ -83,8 +89,8 @@ from modelcheck.ir.types import (
     IntType,
     IterableType,
     ListType,
-    RecordType,
     Type,
+    UnionType,
     is_mutable,
     tuple_type,
 )
@@ -259,7 +265,7 @@ def _lower_unpacking_assignment(
     target: ast.Tuple | ast.List, value: ast.expr, scope: Scope, node: ast.stmt
 ) -> list[Stmt]:
     targets = target.elts
-    if isinstance(value, ast.Tuple | ast.List) and _star_index([*targets, *value.elts]) is None:
+    if isinstance(value, ast.Tuple | ast.List) and star_index([*targets, *value.elts]) is None:
         if len(value.elts) != len(targets):
             description = f"{len(value.elts)} values"
             raise LoweringError(
@@ -274,12 +280,14 @@ def _destructure(
     target: ast.Tuple | ast.List, value: Expr, scope: Scope, node: ast.stmt
 ) -> list[Stmt]:
     targets = target.elts
+    if isinstance(value.type, UnionType) and is_nondeterministic(value):
+        saved: list[Stmt] = []
+        value = _save(value, saved, scope)
+        return saved + _destructure(target, value, scope, node)
+    value = narrow_unpacked(value, targets, scope)
     if isinstance(value.type, ListType | IterableType):
         return _unpack_list(target, as_list(value), scope, node)
-    star = _star_index(targets)
-    count = len(item_types(value.type) or ())
-    fits = count == len(targets) if star is None else count >= max(1, len(targets) - 1)
-    if not isinstance(value.type, RecordType) or not fits:
+    if not can_unpack(value.type, targets):
         description = f"a value of type {format_type(value.type)}"
         raise LoweringError(UnpackMismatch(str(len(targets)), description, span=scope.span(target)))
     name = fresh_local_name("taken", scope)
@@ -287,15 +295,7 @@ def _destructure(
     temporary = LocalPlace(name, value.type, span=value.span)
     result: list[Stmt] = [Assign(temporary, value, span=value.span)]
     record = Local(name, value.type, span=value.span)
-    items: list[Expr] = [
-        Attribute(record, attribute, type_, span=value.span)
-        for attribute, type_ in value.type.fields
-    ]
-    if star is not None:
-        rest = slice(star, star + count - len(targets) + 1)
-        element = infer_element_type(tuple(items[rest]), None)
-        items[rest] = [ListLiteral(tuple(items[rest]), ListType(element), span=value.span)]
-    for subtarget, item in zip(targets, items, strict=True):
+    for subtarget, item in zip(targets, unpacked_items(record, targets), strict=True):
         result += _assign_item(subtarget, item, scope, node)
     return result
 
@@ -304,7 +304,7 @@ def _unpack_list(
     target: ast.Tuple | ast.List, value: Expr, scope: Scope, node: ast.stmt
 ) -> list[Stmt]:
     """Lower `a, b = items` or `a, *rest = items`, reading every item before assigning any."""
-    span, count, star = value.span, len(target.elts), _star_index(target.elts)
+    span, count, star = value.span, len(target.elts), star_index(target.elts)
 
     def number(n: int) -> Literal:
         return Literal(n, IntType(n, n), span=span)
@@ -331,10 +331,6 @@ def _unpack_list(
     for subtarget, item in zip(target.elts, items, strict=True):
         result += _assign_item(subtarget, item, scope, node)
     return result
-
-
-def _star_index(nodes: Sequence[ast.expr]) -> int | None:
-    return next((index for index, each in enumerate(nodes) if isinstance(each, ast.Starred)), None)
 
 
 def _assign_item(target: ast.expr, item: Expr, scope: Scope, node: ast.stmt) -> list[Stmt]:
@@ -426,7 +422,7 @@ def lower_augmented_assignment(node: ast.AugAssign, scope: Scope) -> list[Stmt]:
         check_assignable_name(node.target.id, scope, node.target)
         if node.target.id not in scope.locals:
             dispatch.lower_expr(ast.copy_location(ast.Name(node.target.id), node.target), scope)
-    prelude, place = hoist_choices(lower_place(node.target, scope), scope)
+    prelude, place = hoist_choices(lower_place(node.target, scope, is_read=True), scope)
     current = dispatch.apply_narrowing(read_place(place), scope)
     value = dispatch.lower_expr(node.value, scope, current.type)
     result = dispatch.check_type(build_binary_op(current, node.op, value, node, scope), place.type)

@@ -16,7 +16,11 @@ from modelcheck.frontend.lowering.core.narrowing import (
     referenced_variables,
 )
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.expressions.comprehensions import loop_targets, lower_iterable
+from modelcheck.frontend.lowering.expressions.comprehensions import (
+    is_unpacked_by_loop,
+    loop_targets,
+    lower_iterable,
+)
 from modelcheck.frontend.lowering.expressions.lvalues import (
     check_assignable_name,
     fresh_local_name,
@@ -133,7 +137,7 @@ def lower_for(node: ast.For, scope: Scope) -> tuple[For, list[set[str]]]:
     scope.overwritten |= outer_overwritten
     restore_flow_state(scope, before)
     _invalidate_narrowing(node, scope)
-    unpack = isinstance(node.target, ast.Tuple | ast.List)
+    unpack = is_unpacked_by_loop(node.target, nested)
     return For(tuple(names), unpack, iterable, body, span=scope.span(node)), breaks
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from modelcheck.frontend.errors.statements import UnreachableStatement, UnsupportedPattern
@@ -25,6 +25,7 @@ from modelcheck.frontend.lowering.expressions.lvalues import (
     check_assignable_name,
 )
 from modelcheck.frontend.lowering.expressions.operators import strip_narrowing
+from modelcheck.frontend.lowering.expressions.tuple_unions import can_unpack, unpacked_items
 from modelcheck.frontend.lowering.resolution.name_resolution import (
     MISSING,
     lookup_global,
@@ -47,7 +48,7 @@ from modelcheck.ir.expr import (
     Size,
     Slice,
 )
-from modelcheck.ir.type_relations.accessors import dict_shapes, union_members
+from modelcheck.ir.type_relations.accessors import dict_shapes, item_types, union_members
 from modelcheck.ir.type_relations.compatibility import is_comparable
 from modelcheck.ir.types import (
     BOOL,
@@ -61,6 +62,7 @@ from modelcheck.ir.types import (
     RecordType,
     SortType,
     Type,
+    UnionType,
     is_text,
 )
 
@@ -185,33 +187,42 @@ def _compile_sequence_pattern(
         if (isinstance(each, ListType) and not is_text(each))
         or (isinstance(each, RecordType) and not each.by_class)
     ]
+    if sequences and all(isinstance(each, RecordType) for each in sequences):
+        return _compile_tuple_pattern(pattern, sequences, subject, scope)
     record = sequences[0] if len(sequences) == 1 else None
-    if not isinstance(record, RecordType | ListType):
-        problem = "only a value of one list or tuple type can be unpacked this way"
+    if not isinstance(record, ListType):
+        problem = "only tuples, or a value of one list type, can be unpacked this way"
         hint = "name the class, as in `Name(a, b)`"
         raise LoweringError(UnsupportedPattern(problem, hint, span=span))
     conditions = tuple[Expr, ...]()
     if len(options) > 1:
         conditions = (IsInstance(subject, (record,), span=span),)
         subject = Narrow(strip_narrowing(subject), record, span=subject.span)
-    if isinstance(record, ListType):
-        return _all_of([PatternTest(conditions), *_list_tests(patterns, subject, record, scope)])
-    fields = record.fields
-    stars = [n for n, each in enumerate(patterns) if isinstance(each, ast.MatchStar)]
-    if stars and not capture_names(patterns[stars[0]]):  # `*_` stands for the missing wildcards
-        wildcard = ast.copy_location(ast.MatchAs(), pattern)
-        missing = [wildcard] * (len(fields) - len(patterns) + 1)
-        patterns = [*patterns[: stars[0]], *missing, *patterns[stars[0] + 1 :]]
-    if len(fields) != len(patterns) or any(isinstance(each, ast.MatchStar) for each in patterns):
-        problem = f"the value has {len(fields)} items"
+    return _all_of([PatternTest(conditions), *_list_tests(patterns, subject, record, scope)])
+
+
+def _compile_tuple_pattern(
+    pattern: ast.MatchSequence, tuples: Sequence[Type], subject: Expr, scope: Scope
+) -> PatternTest:
+    """Compile a sequence pattern against those of the subject's `tuples` that have its length."""
+    span, patterns = scope.span(pattern), pattern.patterns
+    members = tuple(each for each in tuples if can_unpack(each, patterns))
+    if not members:
+        lengths = sorted({len(item_types(each) or ()) for each in tuples})
+        problem = f"the value has {' or '.join(map(str, lengths))} items"
         raise LoweringError(
             UnsupportedPattern(problem, "write one pattern for each item", span=span)
         )
-    tests = [
-        compile_pattern(each, Attribute(subject, name, type_, span=scope.span(each)), scope)
-        for (name, type_), each in zip(fields, patterns, strict=True)
-    ]
-    return _all_of([PatternTest(conditions), *tests])
+    tests: list[PatternTest] = []
+    if members != union_members(subject.type):
+        tests.append(PatternTest((IsInstance(subject, members, span=span),)))
+        type_ = members[0] if len(members) == 1 else UnionType(members)
+        subject = Narrow(strip_narrowing(subject), type_, span=subject.span)
+    for each, item in zip(patterns, unpacked_items(subject, patterns), strict=True):
+        inner = ast.MatchAs(None, each.name) if isinstance(each, ast.MatchStar) else each
+        located = replace(item, span=scope.span(each))
+        tests.append(compile_pattern(ast.copy_location(inner, each), located, scope))
+    return _all_of(tests)
 
 
 def _all_of(tests: list[PatternTest]) -> PatternTest:
