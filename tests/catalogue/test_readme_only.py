@@ -34,6 +34,7 @@ COMPILED: Final = {
     *("quorum_store", "raft_votes", "write_skew"),
     *("bakery_tickets", "ring_election", "rwlock_bits", "saga_orders", "sliding_window"),
     *("swim_gossip", "treiber_aba"),
+    *("paxos_tuples", "snapshot_markers", "wal_recovery"),
 }
 
 

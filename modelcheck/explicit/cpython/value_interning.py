@@ -85,6 +85,8 @@ def record_freezer(cls: type, parts: tuple[Freezer, ...], type_: Type) -> Freeze
 
     def rebuild(obj: PyObject) -> PyObject:
         values = obj if names is None else [getattr(obj, name) for name in names]
+        if len(values) != len(parts):
+            raise TypeMismatch(obj, type_)
         frozen = (freeze(part) for freeze, part in zip(parts, values, strict=True))
         if names is not None:  # some may be keyword-only
             return cls(**dict(zip(names, frozen, strict=True)))

@@ -71,7 +71,7 @@ def spec_text(body: str, members: str = "") -> str:
 
 def in_try(body: str) -> str:
     """Hide `body` from the compiler."""
-    return f"try:\n{textwrap.indent(body, '    ')}\nexcept KeyError:\n    pass"
+    return f"try:\n{textwrap.indent(body, '    ')}\nexcept OSError:\n    pass"
 
 
 def reasons(text: str, folder: Path) -> tuple[Diagnostic, ...]:

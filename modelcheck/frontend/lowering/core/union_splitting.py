@@ -139,7 +139,7 @@ def narrow_stored(value: Expr, declared: Type) -> Expr:
     """Narrow a value by leaving out the scalars that the declared type of a field excludes."""
 
     def may_be_stored(member: Type) -> bool:
-        is_scalar = is_atomic(member) or isinstance(member, StrType)
+        is_scalar = isinstance(member, NoneType | IntType | StrType | SortType)
         return not is_scalar or may_compare_equal(erase_bounds(member), erase_bounds(declared))
 
     return keep_members(value, may_be_stored)

@@ -35,7 +35,7 @@ class Worker(Spec):
         try:  # error: MC124
             first = self.waiting.pop(0)
             self.done.add(first)
-        except IndexError:
+        except Exception:
             self.count = 0
         try:  # error: MC124
             self.count = 1
@@ -49,6 +49,6 @@ class Worker(Spec):
     @invariant
     def fine(self) -> bool:
         try:  # error: MC124
-            return self.waiting[0] in self.done
-        except IndexError:
+            return max(self.waiting) in self.done
+        except ValueError:
             return True

@@ -54,7 +54,7 @@ class Commit(Spec):
             case COMMITTED:  # error: MC154
                 self.decided = True
         match oneof(self.network):
-            case [who, *rest]:  # error: MC154
+            case [who, _, _, *rest]:  # error: MC154
                 self.decided = who == n
             case {"who": who}:  # error: MC154
                 self.decided = who == n
