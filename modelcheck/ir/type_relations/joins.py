@@ -113,7 +113,7 @@ def assignable_join(left: Type, right: Type) -> Type:
 
 
 def _merge_tuples(members: Iterable[Type]) -> tuple[Type, ...]:
-    """Join the tuples of one length item by item, since a union tells records apart by name."""
+    """Join the tuples of one length item by item, since a union identifies records by name."""
     merged: dict[Type | str, Type] = {}
     for member in members:
         if isinstance(member, RecordType) and is_tuple(member.name):
