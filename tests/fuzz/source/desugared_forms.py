@@ -60,6 +60,7 @@ _BLOCKS: Final = (
     ("{t} = ('a', {a}) if {c} else ('b', 'x', {b})", "{v} = len({t}) + {t}[-1]"),
     ("_, *{t} = ('a', {a}) if {c} else ('b', 1, {b})", "{v} = sum({t})"),
     ("{v} = {a}", "{t} = [{b}]", "try:", "    {v} = {t}[{v}]", "except IndexError:", "    pass"),
+    ("{t} = Counter([{a} % 2])", "{t}.update([{b} % 2])", "{v} = {t}[0]"),
     ("{t}, {v} = map(abs, [{a}, {b}])", "{v} += {t}"),
     ("{t} = list({{{a} % 3, {b} % 3}})", "{v} = len({t}) + sum({t})"),
     ("{t} = {{{a} % 2, {b} % 2}}", "{v} = 2", "if len({t}) == 1:", "    {v} = {t}.pop()"),
