@@ -249,7 +249,7 @@ class ClaimChangesState(Diagnostic):
 
 
 class ActionIntrinsicInClaim(Diagnostic):
-    """A claim uses `require`, `oneof` or `fail`."""
+    """A claim uses `require` or `oneof`."""
 
     code: ClassVar[str] = "MC198"
     message_template: ClassVar[str] = "`{word}` cannot be used in the claim `{claim}`"

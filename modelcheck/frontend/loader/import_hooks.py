@@ -34,8 +34,8 @@ from modelcheck.frontend.loader.user_modules import (
 )
 from modelcheck.frontend.syntax.canonical_iteration import (
     CANONICAL_ITERATION,
+    ImportSemantics,
     Instrumentation,
-    dicts_in_insertion_order,
 )
 from modelcheck.frontend.syntax.parameters import LiteralValue, substitute_matching
 from modelcheck.host.watchdog import GiveUpCallback, run_with_watchdog
@@ -119,7 +119,7 @@ def _execute_and_check_builtins(code: CodeType, module: ModuleType) -> None:
     """Execute a module, and reject it if it replaces a builtin, which compiled code would miss."""
     pid, live, original = os.getpid(), vars(builtins), dict(vars(builtins))
     try:
-        with dicts_in_insertion_order():
+        with ImportSemantics():
             exec(code, vars(module))  # noqa: S102  # A spec is a program that its user runs.
     finally:
         if os.getpid() != pid:  # The module forked; only the original process reports.
@@ -262,7 +262,7 @@ class _RewritingLoader(_UserModuleLoader):
     def exec_module(self, module: ModuleType) -> None:
         """Execute the module with the globals that the rewritten code needs."""
         vars(module).update(self._instrumentation.globals)
-        with dicts_in_insertion_order():
+        with ImportSemantics():
             super().exec_module(module)
 
 

@@ -10,8 +10,7 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Generator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Mapping
 from contextvars import ContextVar
 from typing import Final, NamedTuple, TypeVar
 
@@ -70,25 +69,31 @@ def _in_order_unless_importing(iterable: object) -> object:
     return iterable if keeps_order else in_order(iterable)
 
 
+def _counter_unless_importing(line: int) -> Callable[[], bool]:
+    return (lambda: True) if _is_importing.get() else iteration_counter(line)
+
+
 INJECTED_GLOBALS: Final = {
     _IN_ORDER_NAME: _in_order_unless_importing,
-    COUNTER_NAME: iteration_counter,
+    COUNTER_NAME: _counter_unless_importing,
     _PRINT_NAME: _unless_checking,
 }
 """The globals that the rewritten code needs."""
 
 
-@contextmanager
-def dicts_in_insertion_order() -> Generator[None]:
-    """Keep CPython's order of dicts while a module computes its constants, as in `list(TABLE)`.
+class ImportSemantics:
+    """A context in which a module computes its constants, as in `list(TABLE)`.
 
+    Dicts keep CPython's order, and the import's time limit replaces the iteration limit of loops.
     This also applies to the functions of other modules that it calls.
     """
-    token = _is_importing.set(True)
-    try:
-        yield
-    finally:
-        _is_importing.reset(token)
+
+    # Not a `contextmanager`: that calls `next`, which the module may have replaced.
+    def __enter__(self) -> None:
+        self._token = _is_importing.set(True)
+
+    def __exit__(self, *_: object) -> None:
+        _is_importing.reset(self._token)
 
 
 class Instrumentation(NamedTuple):

@@ -165,7 +165,7 @@ CLAIMS = {
     "has a guard in a helper": "self.must(p)  # error: MC198\nreturn True",
     "chooses": "return oneof(P) in self.seen  # error: MC198",
     "chooses in a helper": "return self.pick() in self.seen  # error: MC198",
-    "fails": 'if p in self.seen:\n    fail("seen")  # error: MC198\nreturn True',
+    "fails": 'if p in self.seen:\n    fail("seen")\nreturn True',
     "reads": "return self.n >= 0 and p not in self.past",
     "has locals": "mine = self.seen.copy()\nmine.add(p)\nreturn len(mine) > 0",
 }

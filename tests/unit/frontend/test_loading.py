@@ -20,6 +20,7 @@ from modelcheck.frontend.errors import loading as errors
 from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
 from modelcheck.lang import Spec
 from modelcheck.manifests.discovery import find_specs
+from modelcheck.runtime.limits import MAX_ITERATIONS
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.span import NO_SPAN, Span
 
@@ -256,7 +257,7 @@ def test_absurd_nesting_is_an_error_of_the_spec(tmp_path: Path, text: str) -> No
 def test_until_is_rejected_with_a_hint(tmp_path: Path, package: str) -> None:
     diagnostic = rejection(tmp_path, f"from {package} import Spec, until as it\n")
     assert diagnostic.code == "MC108"
-    assert "is a @step_invariant" in diagnostic.help
+    assert "write a `@step_invariant`" in diagnostic.help
     column = len(f"from {package} import Spec, ") + 1
     assert location(diagnostic) == ("specs/s.py", 1, column, column + len("until as it"))
 
@@ -645,6 +646,13 @@ def test_a_function_that_computes_a_constant_sees_dicts_in_insertion_order(
     tmp_path: Path, *, is_imported: bool
 ) -> None:
     helper = "def keys(table):\n    return [key for key in table]\n"
-    text = "from tables import keys\n" if is_imported else helper
+    text = "from insertion_order_keys import keys\n" if is_imported else helper
     text += "from modelcheck.lang import Spec\nKEYS = keys({2: 0, 1: 0})\nclass S(Spec): ...\n"
-    assert load(tmp_path, text, tables=helper).namespace["KEYS"] == [2, 1]
+    assert load(tmp_path, text, insertion_order_keys=helper).namespace["KEYS"] == [2, 1]
+
+
+def test_a_loop_that_computes_a_constant_has_no_iteration_limit(tmp_path: Path) -> None:
+    count = MAX_ITERATIONS + 1
+    text = f"def f():\n    n = 0\n    while n < {count}:\n        n += 1\n    return n\nN = f()\n"
+    (tmp_path / "s.py").write_text(SPEC + text)
+    assert load_spec_file(tmp_path / "s.py", {}).namespace["N"] == count
