@@ -1,7 +1,8 @@
 """A structural hash of an IR module that is stable across processes.
 
 The hash covers the fields that take part in node equality, so docstrings and source
-locations do not affect it.  Neither do the fields marked `NOT_IN_DIGEST`.
+locations do not affect it.  A field marked `DIGEST_IF_SET` is covered, with its name, whenever
+it differs from its default.
 """
 
 from __future__ import annotations
@@ -74,9 +75,16 @@ class _StructuralHasher:
 
 
 def _make_field_getter(cls: type) -> Callable[[object], tuple[object, ...]]:
-    names = [
-        each.name for each in fields(cls) if each.compare and each.metadata.get("digest", True)
-    ]
-    if len(names) > 1:
+    defaults = {each.name: each.default for each in fields(cls) if "digest_if_set" in each.metadata}
+    names = [each.name for each in fields(cls) if each.compare and each.name not in defaults]
+    if len(names) > 1 and not defaults:
         return attrgetter(*names)
-    return lambda node: tuple(getattr(node, name) for name in names)
+
+    def get_fields(node: object) -> tuple[object, ...]:
+        values = [getattr(node, name) for name in names]
+        for name, default in defaults.items():
+            if (value := getattr(node, name)) != default:
+                values += name, value  # not a new tuple, whose id could be reused
+        return tuple(values)
+
+    return get_fields

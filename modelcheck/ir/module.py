@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal, NewType
 
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.types import DIGEST_IF_SET
 from modelcheck.ir.values import Record
 from modelcheck.source.span import NO_SPAN, Span
 
@@ -139,7 +140,9 @@ class Module:
     fixed: tuple[tuple[str, Value], ...] = field(default=(), compare=False)
     """The sort sizes and constants that are neither parameters nor derived from them."""
     span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
-    has_bodies: bool = field(default=True, kw_only=True, compare=False, repr=False)
+    has_bodies: bool = field(
+        default=True, kw_only=True, compare=False, repr=False, metadata=DIGEST_IF_SET
+    )
     """False on the Python tier, where a module has declarations only: see `ir.opaque`."""
 
     def claims_of_kind(self, kind: ClaimKind) -> tuple[Claim, ...]:

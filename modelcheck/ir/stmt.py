@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeAlias
 
-from modelcheck.ir.types import Type
+from modelcheck.ir.types import DIGEST_IF_SET, Type
 from modelcheck.source.span import NO_SPAN, Span
 
 if TYPE_CHECKING:
@@ -58,7 +58,9 @@ class Assign:
     place: Place
     value: Expr
     in_place: bool = field(default=False, kw_only=True)
-    is_move: bool = field(default=False, kw_only=True, compare=False, repr=False)
+    is_move: bool = field(
+        default=False, kw_only=True, compare=False, repr=False, metadata=DIGEST_IF_SET
+    )
     span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
@@ -79,7 +81,9 @@ class Fail:
 
     why: str
     asserted: bool = field(default=False, kw_only=True)
-    is_limit: bool = field(default=False, kw_only=True, compare=False, repr=False)
+    is_limit: bool = field(
+        default=False, kw_only=True, compare=False, repr=False, metadata=DIGEST_IF_SET
+    )
     span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 

@@ -14,8 +14,11 @@ from typing import Final, TypeAlias
 
 from modelcheck.ir.values import Value, format_value, is_dict_name, is_tuple, tuple_name
 
-NOT_IN_DIGEST: Final = MappingProxyType({"digest": False})
-"""Metadata of an attribute on which no back end depends."""
+DIGEST_IF_SET: Final = MappingProxyType({"digest_if_set": True})
+"""Metadata of an attribute that enters the digest only if it differs from its default.
+
+Adding such an attribute leaves the digests of existing specs unchanged.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +46,7 @@ class EnumType:
     name: str
     members: tuple[str, ...]
     values: tuple[int, ...] | tuple[str, ...] = field(
-        default=(), kw_only=True, repr=False, metadata=NOT_IN_DIGEST
+        default=(), kw_only=True, repr=False, metadata=DIGEST_IF_SET
     )
     """The values that the members equal, if the enum derives from `int` or `str`."""
 
@@ -94,11 +97,17 @@ class RecordType:
     """True for a dataclass, which equals only instances of its class and cannot be unpacked."""
     ordered: bool = True
     """Whether `<` compares the fields."""
-    mutable: bool = field(default=False, kw_only=True, compare=False, repr=False)
+    mutable: bool = field(
+        default=False, kw_only=True, compare=False, repr=False, metadata=DIGEST_IF_SET
+    )
     """True for a dataclass that is not frozen or has mutable fields; back ends ignore it."""
-    by_identity: bool = field(default=False, kw_only=True, compare=False, repr=False)
+    by_identity: bool = field(
+        default=False, kw_only=True, compare=False, repr=False, metadata=DIGEST_IF_SET
+    )
     """True for a plain class, whose instances compiled code never compares."""
-    special_methods: tuple[str, ...] = field(default=(), kw_only=True, compare=False, repr=False)
+    special_methods: tuple[str, ...] = field(
+        default=(), kw_only=True, compare=False, repr=False, metadata=DIGEST_IF_SET
+    )
     """The class's own `__len__` and the like, which the front end turns into calls."""
 
     def field_type(self, name: str) -> Type | None:
@@ -135,9 +144,9 @@ class MapType:
     key: Type
     value: Type
     frozen: bool = False
-    default: DefaultFactory | None = field(default=None, kw_only=True, metadata=NOT_IN_DIGEST)
+    default: DefaultFactory | None = field(default=None, kw_only=True, metadata=DIGEST_IF_SET)
     """Makes it a `defaultdict`.  The front end turns its insertions into assignments."""
-    is_ordered: bool = field(default=False, kw_only=True, repr=False, metadata=NOT_IN_DIGEST)
+    is_ordered: bool = field(default=False, kw_only=True, repr=False, metadata=DIGEST_IF_SET)
     """Makes it an `OrderedDict`.  The front end turns it into a list of pairs."""
 
 
@@ -161,10 +170,10 @@ class ListType:
     max_length: int | None = None
     is_set: bool = False
     """Always false. Removing it would change the digests in stored certificates."""
-    kind: ListKind = field(default=ListKind.LIST, kw_only=True, metadata=NOT_IN_DIGEST)
-    maxlen: int | None = field(default=None, kw_only=True, metadata=NOT_IN_DIGEST)
+    kind: ListKind = field(default=ListKind.LIST, kw_only=True, metadata=DIGEST_IF_SET)
+    maxlen: int | None = field(default=None, kw_only=True, metadata=DIGEST_IF_SET)
     """The `maxlen` of a deque, beyond which it discards elements."""
-    ordered: bool = field(default=True, kw_only=True, metadata=NOT_IN_DIGEST)
+    ordered: bool = field(default=True, kw_only=True, metadata=DIGEST_IF_SET)
     """False for a local whose order comes from an unordered collection."""
 
 

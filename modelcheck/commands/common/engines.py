@@ -12,7 +12,6 @@ from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.commands.common.errors import NoNativeEngine
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, ProgressObserver, stop_reason
 from modelcheck.explicit.store.memory import Region
-from modelcheck.frontend.tiers import require_compiled
 from modelcheck.host.resources import usable_cpus
 from modelcheck.semantics.results.verdict import Result
 from modelcheck.source.diagnostic import ConfigError
@@ -145,6 +144,8 @@ def _explore_with_fallback(
 ) -> Result:
     start = time.monotonic()
     if engine_options.engine is Engine.NATIVE:
+        from modelcheck.frontend.tiers import require_compiled  # slow to load
+
         require_compiled(spec.loaded, "`--engine native`")
     if engine_options.engine is Engine.PYTHON or spec.loaded.reasons:
         return _explore_in_python(spec, options, observer)

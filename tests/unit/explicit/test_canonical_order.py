@@ -79,8 +79,12 @@ def test_a_dict_is_iterated_in_the_order_of_its_keys() -> None:
         assert next(iter(in_order(each.items()))) == (RANKS[0], 11)
 
 
+def test_a_set_of_strings_is_iterated_in_sorted_order() -> None:
+    assert in_order({"b", "c", "a"}) == ["a", "b", "c"]
+
+
 def test_sequences_and_non_values_are_returned_unchanged() -> None:
-    for value in ([3, 1], range(3), Rank, {"b", "a"}):
+    for value in ([3, 1], range(3), Rank, {2.5, 1.5}):
         assert in_order(value) is value
 
 

@@ -31,7 +31,7 @@ class Odd(Diagnostic):
 def test_a_diagnostic_is_a_dataclass_of_its_fields_in_order() -> None:
     diagnostic = Odd(3, span=HERE)
     assert is_dataclass(Odd)
-    assert [each.name for each in fields(diagnostic)] == ["span", "number", "instead"]
+    assert [each.name for each in fields(diagnostic)] == ["span", "imports", "number", "instead"]
     assert (diagnostic.number, diagnostic.instead, diagnostic.span) == (3, 2, HERE)
     assert (diagnostic.message, diagnostic.help) == ("3 is odd", "write 2")
     assert repr(diagnostic) == f"Odd(span={HERE!r}, number=3, instead=2)"
