@@ -58,11 +58,21 @@ def check_lazy_loop(loop: For, call_graph: CallGraph) -> Iterator[ChangedWhileIt
 def lazy_reads(update: Assign, call_graph: CallGraph) -> Iterator[Place]:
     """Yield the places that a generator reads while `extend` or `update` consumes it."""
     value = update.value
+    if _is_slice_assignment(value):  # exhausts the generator before it changes the list
+        return
     is_union = isinstance(value, SetBinary) and value.op is SetOp.UNION
     for generator in _consumed_generators(value):
         for part in _set_sources(generator) if is_union else [generator]:
             yield from _places_read(part)
             yield from _fields_read_by_callees(part, call_graph)
+
+
+def _is_slice_assignment(value: Expr) -> bool:
+    match value:
+        case Concat(Concat(Slice(items, None, _), _), Slice(same, _, None)):
+            return items == same
+        case _:
+            return False
 
 
 def _consumed_generators(value: Expr) -> Iterator[ListComprehension]:
