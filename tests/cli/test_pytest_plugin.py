@@ -182,11 +182,11 @@ def test_a_spec_test_that_runs_alone_shows_the_whole_report(
 def test_a_rejected_spec_shows_its_diagnostic_once(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    (tmp_path / "room.py").write_text(SPEC.replace("len(self.on) <= 0", "self.on"))
+    (tmp_path / "room.py").write_text(SPEC.replace("len(self.on) <= 0", "undefined"))
     monkeypatch.chdir(tmp_path)
     recorder = run_pytest(tmp_path, "room.py", "-k", "Room")
     first, *rest = recorder.failed.values()
-    assert "return self.on" in first
+    assert "return undefined" in first
     assert all("see its own test" in each for each in rest)
 
 

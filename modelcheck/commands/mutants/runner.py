@@ -18,10 +18,14 @@ from modelcheck.commands.mutants.equivalence import (
 from modelcheck.commands.mutants.errors import FailingBaseline
 from modelcheck.explicit.limits import MemoryLimitExceeded, TimeLimitExceeded
 from modelcheck.explicit.options import Options
+from modelcheck.frontend.checks.call_graph import CallGraph
 from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.lowering.core.effects import root_place
 from modelcheck.frontend.pipeline import lower
 from modelcheck.host.interrupts import current_latch
 from modelcheck.ir.digest import module_digest
+from modelcheck.ir.expr import Literal
+from modelcheck.ir.stmt import Assign, CallStmt, Fail, FieldPlace, Require
 from modelcheck.report.results.mutants import Mutant, MutantStatus
 from modelcheck.semantics.results.holds_within import relative_to_constraints
 from modelcheck.semantics.results.verdict import Reason, Violated
@@ -36,6 +40,8 @@ if TYPE_CHECKING:
     from modelcheck.commands.common.loader import PreparedSpec
     from modelcheck.commands.mutants.equivalence import StateGraph
     from modelcheck.explicit.cpython.loaded_spec import Program
+    from modelcheck.ir.module import Module
+    from modelcheck.ir.traversal import Node
     from modelcheck.report.results.mutants import Mutation
     from modelcheck.semantics.results.verdict import Limits, Result
 
@@ -92,6 +98,9 @@ class MutantRunner:
             mutant = lower(file, name)
         except (SpecError, ConfigError):
             return Mutant(mutation, MutantStatus.REFUSED)
+        if _count_no_op_actions(mutant.module) > _count_no_op_actions(loaded.module):
+            # Such a spec is accepted, but scoring it would invalidate the floors in manifests.
+            return Mutant(mutation, MutantStatus.REFUSED)
         if module_digest(mutant.module) == self._original_digest:
             return Mutant(mutation, MutantStatus.SAME)
         prepared = replace(self.spec, loaded=mutant)
@@ -123,6 +132,30 @@ class MutantRunner:
 
 _EXTRA_IMPORT: Final = "from modelcheck.lang import oneof"
 """Mutations may use `oneof`. The import is appended, so that no line number changes."""
+
+
+def _count_no_op_actions(module: Module) -> int:
+    """Return the number of actions without an effect, in their bodies or their helpers."""
+    call_graph = CallGraph()
+    return sum(
+        not any(
+            _has_effect(node)
+            for function in call_graph.reachable(action.function)
+            for node in call_graph.nodes(function)
+        )
+        for action in module.actions
+    )
+
+
+def _has_effect(node: Node) -> bool:
+    """Return whether a node is a field write, a failure or `require(False)`."""
+    match node:
+        case Assign(place) | CallStmt(_, place) if place is not None:
+            return isinstance(root_place(place), FieldPlace)
+        case Fail() | Require(Literal(False)):
+            return True
+        case _:
+            return False
 
 
 def _killed_by(result: Result) -> tuple[str, ...]:
