@@ -103,7 +103,7 @@ def lower_for(node: ast.For, scope: Scope) -> tuple[For, list[set[str]]]:
     """Lower a `for` without its `else`; also return the locals assigned at each `break`."""
     iterable = lower_iterable(node.iter, scope)
     if isinstance(iterable, MapValues) and isinstance(table := iterable.operand.type, MapType):
-        # The keys tell the iterations apart.
+        # The keys distinguish the iterations.
         pairs = replace(iterable.type, element=TupleType((table.key, table.value)))
         iterable = Items(iterable.operand, pairs, span=iterable.span)
         key = ast.copy_location(ast.Name(fresh_local_name("key", scope), ast.Store()), node.target)
