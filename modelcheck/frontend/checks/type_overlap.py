@@ -8,7 +8,7 @@ from __future__ import annotations
 from itertools import pairwise
 
 from modelcheck.frontend.checks.call_graph import CallGraph
-from modelcheck.frontend.lowering.core.type_error_messages import overlap_error
+from modelcheck.frontend.lowering.core.types.type_error_messages import overlap_error
 from modelcheck.ir.expr import BagBinary, Compare, Expr, FieldRead, Local, Membership, SetBinary
 from modelcheck.ir.module import Module
 from modelcheck.ir.traversal import children, is_expr

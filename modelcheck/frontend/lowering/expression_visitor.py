@@ -26,7 +26,7 @@ from modelcheck.frontend.lowering.core.dispatch import (
 from modelcheck.frontend.lowering.core.effects import NeedsStatement
 from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.tuples import coerce_tuple
+from modelcheck.frontend.lowering.core.types.tuples import coerce_tuple
 from modelcheck.frontend.lowering.expressions import strings
 from modelcheck.frontend.lowering.expressions.collection_literals import (
     desugar_star_unpacking,

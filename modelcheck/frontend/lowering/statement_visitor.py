@@ -30,8 +30,8 @@ from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import NeedsStatement, has_effect
 from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
-from modelcheck.frontend.lowering.core.type_error_messages import type_mismatch_error
-from modelcheck.frontend.lowering.core.type_merging import merge_types
+from modelcheck.frontend.lowering.core.types.type_error_messages import type_mismatch_error
+from modelcheck.frontend.lowering.core.types.type_merging import merge_types
 from modelcheck.frontend.lowering.expressions.lvalues import (
     encapsulation_error,
     invalidate_mutated,

@@ -27,7 +27,7 @@ from modelcheck.frontend.lowering.core.component_instances import Instance
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import NeedsStatement, has_effect, may_mutate
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
-from modelcheck.frontend.lowering.core.type_error_messages import element_by_index_error
+from modelcheck.frontend.lowering.core.types.type_error_messages import element_by_index_error
 from modelcheck.frontend.lowering.expressions import strings
 from modelcheck.frontend.lowering.expressions.dict_records import (
     as_dict_display,

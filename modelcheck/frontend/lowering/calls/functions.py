@@ -13,7 +13,7 @@ from modelcheck.frontend.lowering.core.inference import LocalFacts
 from modelcheck.frontend.lowering.core.iterable_properties import reject_iterator
 from modelcheck.frontend.lowering.core.library_methods import with_method_syntax
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.type_merging import merge_types
+from modelcheck.frontend.lowering.core.types.type_merging import merge_types
 from modelcheck.frontend.lowering.resolution.source_lookup import read_docstring
 from modelcheck.frontend.syntax.traversal import returned_values
 from modelcheck.ir.expr import Expr, Literal

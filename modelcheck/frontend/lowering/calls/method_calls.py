@@ -15,10 +15,10 @@ from modelcheck.frontend.lowering.core.arguments import match_arguments
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import NeedsStatement
 from modelcheck.frontend.lowering.core.library_methods import HEAP_POPS
-from modelcheck.frontend.lowering.core.mistakes import lacks_attribute
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.tuples import as_variadic
-from modelcheck.frontend.lowering.core.type_error_messages import (
+from modelcheck.frontend.lowering.core.types.mistakes import lacks_attribute
+from modelcheck.frontend.lowering.core.types.tuples import as_variadic
+from modelcheck.frontend.lowering.core.types.type_error_messages import (
     collection_name,
     format_type,
     format_type_with_article,

@@ -9,16 +9,19 @@ import ast
 
 from modelcheck.frontend.errors.typing import BoolAsInt, NotACondition, NotNarrowed
 from modelcheck.frontend.lowering.core.builders import as_int, checked, compare
-from modelcheck.frontend.lowering.core.checked_narrowing import narrow_operand
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
-from modelcheck.frontend.lowering.core.enum_values import enum_value
 from modelcheck.frontend.lowering.core.final_stores import stays_in_state
 from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.special_methods import defines, method_call
-from modelcheck.frontend.lowering.core.type_error_messages import format_type, type_mismatch_error
-from modelcheck.frontend.lowering.core.union_splitting import narrow_stored
+from modelcheck.frontend.lowering.core.types.checked_narrowing import narrow_operand
+from modelcheck.frontend.lowering.core.types.enum_values import enum_value
+from modelcheck.frontend.lowering.core.types.type_error_messages import (
+    format_type,
+    type_mismatch_error,
+)
+from modelcheck.frontend.lowering.core.types.union_splitting import narrow_stored
 from modelcheck.ir.expr import (
     And,
     Compare,

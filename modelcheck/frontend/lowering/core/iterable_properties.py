@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from modelcheck.frontend.errors.typing import TypeMismatch
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.type_error_messages import format_type
+from modelcheck.frontend.lowering.core.types.type_error_messages import format_type
 from modelcheck.ir.expr import Conditional, Domain, Expr, Items, Keys, ListComprehension, Reversed
 from modelcheck.ir.type_relations.accessors import try_element_type
 from modelcheck.ir.types import NEVER, BagType, IterableType, ListType, SetType

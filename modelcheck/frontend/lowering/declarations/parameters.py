@@ -20,7 +20,10 @@ from modelcheck.frontend.errors.typing import UnsupportedParameter
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_mutable_inside, is_nondeterministic
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.type_error_messages import format_type, type_mismatch_error
+from modelcheck.frontend.lowering.core.types.type_error_messages import (
+    format_type,
+    type_mismatch_error,
+)
 from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterable
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import evaluated_annotations
 from modelcheck.frontend.lowering.resolution.class_members import Method

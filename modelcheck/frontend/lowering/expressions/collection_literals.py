@@ -19,8 +19,8 @@ from modelcheck.frontend.errors.typing import NestedMutableType
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.tuples import coerce_tuple, is_variadic_tuple
-from modelcheck.frontend.lowering.core.type_error_messages import collection_name, format_type
+from modelcheck.frontend.lowering.core.types.tuples import coerce_tuple, is_variadic_tuple
+from modelcheck.frontend.lowering.core.types.type_error_messages import collection_name, format_type
 from modelcheck.ir.expr import Expr, ListLiteral, MakeRecord, MapLiteral, SetLiteral
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.type_relations.compatibility import is_assignable

@@ -19,8 +19,8 @@ from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.tuples import as_variadic
-from modelcheck.frontend.lowering.core.type_error_messages import format_type
+from modelcheck.frontend.lowering.core.types.tuples import as_variadic
+from modelcheck.frontend.lowering.core.types.type_error_messages import format_type
 from modelcheck.frontend.lowering.expressions import strings
 from modelcheck.frontend.lowering.expressions.collection_literals import (
     check_hashable,

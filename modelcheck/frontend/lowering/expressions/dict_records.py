@@ -15,13 +15,13 @@ from modelcheck.frontend.errors.calls import UnsupportedCall
 from modelcheck.frontend.errors.typing import UnsupportedType
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.builders import compare
-from modelcheck.frontend.lowering.core.checked_narrowing import narrow_checked
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.dict_shapes import as_shape
 from modelcheck.frontend.lowering.core.effects import NeedsStatement, is_nondeterministic
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.tuples import coerce_tuple
-from modelcheck.frontend.lowering.core.type_error_messages import format_type
+from modelcheck.frontend.lowering.core.types.checked_narrowing import narrow_checked
+from modelcheck.frontend.lowering.core.types.tuples import coerce_tuple
+from modelcheck.frontend.lowering.core.types.type_error_messages import format_type
 from modelcheck.frontend.lowering.expressions.records import fit_field
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_shape
 from modelcheck.ir.expr import (

@@ -14,7 +14,6 @@ from modelcheck.frontend.errors.statements import InvalidAssignmentTarget, Param
 from modelcheck.frontend.errors.typing import NotNarrowed
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.access_paths import read_place, selected_field, selector
-from modelcheck.frontend.lowering.core.checked_narrowing import narrow_operand
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import (
     NeedsStatement,
@@ -23,8 +22,12 @@ from modelcheck.frontend.lowering.core.effects import (
 )
 from modelcheck.frontend.lowering.core.narrowing import is_narrowable
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.type_error_messages import format_type, not_indexable_error
-from modelcheck.frontend.lowering.core.union_splitting import narrow_index, narrow_key
+from modelcheck.frontend.lowering.core.types.checked_narrowing import narrow_operand
+from modelcheck.frontend.lowering.core.types.type_error_messages import (
+    format_type,
+    not_indexable_error,
+)
+from modelcheck.frontend.lowering.core.types.union_splitting import narrow_index, narrow_key
 from modelcheck.frontend.lowering.expressions.member_access import field_type
 from modelcheck.frontend.lowering.expressions.record_update_hints import record_update_hint
 from modelcheck.frontend.lowering.resolution.name_resolution import (

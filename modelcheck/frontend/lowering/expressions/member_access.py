@@ -17,20 +17,20 @@ from modelcheck.frontend.errors.typing import (
 )
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.builders import as_int, as_list, integer
-from modelcheck.frontend.lowering.core.checked_narrowing import narrow_checked
 from modelcheck.frontend.lowering.core.component_instances import Callback, Instance
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
-from modelcheck.frontend.lowering.core.enum_values import enum_value
-from modelcheck.frontend.lowering.core.mistakes import lacks_attribute
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.core.special_methods import defines, method_call
-from modelcheck.frontend.lowering.core.type_error_messages import (
+from modelcheck.frontend.lowering.core.types.checked_narrowing import narrow_checked
+from modelcheck.frontend.lowering.core.types.enum_values import enum_value
+from modelcheck.frontend.lowering.core.types.mistakes import lacks_attribute
+from modelcheck.frontend.lowering.core.types.type_error_messages import (
     element_by_index_error,
     format_type,
     not_indexable_error,
 )
-from modelcheck.frontend.lowering.core.union_splitting import narrow_index, narrow_key
+from modelcheck.frontend.lowering.core.types.union_splitting import narrow_index, narrow_key
 from modelcheck.frontend.lowering.expressions import strings
 from modelcheck.frontend.lowering.expressions.dict_records import lower_item
 from modelcheck.frontend.lowering.expressions.sequences import lower_slice, ranked_count

@@ -19,17 +19,21 @@ from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.builders import arith, as_int, integer
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
-from modelcheck.frontend.lowering.core.enum_values import enum_value
-from modelcheck.frontend.lowering.core.mistakes import are_never_equal
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.tuples import as_variadic, coerce_tuple, is_variadic_tuple
-from modelcheck.frontend.lowering.core.type_error_messages import (
+from modelcheck.frontend.lowering.core.types.enum_values import enum_value
+from modelcheck.frontend.lowering.core.types.mistakes import are_never_equal
+from modelcheck.frontend.lowering.core.types.tuples import (
+    as_variadic,
+    coerce_tuple,
+    is_variadic_tuple,
+)
+from modelcheck.frontend.lowering.core.types.type_error_messages import (
     format_type,
     operand_types_error,
     overlap_error,
     type_mismatch_error,
 )
-from modelcheck.frontend.lowering.core.union_splitting import (
+from modelcheck.frontend.lowering.core.types.union_splitting import (
     has_distinct_classes,
     is_splittable,
     narrow_operands,

@@ -13,7 +13,7 @@ from modelcheck.frontend.lowering.core.arguments import check_evaluation_order
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
-from modelcheck.frontend.lowering.core.type_error_messages import format_type
+from modelcheck.frontend.lowering.core.types.type_error_messages import format_type
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import raw_annotations
 from modelcheck.frontend.lowering.resolution.constants import to_ir_constant
 from modelcheck.frontend.lowering.resolution.record_classes import find_default_factory

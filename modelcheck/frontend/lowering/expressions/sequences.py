@@ -31,8 +31,8 @@ from modelcheck.frontend.lowering.core.builders import (
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.tuples import as_variadic, tuple_items
-from modelcheck.frontend.lowering.core.type_error_messages import not_indexable_error
+from modelcheck.frontend.lowering.core.types.tuples import as_variadic, tuple_items
+from modelcheck.frontend.lowering.core.types.type_error_messages import not_indexable_error
 from modelcheck.ir.expr import (
     Attribute,
     Concat,

@@ -17,9 +17,9 @@ from typing import Any, Final, cast
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.builders import bind, integer
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
-from modelcheck.frontend.lowering.core.enum_values import comparable_with, enum_value
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.tuples import as_variadic
+from modelcheck.frontend.lowering.core.types.enum_values import comparable_with, enum_value
+from modelcheck.frontend.lowering.core.types.tuples import as_variadic
 from modelcheck.frontend.lowering.expressions.tabulation import (
     lookup_in_table,
     or_reject,

@@ -8,13 +8,13 @@ from typing import cast
 
 from modelcheck.frontend.lowering.core.builders import bind, integer
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.tuples import (
+from modelcheck.frontend.lowering.core.types.tuples import (
     as_variadic,
     is_fixed_tuple,
     is_tuple_union,
     tuple_items,
 )
-from modelcheck.frontend.lowering.core.union_splitting import (
+from modelcheck.frontend.lowering.core.types.union_splitting import (
     Builtin,
     is_atomic,
     is_splittable,

@@ -18,8 +18,8 @@ from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.library_methods import INSERTIONS
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.type_error_messages import redefinition_error
-from modelcheck.frontend.lowering.core.type_merging import merge_types
+from modelcheck.frontend.lowering.core.types.type_error_messages import redefinition_error
+from modelcheck.frontend.lowering.core.types.type_merging import merge_types
 from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterable
 from modelcheck.frontend.lowering.expressions.lvalues import fresh_local_name
 from modelcheck.frontend.lowering.expressions.tuple_unions import pairs_as_dict

@@ -10,15 +10,22 @@ from modelcheck.frontend.errors.typing import NotACondition, TypeMismatch
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import match_arguments, signature_error
 from modelcheck.frontend.lowering.core.builders import bind, iterator, make_tuple
-from modelcheck.frontend.lowering.core.checked_narrowing import narrow_checked
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
-from modelcheck.frontend.lowering.core.enum_values import is_subclass
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.special_methods import defines, has_special_methods
-from modelcheck.frontend.lowering.core.tuples import as_variadic, is_tuple_union, is_variadic_tuple
-from modelcheck.frontend.lowering.core.type_error_messages import format_type, type_mismatch_error
-from modelcheck.frontend.lowering.core.union_splitting import first_case, has_distinct_classes
+from modelcheck.frontend.lowering.core.types.checked_narrowing import narrow_checked
+from modelcheck.frontend.lowering.core.types.enum_values import is_subclass
+from modelcheck.frontend.lowering.core.types.tuples import (
+    as_variadic,
+    is_tuple_union,
+    is_variadic_tuple,
+)
+from modelcheck.frontend.lowering.core.types.type_error_messages import (
+    format_type,
+    type_mismatch_error,
+)
+from modelcheck.frontend.lowering.core.types.union_splitting import first_case, has_distinct_classes
 from modelcheck.frontend.lowering.expressions import strings
 from modelcheck.frontend.lowering.expressions.collection_literals import (
     check_hashable,

@@ -20,7 +20,7 @@ from modelcheck.frontend.lowering.core.arguments import (
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.iterable_properties import has_distinct_elements
 from modelcheck.frontend.lowering.core.scope import FunctionKind
-from modelcheck.frontend.lowering.core.type_error_messages import format_type_with_article
+from modelcheck.frontend.lowering.core.types.type_error_messages import format_type_with_article
 from modelcheck.frontend.lowering.expressions.collection_literals import check_hashable
 from modelcheck.frontend.lowering.expressions.operators import check_orderable
 from modelcheck.frontend.lowering.primitives.higher_order import inline_function

@@ -18,7 +18,7 @@ from modelcheck.frontend.lowering.core.builders import (
 )
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.type_error_messages import type_mismatch_error
+from modelcheck.frontend.lowering.core.types.type_error_messages import type_mismatch_error
 from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterable
 from modelcheck.frontend.lowering.expressions.integers import once, once_each
 from modelcheck.frontend.lowering.expressions.operators import build_binary_op

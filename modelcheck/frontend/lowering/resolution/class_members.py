@@ -23,7 +23,7 @@ from modelcheck.frontend.errors.statements import AsynchronousCode
 from modelcheck.frontend.loader.user_modules import is_component_module
 from modelcheck.frontend.lowering.core.component_instances import Instance
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, SourceUnit
-from modelcheck.frontend.lowering.core.type_error_messages import missing_annotation_error
+from modelcheck.frontend.lowering.core.types.type_error_messages import missing_annotation_error
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
     evaluate_annotation,
     evaluated_annotations,

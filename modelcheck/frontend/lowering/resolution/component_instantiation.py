@@ -22,7 +22,7 @@ from modelcheck.frontend.errors.typing import WrongArguments
 from modelcheck.frontend.lowering.core.component_instances import Callback, Instance
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, SourceUnit
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
-from modelcheck.frontend.lowering.core.type_error_messages import format_type
+from modelcheck.frontend.lowering.core.types.type_error_messages import format_type
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import evaluated_annotations
 from modelcheck.frontend.lowering.resolution.constants import to_ir_constant
 from modelcheck.frontend.lowering.resolution.name_resolution import (

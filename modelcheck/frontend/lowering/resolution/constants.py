@@ -9,7 +9,7 @@ from enum import Enum
 from typing import Any, cast
 
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
-from modelcheck.frontend.lowering.core.type_merging import merge_types
+from modelcheck.frontend.lowering.core.types.type_merging import merge_types
 from modelcheck.frontend.lowering.resolution.type_analysis import (
     analyse_annotation,
     analyse_shape,

@@ -20,7 +20,7 @@ from modelcheck.frontend.errors.typing import PossiblyUndefined, UnsupportedType
 from modelcheck.frontend.lowering.core.component_instances import Callback, Instance
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.type_error_messages import element_by_index_error
+from modelcheck.frontend.lowering.core.types.type_error_messages import element_by_index_error
 from modelcheck.frontend.lowering.resolution.constants import (
     is_expected_tuple,
     to_ir_constant,

@@ -46,7 +46,7 @@ from modelcheck.frontend.errors.typing import (
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.frontend.lowering.core.dict_shapes import Shape, typed_dict_shapes
 from modelcheck.frontend.lowering.core.effects import is_mutable_inside
-from modelcheck.frontend.lowering.core.type_error_messages import overlap_error
+from modelcheck.frontend.lowering.core.types.type_error_messages import overlap_error
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
     InvalidAnnotation,
     evaluate_annotation,

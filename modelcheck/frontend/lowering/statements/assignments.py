@@ -29,7 +29,7 @@ from modelcheck.frontend.lowering.core.effects import (
 )
 from modelcheck.frontend.lowering.core.iterable_properties import reject_iterator
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.type_error_messages import (
+from modelcheck.frontend.lowering.core.types.type_error_messages import (
     format_type,
     missing_annotation_error,
     redefinition_error,

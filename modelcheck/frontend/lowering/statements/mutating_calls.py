@@ -17,11 +17,11 @@ from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.access_paths import read_place, selected_field
 from modelcheck.frontend.lowering.core.arguments import match_arguments
 from modelcheck.frontend.lowering.core.builders import default_value
-from modelcheck.frontend.lowering.core.checked_narrowing import narrow_operand
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import NeedsStatement, is_nondeterministic
 from modelcheck.frontend.lowering.core.library_methods import HEAP_POPS
 from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.core.types.checked_narrowing import narrow_operand
 from modelcheck.frontend.lowering.expressions.lvalues import (
     fresh_local_name,
     hoist_choices,

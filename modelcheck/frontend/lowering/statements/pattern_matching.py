@@ -14,7 +14,7 @@ from modelcheck.frontend.lowering.core.narrowing import (
     referenced_variables,
 )
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.type_error_messages import (
+from modelcheck.frontend.lowering.core.types.type_error_messages import (
     redefinition_error,
 )
 from modelcheck.frontend.lowering.expressions.lvalues import (

@@ -10,12 +10,12 @@ from modelcheck.frontend.errors.statements import UnreachableStatement, Unsuppor
 from modelcheck.frontend.errors.typing import UnknownAttribute
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.enum_values import is_subclass
 from modelcheck.frontend.lowering.core.narrowing import (
     narrowing_maps,
 )
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.type_error_messages import (
+from modelcheck.frontend.lowering.core.types.enum_values import is_subclass
+from modelcheck.frontend.lowering.core.types.type_error_messages import (
     format_type,
     type_mismatch_error,
 )

@@ -21,7 +21,7 @@ from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import NeedsStatement
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.union_splitting import Builtin, operand_class
+from modelcheck.frontend.lowering.core.types.union_splitting import Builtin, operand_class
 from modelcheck.frontend.lowering.resolution.name_resolution import MISSING, lookup_qualified
 from modelcheck.ir.expr import Call, Domain, Expr
 from modelcheck.ir.stmt import Stmt

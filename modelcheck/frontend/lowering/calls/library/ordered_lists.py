@@ -14,7 +14,7 @@ from modelcheck.frontend.lowering.core.arguments import (
 )
 from modelcheck.frontend.lowering.core.builders import integer, item_at
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.lowering.core.tuples import as_variadic
+from modelcheck.frontend.lowering.core.types.tuples import as_variadic
 from modelcheck.frontend.lowering.expressions.operators import check_orderable
 from modelcheck.frontend.lowering.primitives.collections import MethodLowering, MethodTable
 from modelcheck.ir.expr import Expr, Literal

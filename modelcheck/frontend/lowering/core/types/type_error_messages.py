@@ -12,7 +12,7 @@ from modelcheck.frontend.errors.typing import (
     TypeMismatch,
     UnsupportedOperandTypes,
 )
-from modelcheck.frontend.lowering.core.mistakes import is_wrong_type
+from modelcheck.frontend.lowering.core.types.mistakes import is_wrong_type
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.type_relations.overlap import may_compare_equal

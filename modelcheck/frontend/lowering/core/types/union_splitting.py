@@ -14,8 +14,8 @@ from enum import Enum, auto
 from functools import reduce
 from typing import Final
 
-from modelcheck.frontend.lowering.core.checked_narrowing import narrow_checked
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
+from modelcheck.frontend.lowering.core.types.checked_narrowing import narrow_checked
 from modelcheck.ir.expr import Conditional, Expr, IsInstance, Narrow
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.type_relations.bounds import erase_bounds

@@ -3,7 +3,11 @@
 from __future__ import annotations
 
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
-from modelcheck.frontend.lowering.core.union_splitting import is_splittable, join_all, split_union
+from modelcheck.frontend.lowering.core.types.union_splitting import (
+    is_splittable,
+    join_all,
+    split_union,
+)
 from modelcheck.ir.expr import Attribute, Expr, ListLiteral, MakeRecord
 from modelcheck.ir.type_relations.accessors import item_types, union_members
 from modelcheck.ir.type_relations.compatibility import is_assignable

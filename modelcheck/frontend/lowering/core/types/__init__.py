@@ -1,0 +1,1 @@
+"""Conversions between types, and the diagnostics for types that do not match."""
