@@ -40,7 +40,7 @@ from modelcheck.frontend.lowering.resolution.constants import (
     declared_constants,
 )
 from modelcheck.frontend.lowering.statement_visitor import lower_block
-from modelcheck.frontend.references.functions import writes_in_expressions
+from modelcheck.frontend.references.effectful_calls import writes_in_expressions
 from modelcheck.frontend.references.record_updates import eliminate_record_places, has_record_places
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module, Refinement, Typed

@@ -46,7 +46,6 @@ from modelcheck.frontend.lowering.statements.assignments import (
 )
 from modelcheck.frontend.lowering.statements.collection_updates import lower_slice_update
 from modelcheck.frontend.lowering.statements.control_flow import lower_if
-from modelcheck.frontend.lowering.statements.hoisting import assignment, hoist
 from modelcheck.frontend.lowering.statements.loop_exits import lower_for_statement
 from modelcheck.frontend.lowering.statements.messages import (
     lower_failure,
@@ -60,6 +59,7 @@ from modelcheck.frontend.lowering.statements.mutating_calls import (
     lower_mutation,
 )
 from modelcheck.frontend.lowering.statements.pattern_matching import lower_match
+from modelcheck.frontend.lowering.statements.side_effect_hoisting import assignment, hoist
 from modelcheck.frontend.lowering.statements.try_statements import lower_try
 from modelcheck.frontend.lowering.statements.while_loops import lower_while
 from modelcheck.ir.expr import Call, Expr, Literal

@@ -27,7 +27,7 @@ from modelcheck.frontend.lowering.statements.control_flow import (
     restore_flow_state,
     save_flow_state,
 )
-from modelcheck.frontend.lowering.statements.hoisting import new_temporary
+from modelcheck.frontend.lowering.statements.side_effect_hoisting import new_temporary
 from modelcheck.ir.expr import Literal, Local, Narrow
 from modelcheck.ir.stmt import Assign, Break, For, If, LocalPlace, Stmt
 from modelcheck.ir.type_relations.joins import make_optional

@@ -29,8 +29,8 @@ from modelcheck.frontend.lowering.statements.control_flow import (
     lower_for,
     written_fields,
 )
-from modelcheck.frontend.lowering.statements.hoisting import locate
 from modelcheck.frontend.lowering.statements.loop_exits import Block, add_else
+from modelcheck.frontend.lowering.statements.side_effect_hoisting import locate
 from modelcheck.frontend.lowering.statements.termination import (
     LengthFacts,
     may_mutate_in_place,
