@@ -15,14 +15,14 @@ from typing import TYPE_CHECKING
 from modelcheck.ir.expr import Expr, FieldRead, Local
 from modelcheck.ir.module import GuardedCommand, NormalClaim, NormalModule
 from modelcheck.ir.types import BOOL
-from modelcheck.passes.conditional_folding import fold_selects
-from modelcheck.passes.continuations import value_continuations
 from modelcheck.passes.fresh_names import NameSupply
-from modelcheck.passes.inline_policy import passes_state_argument
-from modelcheck.passes.let_inlining import inline_lets
-from modelcheck.passes.name_compaction import compact_names, compact_step_names
-from modelcheck.passes.predicated_ops import narrow_conditional_names, ops_to_clauses
-from modelcheck.passes.symbolic_execution import SymbolicExecutor
+from modelcheck.passes.normalisation.conditional_folding import fold_selects
+from modelcheck.passes.normalisation.continuations import value_continuations
+from modelcheck.passes.normalisation.inline_policy import passes_state_argument
+from modelcheck.passes.normalisation.let_inlining import inline_lets
+from modelcheck.passes.normalisation.name_compaction import compact_names, compact_step_names
+from modelcheck.passes.normalisation.predicated_ops import narrow_conditional_names, ops_to_clauses
+from modelcheck.passes.normalisation.symbolic_execution import SymbolicExecutor
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -19,7 +19,7 @@ from modelcheck.ir.expr import Conditional, Expr, Fold, Local, Lookup, MakeTuple
 from modelcheck.ir.traversal import rewrite, walk
 from modelcheck.ir.types import MapType, TupleType
 from modelcheck.passes.expr_properties import use_count
-from modelcheck.passes.loop_idioms import folds_to_comprehensions
+from modelcheck.passes.normalisation.loop_idioms import folds_to_comprehensions
 from modelcheck.passes.simplify import substitute
 
 if TYPE_CHECKING:

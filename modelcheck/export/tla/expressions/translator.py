@@ -124,7 +124,7 @@ from modelcheck.ir.free_variables import free_variables
 from modelcheck.ir.traversal import walk
 from modelcheck.ir.type_relations.joins import interval_join
 from modelcheck.ir.types import RecordType, SetType
-from modelcheck.passes.inline_policy import transitive_nodes
+from modelcheck.passes.normalisation.inline_policy import transitive_nodes
 from modelcheck.passes.range_analysis import infer_bounds
 from modelcheck.passes.simplify import negation
 from modelcheck.source.diagnostic import SpecError

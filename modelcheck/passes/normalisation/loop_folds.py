@@ -34,16 +34,21 @@ from modelcheck.ir.type_relations.accessors import element_type, item_types
 from modelcheck.ir.type_relations.joins import make_optional
 from modelcheck.ir.types import INT, NONE, EnumType, IntType, TupleType, Type
 from modelcheck.ir.values import Atom
-from modelcheck.passes.continuations import AbortResults, Continuations, Environment, ExitKind
 from modelcheck.passes.effects import Effects, block_effects
-from modelcheck.passes.loop_idioms import folds_to_comprehensions
+from modelcheck.passes.normalisation.continuations import (
+    AbortResults,
+    Continuations,
+    Environment,
+    ExitKind,
+)
+from modelcheck.passes.normalisation.loop_idioms import folds_to_comprehensions
 from modelcheck.passes.simplify import FALSE, TRUE
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from modelcheck.ir.stmt import For
-    from modelcheck.passes.symbolic_execution import SymbolicExecutor
+    from modelcheck.passes.normalisation.symbolic_execution import SymbolicExecutor
 
 
 @dataclass(frozen=True)

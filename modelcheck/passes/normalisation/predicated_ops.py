@@ -18,8 +18,8 @@ from modelcheck.ir.expr import Conditional, Expr, Let, Literal, Local, Narrow
 from modelcheck.ir.module import Bind, Clause, FailIf, Guard
 from modelcheck.ir.type_relations.joins import make_optional, unbounded_join
 from modelcheck.ir.types import NONE
-from modelcheck.passes.continuations import AbortResults
 from modelcheck.passes.expr_properties import is_total
+from modelcheck.passes.normalisation.continuations import AbortResults
 from modelcheck.passes.simplify import conjunction, disjunction, negation, simplify, substitute
 from modelcheck.source.span import NO_SPAN, Span
 

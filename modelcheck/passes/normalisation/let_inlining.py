@@ -37,7 +37,7 @@ from modelcheck.passes.expr_properties import (
     use_count,
     used_local_names,
 )
-from modelcheck.passes.predicated_ops import (
+from modelcheck.passes.normalisation.predicated_ops import (
     FailOp,
     GuardOp,
     LetOp,

@@ -42,13 +42,17 @@ from modelcheck.ir.stmt import (
 )
 from modelcheck.ir.type_relations.joins import unbounded_join
 from modelcheck.ir.types import NONE, BagType, ListType, MapType, Type
-from modelcheck.passes.continuations import Continuations, ExitKind, value_continuations
 from modelcheck.passes.effects import may_disable_or_fail, never_falls_through
 from modelcheck.passes.expr_properties import is_nondeterministic, is_small, is_trivial
-from modelcheck.passes.inline_policy import can_keep_call
-from modelcheck.passes.let_inlining import inline_lets
-from modelcheck.passes.loop_folds import execute_loop
-from modelcheck.passes.predicated_ops import (
+from modelcheck.passes.normalisation.continuations import (
+    Continuations,
+    ExitKind,
+    value_continuations,
+)
+from modelcheck.passes.normalisation.inline_policy import can_keep_call
+from modelcheck.passes.normalisation.let_inlining import inline_lets
+from modelcheck.passes.normalisation.loop_folds import execute_loop
+from modelcheck.passes.normalisation.predicated_ops import (
     FailOp,
     GuardOp,
     LetOp,
@@ -57,6 +61,7 @@ from modelcheck.passes.predicated_ops import (
     ReturnOp,
     ops_to_expression,
 )
+from modelcheck.passes.normalisation.substitution import Substitution
 from modelcheck.passes.simplify import (
     FALSE,
     TRUE,
@@ -66,7 +71,6 @@ from modelcheck.passes.simplify import (
     simplify,
     simplify_root,
 )
-from modelcheck.passes.substitution import Substitution
 from modelcheck.source.span import NO_SPAN, Span
 
 if TYPE_CHECKING:
@@ -107,7 +111,7 @@ class SymbolicExecutor:
     ) -> None:
         """Start from the given environment; without `continuations`, the body is a step.
 
-        With `keep_calls`, calls are not inlined where `passes/inline_policy.py` allows it.
+        With `keep_calls`, calls are not inlined where `inline_policy.py` allows it.
         """
         self.names = names
         self.fields = dict(fields)

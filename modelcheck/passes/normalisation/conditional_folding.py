@@ -15,8 +15,8 @@ from modelcheck.ir.expr import Conditional, Expr, Local
 from modelcheck.ir.traversal import rewrite, walk
 from modelcheck.ir.type_relations.joins import unbounded_join
 from modelcheck.passes.expr_properties import is_trivial, use_count, used_local_names
-from modelcheck.passes.let_inlining import map_exprs, op_expressions
-from modelcheck.passes.predicated_ops import LetOp, PredicatedOp
+from modelcheck.passes.normalisation.let_inlining import map_exprs, op_expressions
+from modelcheck.passes.normalisation.predicated_ops import LetOp, PredicatedOp
 from modelcheck.passes.simplify import conjunction, simplify
 
 if TYPE_CHECKING:

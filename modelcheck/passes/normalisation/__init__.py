@@ -1,0 +1,1 @@
+"""The steps of `normal_form`: symbolic execution, and the clean-up of its result."""
