@@ -1,4 +1,4 @@
-"""The console sessions in the Markdown pages beside this file print what they show.
+"""The console sessions in the Markdown pages of `sessions/` print what they show.
 
 A `python` block whose first line is a comment with a file name creates that file. A `console` block
 has commands after `$ `, their output on either stream, and `[exit N]` if the exit code is not 0. A
@@ -20,7 +20,7 @@ import pytest
 from modelcheck.cli.main import run
 
 HERE = Path(__file__).parent
-PAGES = sorted(HERE.glob("*.md"))
+PAGES = sorted(HERE.glob("sessions/*.md"))
 
 _CONSOLE = re.compile(r"^```console\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 _MASKS = (

@@ -107,7 +107,8 @@ def _split_at_word_breaks(name: str) -> list[str]:
 
 
 def _read_resource(name: str) -> str:
-    return files("modelcheck.report.html").joinpath(name).read_text(encoding="utf-8").rstrip("\n")
+    resource = files("modelcheck.report.html") / "templates" / name
+    return resource.read_text(encoding="utf-8").rstrip("\n")
 
 
 def _escape_invisible(value: object) -> object:
