@@ -22,13 +22,13 @@ from typing import Final
 
 from fuzz.ltl_graphs import LtlProblem, random_problem
 from fuzz.source.draw import RandomSource, seeded_randint
+from support.documents.tlc_report import extract_rows, format_row, render_tlc_page, row_spec_name
 from support.engines import explore_native, load_program
 from support.graph_specs import render_graph_spec
 from support.graph_tla import CONFIG, render_graph_module, with_state_propositions
 from support.oracles.tlc import run_tlc
 from support.oracles.tlc_comparison import ComparisonRow, compare_spec_with_tlc
 from support.spec_library import SPECS, spec_names
-from support.tlc_report import extract_rows, format_row, render_tlc_page, row_spec_name
 
 from modelcheck.explicit.engines.python_engine import explore
 from modelcheck.explicit.jit.compiler import OptLevel

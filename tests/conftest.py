@@ -22,8 +22,8 @@ from typing import Final
 
 import pytest
 from hypothesis import settings
+from support.documents.json_schema import schema_errors
 from support.golden import Golden
-from support.json_schema import schema_errors
 
 from modelcheck.host import supervisor
 from modelcheck.report import json_diagnostics

@@ -13,7 +13,7 @@ from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
 
 import pytest
-from support.doc_examples import (
+from support.documents.doc_examples import (
     DOCS,
     PAGES,
     ROOT,

@@ -7,7 +7,7 @@ from functools import cache
 from pathlib import Path
 
 import pytest
-from support.doc_examples import DOCS, ROOT
+from support.documents.doc_examples import DOCS, ROOT
 
 PAGES = [
     *sorted(ROOT.glob("*.md")),

@@ -5,7 +5,12 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.operations_page import ENGINES, NODES, expression_handlers, render_operations_page
+from support.documents.operations_page import (
+    ENGINES,
+    NODES,
+    expression_handlers,
+    render_operations_page,
+)
 
 PAGE = Path(__file__).parents[2] / "docs" / "operations.md"
 

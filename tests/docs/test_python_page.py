@@ -5,7 +5,7 @@ from __future__ import annotations
 import doctest
 
 import pytest
-from support.doc_examples import DOCS, ROOT
+from support.documents.doc_examples import DOCS, ROOT
 
 from modelcheck.api import check
 from modelcheck.api.worker import handle_request

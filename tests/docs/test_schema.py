@@ -6,7 +6,7 @@ import json
 from pathlib import Path
 
 import pytest
-from support.json_schema import load_schema, render_schema_page, schema_errors
+from support.documents.json_schema import load_schema, render_schema_page, schema_errors
 
 ROOT = Path(__file__).parents[2]
 PAGE = ROOT / "docs" / "json.md"

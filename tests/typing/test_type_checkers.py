@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import TypeAlias, TypedDict
 
 import pytest
-from support.doc_examples import PAGES, console_sessions, example_files
+from support.documents.doc_examples import PAGES, console_sessions, example_files
 
 HERE = Path(__file__).parent
 ROOT = HERE.parents[1]

@@ -6,7 +6,7 @@ import json
 from pathlib import Path
 
 import pytest
-from support.json_schema import schema_errors
+from support.documents.json_schema import schema_errors
 from support.sample_specs import MANIFEST, SPEC, replace_once, write_room_spec
 
 from modelcheck.cli.main import run

@@ -9,7 +9,7 @@ from typing import Final, get_args
 
 from modelcheck.ir.expr import Expr
 
-SOURCE: Final = Path(__file__).parents[2] / "modelcheck"
+SOURCE: Final = Path(__file__).parents[3] / "modelcheck"
 LOWERING: Final = "frontend/lowering"
 TABLES: Final = {
     "primitives/intrinsics.py": "",

@@ -8,7 +8,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
-FILE: Final = Path(__file__).parents[2] / "docs" / "modelcheck-1.schema.json"
+FILE: Final = Path(__file__).parents[3] / "docs" / "modelcheck-1.schema.json"
 
 
 @cache

@@ -19,7 +19,7 @@ from typing import TypeAlias
 
 from modelcheck.commands.init import starter_files
 
-ROOT = Path(__file__).parents[2]
+ROOT = Path(__file__).parents[3]
 DOCS = ROOT / "docs"
 GUIDES = ("tutorial.md", "language.md", "cookbook.md", "manifests.md", "byzantine.md")
 PAGES = [ROOT / "README.md", *(DOCS / name for name in GUIDES)]

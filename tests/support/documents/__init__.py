@@ -1,0 +1,1 @@
+"""Generate and parse the pages of the manual and the reports."""
