@@ -60,6 +60,7 @@ from modelcheck.runtime.description import (
     SpecDescription,
     TypeHint,
 )
+from modelcheck.runtime.domains import DOMAIN_FUNCTIONS
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import Diagnostic, NotCompilable, SpecError
 from modelcheck.source.spelling import did_you_mean
@@ -283,7 +284,7 @@ class _Declarer:
         hint = self.hints.analyse(text, namespace, method.variables)
         values = None if is_compound(hint) else finite_values(hint)
         if values is None:
-            guard = find_domains(definition, method.site, role).get(argument.arg)
+            guard = find_domains(definition, method.site, role, is_untyped=True).get(argument.arg)
             if guard is not None and (guard.is_constant or role not in _STATE_INDEPENDENT):
                 return ParameterDomain(_compile_domain(method, argument, guard.guarded), hint)
             values = finite_values(hint)
@@ -323,7 +324,7 @@ def _compile_domain(method: Method, argument: ast.arg, collection: ast.expr) -> 
     body = without_hashing(collection)
     function = ast.Lambda(ast.arguments([], earlier, None, [], [], None, []), body)
     tree = ast.fix_missing_locations(ast.Expression(ast.copy_location(function, argument)))
-    namespace = dict(method.module.namespace)
+    namespace = {**method.module.namespace, **DOMAIN_FUNCTIONS}
     if "__control__" in namespace:
         instrument(tree)
     code = compile(tree, str(namespace.get("__file__")), "eval")

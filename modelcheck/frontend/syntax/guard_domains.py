@@ -5,7 +5,8 @@
         require(m in self.inbox[p])
 
 A domain is a superset of the values that pass the guards, which still run. It reads only `self`,
-globals and earlier parameters, so bindings can be enumerated from left to right.
+globals and earlier parameters, so bindings can be enumerated from left to right. It never hides
+a failing `assert`, `raise` or `fail` before its guards: it evaluates them, or it does not exist.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from copy import deepcopy
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import Enum
 from typing import Final, TypeAlias, TypeVar, cast
 
@@ -22,13 +23,15 @@ from modelcheck.frontend.syntax.leading_guards import Guard, MethodSite, leading
 from modelcheck.frontend.syntax.traversal import module_classes
 from modelcheck.lang.marks import Role
 from modelcheck.lang.sorts import Sort
+from modelcheck.runtime.domains import INTEGERS, MEMBERS, substrings
 
 _E = TypeVar("_E", bound=ast.expr)
 
 _Bound: TypeAlias = tuple[ast.expr, int, tuple[Guard, ...]]
 """An inclusive bound as an expression plus an offset, and the guards that imply it."""
 
-_ELEMENT: Final = "_element"
+ELEMENT: Final = "_element"
+"""The variable that runs over a guard's container, if a domain is a comprehension."""
 
 _NEGATED_ORDERINGS: Final[Mapping[type[ast.cmpop], ast.cmpop]] = {
     ast.Lt: ast.GtE(),
@@ -45,6 +48,7 @@ class GuardDomain:
     """The values of a parameter: `collection`, which may be evaluated if `conditions` hold.
 
     `guards` are the guards that it comes from. If `is_exact`, all its members pass them.
+    `failing` are the guards among the conditions that may fail, and so must be evaluated.
     """
 
     collection: ast.expr
@@ -52,6 +56,7 @@ class GuardDomain:
     guards: tuple[Guard, ...]
     is_constant: bool
     is_exact: bool
+    failing: tuple[Guard, ...] = ()
 
     @property
     def guarded(self) -> ast.expr:
@@ -62,15 +67,24 @@ class GuardDomain:
 
 
 def find_domains(
-    definition: ast.FunctionDef, site: MethodSite, role: Role
+    definition: ast.FunctionDef, site: MethodSite, role: Role, *, is_untyped: bool = False
 ) -> dict[str, GuardDomain]:
-    """Return the domain of each parameter that the method's leading guards bound."""
+    """Return the domain of each parameter that the method's leading guards bound.
+
+    With `is_untyped`, they call `DOMAIN_FUNCTIONS`, so any container may be a string and any bound
+    a float.
+    """
     if len(definition.args.args) < 2:  # noqa: PLR2004  # `self` and a parameter
         return {}
-    finder = _DomainFinder(definition, site, leading_guards(definition, site, role))
+    guards = leading_guards(definition, site, role)
+    finder = _DomainFinder(definition, site, guards, is_untyped=is_untyped)
     domains = finder.domains()
     if role is not Role.ACTION:  # only constant domains of claims can be compiled
-        finder.guards = [e for e in finder.guards if finder.self_name not in names_in(e.test)]
+        finder.guards = [
+            e
+            for e in guards
+            if e.failure_inputs is not None or finder.self_name not in names_in(e.test)
+        ]
         domains |= {name: each for name, each in finder.domains().items() if each.is_constant}
     return domains
 
@@ -96,7 +110,7 @@ def without_hashing(expression: ast.expr) -> ast.expr:
 class _SetsAsLists(ast.NodeTransformer):
     def visit_SetComp(self, node: ast.SetComp) -> ast.expr:
         self.generic_visit(node)
-        is_generated = names_in(node.elt) in ({_ELEMENT}, {_TUPLE})
+        is_generated = names_in(node.elt) in ({ELEMENT}, {_TUPLE})
         return _located(ast.ListComp(node.elt, node.generators), node) if is_generated else node
 
 
@@ -104,6 +118,13 @@ def domain_hint(definition: ast.FunctionDef, name: str, site: MethodSite, role: 
     """Return the help for a parameter that has no domain."""
     annotation = next(each.annotation for each in definition.args.args if each.arg == name)
     subject = "action" if role is Role.ACTION else "method"
+    guards = leading_guards(definition, site, role)
+    failing = next((each for each in guards if each.failure_inputs is not None), None)
+    if failing is not None:
+        harmless = [replace(each, failure_inputs=None) for each in guards]
+        if name in _DomainFinder(definition, site, harmless).domains():
+            line = failing.statement.lineno
+            return f"move the guard on `{name}` to the start: line {line} may fail for other values"
     if (known := _domain_elsewhere(name, annotation, site)) is not None:
         method, collection = known
         return f"start the {subject} with `require({name} in {collection})`, as in `{method}`"
@@ -132,7 +153,15 @@ def _domain_elsewhere(
 
 
 class _DomainFinder:
-    def __init__(self, definition: ast.FunctionDef, site: MethodSite, guards: list[Guard]) -> None:
+    def __init__(
+        self,
+        definition: ast.FunctionDef,
+        site: MethodSite,
+        guards: list[Guard],
+        *,
+        is_untyped: bool = False,
+    ) -> None:
+        self.is_untyped = is_untyped
         self.self_name = definition.args.args[0].arg
         self.parameters = {each.arg: each.annotation for each in definition.args.args[1:]}
         self.site = site
@@ -155,8 +184,21 @@ class _DomainFinder:
             if pending.isdisjoint(unknown):
                 loops = self._loops_over(unknown, known, pending)
                 if loops is not None:
-                    return self._build(collection, guards, loops, known, is_exact=is_exact)
+                    domain = self._build(collection, guards, loops, known, is_exact=is_exact)
+                    if not self._hides_failure(name, domain, known):
+                        return domain
         return None
+
+    def _hides_failure(self, name: str, domain: GuardDomain, known: frozenset[str]) -> bool:
+        """Return whether something before the guards may fail only for values that are left out."""
+        if domain.failing and not domain.conditions:
+            return True
+        unknown = {name} if domain.is_constant else self.parameters.keys() - known
+        earlier = self._guards_before(domain.guards)
+        return any(unknown.intersection(each.failure_inputs or ()) for each in earlier)
+
+    def _guards_before(self, guards: tuple[Guard, ...]) -> list[Guard]:
+        return self.guards[: max(map(self.guards.index, guards))]
 
     def _build(
         self,
@@ -170,16 +212,21 @@ class _DomainFinder:
         if not names_in(collection) & {self.self_name, *self.parameters}:
             return GuardDomain(collection, (), guards, is_constant=True, is_exact=is_exact)
         bound = known.union(*(names_in(each.target) for each in loops))
-        conditions = [
-            each.test
-            for each in self.guards[: max(map(self.guards.index, guards))]
-            if bound.issuperset(self._parameters_in(each.test))
-        ]
+        earlier = self._guards_before(guards)
+        conditions = [e.test for e in earlier if bound.issuperset(self._parameters_in(e.test))]
+        failing = tuple(each for each in earlier if each.failure_inputs is not None)
         if loops:
             loops[-1].ifs = [*conditions]
             conditions.clear()
             collection = _union(loops, collection)
-        return GuardDomain(collection, tuple(conditions), guards, is_constant=False, is_exact=False)
+        return GuardDomain(
+            collection,
+            tuple(conditions),
+            guards,
+            is_constant=False,
+            is_exact=False,
+            failing=failing,
+        )
 
     def _loops_over(
         self, names: list[str], known: frozenset[str], pending: frozenset[str]
@@ -206,25 +253,38 @@ class _DomainFinder:
         for guard in self.guards:
             match guard.test:
                 case ast.Compare(ast.Name(id=left), [ast.In()], [container]) if left == name:
-                    yield container, (guard,), True
+                    yield self._members(container), (guard,), True
                 case _:
                     pass
         for guard, left, operator, right in self._comparisons():
             for one, other in ((left, right), (right, left)):
                 if isinstance(operator, ast.Eq) and _is_name(one, name):
                     yield _located(ast.List([other], ast.Load()), other), (guard,), True
-        annotation = self.parameters[name]
-        is_integer = annotation is None or self.site.resolve(annotation) is int
-        if is_integer and self.site.resolve(ast.Name("range")) is range:
+        if self._is_integer(name) and self.site.resolve(ast.Name("range")) is range:
             for low, below, first in self._bounds(name, known, {name}, is_upper=False):
                 for high, above, second in self._bounds(name, known, {name}, is_upper=True):
                     limits = [_plus(low, below), _plus(high, above + 1)]
-                    call = ast.Call(ast.Name("range", ast.Load()), limits, [])
+                    call = ast.Call(
+                        ast.Name(INTEGERS if self.is_untyped else "range", ast.Load()), limits, []
+                    )
                     is_direct = len(first) == len(second) == 1
                     yield _located(call, first[0].test), (*first, *second), is_direct
         for guard, left, operator, right in self._comparisons():
             if isinstance(operator, ast.In) and (items := self._items(name, left, right)):
                 yield items, (guard,), False
+
+    def _is_integer(self, name: str) -> bool:
+        annotation = self.parameters[name]
+        return annotation is None or self.site.resolve(annotation) is int
+
+    def _members(self, container: ast.expr) -> ast.expr:
+        """Return the values that are `in` a container: for a string, its substrings."""
+        if self.is_untyped:
+            return _located(ast.Call(ast.Name(MEMBERS, ast.Load()), [container], []), container)
+        if isinstance(container, ast.Constant) and isinstance(container.value, str):
+            parts: list[ast.expr] = [ast.Constant(each) for each in substrings(container.value)]
+            return _located(ast.List(parts, ast.Load()), container)
+        return container
 
     def _items(self, name: str, pattern: ast.expr, container: ast.expr) -> ast.expr | None:
         """Return the values of `name` for which the tuple `pattern` may be in `container`."""
@@ -263,8 +323,13 @@ class _DomainFinder:
             offset = (-1 if is_upper else 1) if isinstance(operator, ast.Lt | ast.Gt) else 0
             if isinstance(limit, ast.Name) and limit.id in self.parameters.keys() - seen:
                 further = self._bounds(limit.id, known, seen | {limit.id}, is_upper=is_upper)
-                yield from ((each, offset + more, (guard, *by)) for each, more, by in further)
+                gap = 0 if self._may_be_fraction(limit.id) else offset
+                yield from ((each, gap + more, (guard, *by)) for each, more, by in further)
             yield limit, offset, (guard,)
+
+    def _may_be_fraction(self, name: str) -> bool:
+        annotation = self.parameters[name]
+        return self.is_untyped and (annotation is None or not self._is_integer(name))
 
     def _comparisons(self) -> Iterator[tuple[Guard, ast.expr, ast.cmpop, ast.expr]]:
         for guard in self.guards:
@@ -303,5 +368,5 @@ def _once(conditions: Iterable[ast.expr]) -> ast.comprehension:
 
 def _union(loops: list[ast.comprehension], collection: ast.expr) -> ast.expr:
     """Return the members of `collection` over all iterations of `loops`."""
-    members = ast.comprehension(ast.Name(_ELEMENT, ast.Store()), collection, [], 0)
-    return _located(ast.SetComp(ast.Name(_ELEMENT, ast.Load()), [*loops, members]), collection)
+    members = ast.comprehension(ast.Name(ELEMENT, ast.Store()), collection, [], 0)
+    return _located(ast.SetComp(ast.Name(ELEMENT, ast.Load()), [*loops, members]), collection)

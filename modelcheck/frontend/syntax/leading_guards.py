@@ -15,8 +15,9 @@ from types import FunctionType, ModuleType
 from typing import Final
 
 from modelcheck.frontend.syntax.traversal import child_nodes, module_classes, walk
-from modelcheck.lang import Spec, oneof, require
+from modelcheck.lang import Spec, fail, oneof, require
 from modelcheck.lang.marks import Role
+from modelcheck.runtime.domains import CHECK
 
 MUTATING_METHODS: Final = frozenset(
     {
@@ -63,6 +64,8 @@ class Guard:
 
     test: ast.expr
     statement: ast.stmt
+    failure_inputs: frozenset[str] | None = None
+    """If `test` may reach an `assert`, a `raise` or `fail`: the names that decide if it does."""
 
 
 @dataclass(frozen=True)
@@ -186,8 +189,10 @@ class _GuardCollector:
         """Collect the guards of a body whose names have `values`; return whether it has no more."""
         for statement in definition.body:
             match statement:
-                case ast.Expr(value=ast.Constant()) | ast.Pass() | ast.Assert():
-                    if self._has_effect(statement, site):
+                case ast.Expr(value=ast.Constant()) | ast.Pass():
+                    pass
+                case ast.Assert():
+                    if not self._add_assertion(statement, site, values):
                         return False
                 case ast.Expr(value=ast.Call(func=function, args=[test])) if (
                     site.resolve(function) is require
@@ -202,11 +207,11 @@ class _GuardCollector:
                     return False
                 case ast.Assign(targets=[ast.Name(id=name)], value=value):
                     inlined = self._inline(value, values)
-                    if inlined is None or self._has_effect(inlined, site):
+                    if inlined is None or not self._add_evaluation(inlined, statement, site):
                         return False
                     values = {**values, name: inlined}
                 case ast.Expr(value=ast.Call() as call):
-                    if not self._collect_callee(call, site, values):
+                    if not self._collect_callee(call, statement, site, values):
                         return False
                 case _:
                     return False
@@ -228,12 +233,47 @@ class _GuardCollector:
             inlined = self._inline(conjunct, values)
             if inlined is None:
                 return False
+            may_fail = _may_fail(inlined, site, self.self_name, set())
             if self._has_effect(inlined, site):
                 self._is_after_effect = True
-            elif not self._sees_inserted_keys(inlined, site) and not (
-                self._is_after_effect and self.self_name in names_in(inlined)
-            ):
-                self.guards.append(Guard(inlined, statement))
+            elif self._append(inlined, statement, site, may_fail=may_fail):
+                continue
+            if may_fail:
+                return False
+        return True
+
+    def _add_assertion(
+        self, statement: ast.Assert, site: MethodSite, values: Mapping[str, ast.expr]
+    ) -> bool:
+        """Add a guard that raises if the assertion does; return whether that is possible."""
+        test = self._inline(statement.test, values)
+        if test is None or self._has_effect(statement, site):
+            return False
+        if {*map(ast.dump, conjuncts(test))} <= {ast.dump(each.test) for each in self.guards}:
+            return not self._is_after_effect  # it only narrows types
+        call = ast.copy_location(ast.Call(ast.Name(CHECK, ast.Load()), [test], []), statement)
+        return self._append(ast.fix_missing_locations(call), statement, site, may_fail=True)
+
+    def _add_evaluation(self, value: ast.expr, statement: ast.stmt, site: MethodSite) -> bool:
+        """Add a true guard that evaluates `value`, if it may fail; return whether to go on."""
+        if self._has_effect(value, site):
+            return False
+        if not _may_fail(value, site, self.self_name, set()):
+            return True
+        test = ast.copy_location(ast.List([value], ast.Load()), value)
+        return self._append(test, statement, site, may_fail=True)
+
+    def _append(
+        self, test: ast.expr, statement: ast.stmt, site: MethodSite, *, may_fail: bool
+    ) -> bool:
+        """Add a guard if it can be evaluated before the step; return whether it can."""
+        if self._sees_inserted_keys(test, site):
+            return False
+        if self._is_after_effect and self.self_name in names_in(test):
+            return False
+        earlier = (names_in(each.test) for each in self.guards)
+        inputs = frozenset(names_in(test).union(*earlier)) if may_fail else None
+        self.guards.append(Guard(test, statement, inputs))
         return True
 
     def _add_predicate(
@@ -241,12 +281,13 @@ class _GuardCollector:
     ) -> None:
         """Add what a helper that must return a true value tests first."""
         start = len(self.guards)
-        self._collect_callee(call, site, values, vacuous=False)
+        self._collect_callee(call, statement, site, values, vacuous=False)
         self.guards[start:] = (replace(each, statement=statement) for each in self.guards[start:])
 
     def _collect_callee(
         self,
         call: ast.Call,
+        statement: ast.stmt,
         site: MethodSite,
         values: Mapping[str, ast.expr],
         vacuous: bool | None = None,
@@ -267,7 +308,7 @@ class _GuardCollector:
         bound = {
             name: value
             for name, value in arguments.items()
-            if name and value and not self._has_effect(value, site)
+            if name and value and self._add_evaluation(value, statement, site)
         }
         if len(bound) != len(definition.args.args) or definition.args.kwonlyargs:
             return False
@@ -373,6 +414,30 @@ def _has_effect(node: ast.AST, site: MethodSite, self_name: str, seen: set[ast.A
             case _:
                 pass
     return False
+
+
+def _may_fail(node: ast.AST, site: MethodSite, self_name: str, seen: set[ast.AST]) -> bool:
+    """Return whether `node`, or a function that it calls, has an `assert`, a `raise` or `fail`."""
+    seen.add(node)
+    called = {each.func for each in ast.walk(node) if isinstance(each, ast.Call)}
+    callees: list[tuple[ast.FunctionDef, MethodSite]] = []
+    for each in ast.walk(node):
+        match each:
+            case ast.Assert() | ast.Raise():
+                return True
+            case ast.Call(func=function) if site.resolve(function) is fail:
+                return True
+            case ast.Call(func=function) if callee := site.callee(function, self_name):
+                callees.append(callee)
+            case ast.Attribute(attr=name):
+                callees += ((x, site) for x in _methods_named(name, site, is_call=each in called))
+            case _:
+                pass
+    return any(
+        _may_fail(callee, at, callee.args.args[0].arg if callee.args.args else self_name, seen)
+        for callee, at in callees
+        if callee not in seen
+    )
 
 
 def _fresh_locals(node: ast.AST, site: MethodSite) -> set[str]:

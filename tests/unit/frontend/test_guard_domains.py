@@ -2,10 +2,17 @@
 
 from __future__ import annotations
 
-import pytest
-from support.python_tier import check, depths
+from pathlib import Path
 
-from modelcheck.source.diagnostic import SpecError
+import pytest
+from support.python_tier import PRELUDE, check, depths
+
+from modelcheck.commands.common.loader import build_program
+from modelcheck.explicit.engines.python_engine import explore
+from modelcheck.explicit.options import Options
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import lower
+from modelcheck.source.diagnostic import NotCompilable, SpecError
 
 SPEC = """\
 N = 4
@@ -81,3 +88,96 @@ def test_a_parameter_does_not_capture_a_global_of_a_helper() -> None:
     assert depth_of_three(guards, "require(0 <= j < N)", ", N: int") == 1
     with pytest.raises(SpecError, match="`k`"):
         depth_of_three("require(N in range(2)); self.helper(k)", "require(0 <= j < N)", ", N: int")
+
+
+GUARDED = """\
+class S(Spec):
+    word: str = "ab"
+    empty: set[int] = set()
+    job: int | None = 1
+    is_hit: bool = False
+
+    def _checked(self, j: int = 0) -> bool:
+        assert j > 0
+        return True
+
+    @action
+    def step(self, {parameters}):
+        {guards}
+        self.is_hit = {hit}
+
+    @invariant
+    def missed(self):
+        return not self.is_hit
+"""
+
+
+def guarded(guards: str, parameters: str = "k: int", hit: str = "True") -> str:
+    return GUARDED.format(guards=guards, parameters=parameters, hit=hit)
+
+
+def compiled_depths(text: str) -> dict[str, int] | None:
+    """Return the depths of the compiled spec, or `None` if it is not compiled."""
+    try:
+        spec = lower(load_spec_file(Path("spec.py"), {}, text=PRELUDE + text), "S")
+    except SpecError as error:
+        assert all(isinstance(e, NotCompilable) and not e.is_mistake for e in error.diagnostics)  # noqa: PT017
+        return None
+    return depths(explore(build_program(spec), Options(keep_going=True)))
+
+
+@pytest.mark.parametrize(
+    ("parameters", "guards", "hit", "is_compiled"),
+    [
+        ("c: str", "require(c in 'ab')", "c == 'ab'", True),
+        ("c: str", "require(c in 'ab')", "c == ''", True),
+        ("c: str", "require(c in set('ab'))", "c == 'a'", True),
+        ("c: str", "require(c in self.word)", "c == 'ab'", False),
+        ("c: str", "require(self.job == 1 and c in self.word.upper())", "c == 'AB'", False),
+        ("c: bytes", "require(c in b'ab')", "c == b'ab'", False),
+        ("k: int", "require(0 <= k < 2.5)", "k == 2", False),
+        ("k: int", "require(-1.5 < k <= 0.5)", "k == -1", False),
+        ("k: int", "require(0 <= k < self.job / 2)", "k == 0", False),
+        ("k: int, x: float", "require(0 <= k < x < 1 and x in (0.5,))", "k == 0", False),
+        ("k: int", "assert self.job == 1; require(k in range(3))", "k == 2", True),
+        ("k: int", "require(self.job); assert self.job; require(k in [self.job])", "k == 1", True),
+    ],
+)
+def test_every_value_that_passes_a_guard_is_tried_on_both_tiers(
+    parameters: str, guards: str, hit: str, *, is_compiled: bool
+) -> None:
+    text = guarded(guards, parameters, hit)
+    assert depths(check(text)) == {"missed": 1}
+    assert compiled_depths(text) == ({"missed": 1} if is_compiled else None)
+
+
+@pytest.mark.parametrize(
+    ("before", "is_compiled"),
+    [
+        ("assert self.job == 2", False),
+        ("require(self._checked())", False),
+        ("x = self._checked()", True),
+    ],
+)
+def test_a_failure_before_an_empty_domain_is_found(before: str, *, is_compiled: bool) -> None:
+    text = guarded(f"{before}; require(k in self.empty)")
+    expected = depths(check(text))
+    assert "evaluation" in expected
+    assert compiled_depths(text) == (expected if is_compiled else None)
+
+
+@pytest.mark.parametrize(
+    "guards",
+    [
+        "assert k >= 0; require(k in range(3))",
+        "require(k >= 0); assert k < 3; require(k < 3)",
+        "require(k > 5); assert self.job == 2; require(k in range(3))",
+        "require(self._checked(k)); require(k in range(1, 3))",
+        "x = self._checked(k); require(k in self.empty)",
+    ],
+)
+def test_a_guard_after_a_failure_that_depends_on_the_parameter_gives_no_domain(guards: str) -> None:
+    assert compiled_depths(guarded(guards)) is None
+    with pytest.raises(SpecError) as raised:
+        check(guarded(guards))
+    assert "move the guard on `k`" in raised.value.diagnostics[0].help

@@ -30,14 +30,15 @@ from modelcheck.frontend.lowering.resolution.class_members import Method
 from modelcheck.frontend.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
 from modelcheck.frontend.syntax.guard_domains import (
+    ELEMENT,
     GuardDomain,
     compile_domain,
     domain_hint,
     find_domains,
 )
-from modelcheck.frontend.syntax.leading_guards import Guard, MethodSite, conjuncts
+from modelcheck.frontend.syntax.leading_guards import Guard, MethodSite, conjuncts, names_in
 from modelcheck.ir.bit_width import cardinality, is_bounded
-from modelcheck.ir.expr import Call, Domain, Expr, FieldRead, Local
+from modelcheck.ir.expr import Call, Domain, Expr, FieldRead, Generator, Local
 from modelcheck.ir.traversal import walk
 from modelcheck.ir.type_relations.accessors import dict_shapes, element_type, union_members
 from modelcheck.ir.type_relations.bounds import erase_bounds
@@ -47,6 +48,8 @@ from modelcheck.ir.types import (
     BoolType,
     EnumType,
     IntType,
+    ListKind,
+    ListType,
     NoneType,
     RecordType,
     SetType,
@@ -60,6 +63,7 @@ from modelcheck.ir.types import (
 from modelcheck.ir.values import is_tuple
 from modelcheck.lang import require
 from modelcheck.lang.marks import Role
+from modelcheck.runtime.domains import CHECK
 from modelcheck.source.span import Span
 
 PyDomain = Callable[..., Iterable[object]]
@@ -132,9 +136,19 @@ class _SignatureBuilder:
 
     def _bound_by_guard(self, name: str, declared: Type | None, domain: GuardDomain) -> Type | None:
         """Record the domain of a parameter and return its type, or `None` if it is of no use."""
+        shown = "unknown" if declared is None else format_type(declared)
+        for each in domain.failing:
+            if CHECK in names_in(each.test):
+                hint = f"move the guard on `{name}` before the `assert` on line {each.test.lineno}"
+                raise LoweringError(UnsupportedParameter(name, shown, hint, span=self._span(name)))
         source = domain.guarded if _needs_conditions(domain, declared) else domain.collection
         with self.scope.nested_bindings(self.signature.types):
             lowered = lower_iterable(source, self.scope)
+        if _iterates_over_text(
+            lowered, {ELEMENT, *(e.arg for e in self.method.definition.args.args)}
+        ):
+            hint = "`in` a string is true of every substring: for its characters, write `set(...)`"
+            raise LoweringError(UnsupportedParameter(name, shown, hint, span=lowered.span))
         element = element_type(lowered.type)
         type_ = declared or erase_bounds(element)
         if not any(is_assignable(each, type_) for each in union_members(element)):
@@ -227,6 +241,8 @@ def _needs_conditions(domain: GuardDomain, declared: Type | None) -> bool:
     They are left out for a field, and for a container of records unless they test its fields.
     """
     match domain.collection:
+        case _ if domain.failing:
+            return True
         case ast.Attribute(value=ast.Name()):
             return False
         case _ if declared and any(isinstance(e, RecordType) for e in union_members(declared)):
@@ -234,6 +250,13 @@ def _needs_conditions(domain: GuardDomain, declared: Type | None) -> bool:
             return any(fields & _attributes(each) for each in domain.conditions)
         case _:
             return True
+
+
+def _iterates_over_text(domain: Expr, variables: set[str]) -> bool:
+    """Return whether a domain is a string, or one of `variables` runs over a string in it."""
+    clauses = (each for each in walk(domain) if isinstance(each, Generator))
+    sources = domain, *(each.iterable for each in clauses if variables.intersection(each.targets))
+    return any(isinstance(e.type, ListType) and e.type.kind is ListKind.STR for e in sources)
 
 
 def _attributes(node: ast.expr) -> set[str]:
