@@ -139,9 +139,13 @@ class SpecTest(pytest.Item):
         ]
 
     def _is_reported_by_spec_test(self, error: CheckError) -> bool:
-        """Return whether the test of the whole spec reports the same error."""
+        """Return whether the test of the whole spec reports the same errors.
+
+        Messages are not compared, because they may name the variant instead of the spec.
+        """
         is_tested = any(each.claim is None for each in self._sibling_tests())
-        return is_tested and self.search.cached_diagnostics(self.spec) == error.findings
+        reported = _locations(self.search.cached_diagnostics(self.spec))
+        return is_tested and bool(reported) and _locations(error.findings) == reported
 
     def repr_failure(
         self,
@@ -157,6 +161,10 @@ class SpecTest(pytest.Item):
         """Return the location and description of the test."""
         description = self.name if self.claim is None else f"{self.claim} of {self.spec}"
         return self.path, self.line - 1, description
+
+
+def _locations(findings: tuple[Finding, ...]) -> list[tuple[object, ...]]:
+    return [(each.code, each.path, each.line, each.column) for each in findings]
 
 
 def _report_excluding(result: CheckResult, excluded: set[str]) -> str:

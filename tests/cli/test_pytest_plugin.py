@@ -182,11 +182,12 @@ def test_a_spec_test_that_runs_alone_shows_the_whole_report(
 def test_a_rejected_spec_shows_its_diagnostic_once(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    (tmp_path / "room.py").write_text(SPEC.replace("len(self.on) <= 0", "undefined"))
+    (tmp_path / "room.py").write_text(SPEC.replace("len(self.on) <= 0", "self.undefined"))
     monkeypatch.chdir(tmp_path)
-    recorder = run_pytest(tmp_path, "room.py", "-k", "Room")
+    recorder = run_pytest(tmp_path, "room.py", "-k", "Room or Bright")
     first, *rest = recorder.failed.values()
-    assert "return undefined" in first
+    assert "return self.undefined" in first
+    assert "room.py::Bright[Lamp=3]" in recorder.failed
     assert all("see its own test" in each for each in rest)
 
 
