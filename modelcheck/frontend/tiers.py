@@ -30,7 +30,8 @@ from modelcheck.frontend.errors.typing import (
 )
 from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
 from modelcheck.frontend.pipeline import LoadedSpec, lower
-from modelcheck.frontend.syntax.missing_imports import with_missing_imports
+from modelcheck.frontend.syntax.language_imports import import_hint
+from modelcheck.frontend.syntax.missing_imports import text_with_imports, with_missing_imports
 from modelcheck.frontend.syntax.parsed_module import cached_ast
 from modelcheck.frontend.syntax.parser import read_source
 from modelcheck.source.diagnostic import (
@@ -40,6 +41,7 @@ from modelcheck.source.diagnostic import (
     NotCompilable,
     SpecError,
 )
+from modelcheck.source.span import SourceFile
 
 if TYPE_CHECKING:
     from modelcheck.frontend.lints.source_index import SpecSource
@@ -118,27 +120,65 @@ def require_compiled(spec: LoadedSpec, what: str) -> None:
     raise SpecError(*spec.reasons, CompiledSpecRequired(what, module.name, lines, span=module.span))
 
 
+def has_undefined_name(error: SpecError) -> bool:
+    """Return whether an undefined name may hide further errors from `select_tier`."""
+    return any(isinstance(x, UnknownName | UnevaluableAnnotation) for x in error.diagnostics)
+
+
 def with_remaining_errors(
     error: SpecError, path: Path, parameters: Mapping[str, str], name: str | None
 ) -> SpecError:
-    """Return the error from loading `path`, with the errors that would follow once it is fixed.
+    """Return an error about `path`, with the errors that would follow once it is fixed.
 
-    `name` is the requested class.  Types are checked only if the file can be executed.
+    `name` is the requested class.  Types are checked only if the file can be executed, at least
+    with the imports that the helps suggest.
     """
+    return SpecError(*_with_later_errors(error.diagnostics, path, parameters, name, text=None))
+
+
+def _with_later_errors(
+    first: Sequence[Diagnostic],
+    path: Path,
+    parameters: Mapping[str, str],
+    name: str | None,
+    text: str | None,
+) -> list[Diagnostic]:
+    """Complete the errors from loading `path`; `text` is its content with the missing imports."""
     from modelcheck.frontend.lints.driver import lint_file
 
-    first, later = error.diagnostics, list[Diagnostic]()
+    errors = [*first]
     with suppress(ModelcheckError):
         if all(isinstance(x, DuplicateName | NestedSpec | DecoratorOutsideClass) for x in first):
-            file = load_spec_file(path, parameters, checks_definitions=False)
+            file = load_spec_file(path, parameters, text=text, checks_definitions=False)
+            later = (x for x in _spec_errors(file, name) if not isinstance(x, NoInit | NoActions))
+            return _merge_errors(first, later)
+        if not all(each.span.line for each in first):
+            return errors
+        source = read_source(path, str(path)) if text is None else SourceFile(str(path), text)
+        linted = lint_file(source, cached_ast(source))
+        errors = _merge_errors(first, linted)
+        undefined = [each.name for each in linted if isinstance(each, UnknownName)]
+        repaired = text_with_imports(source, cached_ast(source), undefined)
+        if text is None and repaired is not None:
             try:
-                select_tier(file, name or file.main_spec().name)
+                later = _spec_errors(load_spec_file(path, parameters, text=repaired), name)
             except SpecError as following:
-                later = [x for x in following.diagnostics if not isinstance(x, NoInit | NoActions)]
-        elif all(each.span.line for each in first):
-            source = read_source(path, str(path))
-            later = lint_file(source, cached_ast(source))
-    return SpecError(*_merge_errors(first, later))
+                later = _with_later_errors(following.diagnostics, path, parameters, name, repaired)
+            # An error that an import fixes must not hide one at the same place.
+            hints = {import_hint(each) for each in undefined}
+            fixed = [each for each in errors if each.help in hints]
+            errors = fixed + _merge_errors([x for x in errors if x not in fixed], later)
+    return errors
+
+
+def _spec_errors(file: LoadedFile, name: str | None) -> Sequence[Diagnostic]:
+    """Return the errors of the spec `name`, or by default of the main spec."""
+    name = name or file.main_spec().name
+    try:
+        select_tier(file, name)
+    except SpecError as error:
+        return error.diagnostics
+    return ()
 
 
 def _without_doubtful_mistakes(

@@ -20,7 +20,7 @@ from modelcheck.frontend.loader.loader import LoadedFile, SpecClass, load_spec_f
 from modelcheck.frontend.loader.parameter_overrides import format_override, index_overrides
 from modelcheck.frontend.pipeline import LoadedSpec
 from modelcheck.frontend.syntax.parser import read_source
-from modelcheck.frontend.tiers import select_tier, with_remaining_errors
+from modelcheck.frontend.tiers import has_undefined_name, select_tier, with_remaining_errors
 from modelcheck.ir.module import Typed
 from modelcheck.manifests.discovery import discover
 from modelcheck.manifests.parameters import RawParameters
@@ -169,7 +169,12 @@ def prepare_spec(
             raise ConfigError(*diagnostics)
         overrides = tuple({**dict(overrides), **own}.items())
         file = load_spec_file(target.path, dict(overrides))
-    loaded = select_tier(file, spec.name)
+    try:
+        loaded = select_tier(file, spec.name)
+    except SpecError as error:
+        if not has_undefined_name(error):
+            raise
+        raise with_remaining_errors(error, target.path, dict(overrides), spec.name) from None
     return PreparedSpec(
         f"{target.path}::{spec.name}", loaded, overrides, time.perf_counter() - start
     )

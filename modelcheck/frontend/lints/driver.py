@@ -10,6 +10,7 @@ from modelcheck.frontend.lints.methods import check_methods
 from modelcheck.frontend.lints.names import check_import_time_names, check_names
 from modelcheck.frontend.lints.source_index import File, SpecSource
 from modelcheck.frontend.loader.user_modules import is_component_module
+from modelcheck.frontend.syntax.missing_imports import with_missing_imports
 from modelcheck.frontend.syntax.traversal import module_classes
 
 if TYPE_CHECKING:
@@ -37,7 +38,10 @@ def lint_file(source: SourceFile, tree: ast.Module) -> list[Diagnostic]:
     for spec in (SpecSource(file, each, {}) for each in module_classes(tree)):
         if any(file.api.resolve(x) == "Spec" for _, node in spec.classes for x in node.bases):
             diagnostics += lint_spec(spec)
-    return diagnostics
+        elif not spec.is_closed and any(each.role for each in spec.methods):
+            diagnostics += check_names(spec)  # Its base is in another file, or undefined.
+    defined = file.global_names
+    return [x if defined is None else with_missing_imports(x, defined) for x in diagnostics]
 
 
 def lint_spec(spec: SpecSource) -> list[Diagnostic]:

@@ -26,15 +26,21 @@ _HOME_MODULES: Final = {
     **dict.fromkeys(("Ge", "Gt", "Interval", "Le", "Lt", "MaxLen"), "annotated_types"),
     **dict.fromkeys(("Annotated", "Final", "NamedTuple", "TypeAlias"), "typing"),
     **dict.fromkeys(("ClassVar", "Generic", "Literal", "Optional", "TypeVar", "Union"), "typing"),
-    **dict.fromkeys(("Callable", "Iterable", "Mapping", "Sequence"), "collections.abc"),
-    **dict.fromkeys(("Counter", "defaultdict", "deque", "namedtuple"), "collections"),
+    **dict.fromkeys(("Any", "Self", "TypedDict"), "typing"),
+    **dict.fromkeys(("Callable", "Iterable", "Iterator", "Mapping", "Sequence"), "collections.abc"),
+    **dict.fromkeys(("Counter", "OrderedDict", "defaultdict", "deque"), "collections"),
+    **dict.fromkeys(("heapify", "heappop", "heappush"), "heapq"),
+    "deepcopy": "copy",
+    "namedtuple": "collections",
     **dict.fromkeys(("Enum", "Flag", "IntEnum", "StrEnum", "auto"), "enum"),
     **dict.fromkeys(("dataclass", "field", "replace"), "dataclasses"),
     **dict.fromkeys(("chain", "combinations", "pairwise", "permutations", "product"), "itertools"),
 }
 """The home modules of names that specs commonly import along with the language API."""
 
-_COMMON_MODULES: Final = frozenset(_HOME_MODULES.values()) | {"copy", "functools", "heapq", "math"}
+_COMMON_MODULES: Final = frozenset(
+    {*_HOME_MODULES.values(), "bisect", "functools", "math", "random", "time", "uuid"}
+)
 _PACKAGES: Final = ("modelcheck", "modelcheck.lang")
 
 
@@ -122,12 +128,18 @@ def home_module(name: str) -> str | None:
     return lang.__name__ if name in lang.__all__ else _HOME_MODULES.get(name)
 
 
-def import_hint(name: str) -> str | None:
-    """Return a hint to import `name`, if it is a part of the API or commonly used with it."""
+def import_statement(name: str) -> str | None:
+    """Return the import of `name`, if it is a part of the API or commonly used with it."""
     module = home_module(name)
-    if module is None and name in _COMMON_MODULES:
-        return f"import it: `import {name}`"
-    return None if module is None else f"import it: `from {module} import {name}`"
+    if module is None:
+        return f"import {name}" if name in _COMMON_MODULES else None
+    return f"from {module} import {name}"
+
+
+def import_hint(name: str) -> str | None:
+    """Return a hint to add the `import_statement` of `name`, if there is one."""
+    statement = import_statement(name)
+    return statement and f"import it: `{statement}`"
 
 
 def _unknown_name_hint(api_name: str) -> str:

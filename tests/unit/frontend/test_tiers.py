@@ -189,7 +189,7 @@ def test_a_failed_import_is_reported_with_the_errors_behind_it(tmp_path: Path) -
     text = """\
 from modelcheck.lang import *
 
-class Count(Spec):
+class Count(Spec):  # error: MC168
     n: Annotated[int, Interval(ge=0, le=3)]  # error: MC110, MC138
     m: Annotated[int, Interval(ge=0, le=3)]
 
@@ -200,6 +200,45 @@ class Count(Spec):
     helps = [each.help for each in assert_rejected_as_annotated(text, tmp_path)]
     assert "import it: `from typing import Annotated`" in helps
     assert "import it: `from annotated_types import Interval`" in helps
+
+
+@pytest.mark.parametrize(
+    ("header", "code"), [("", "MC110"), ("from __future__ import annotations", "MC208")]
+)
+def test_missing_imports_hide_no_type_error(header: str, code: str, tmp_path: Path) -> None:
+    text = f"""\
+{header}
+from modelcheck.lang import Spec, action, init  # one line
+
+class Queue(Spec):
+    items: deque[int]  # error: {code}
+
+    @init
+    def start(self) -> None:
+        self.items = deque()
+
+    @action
+    def put(self) -> None:
+        require(self.items == 3)  # error: MC138, MC212
+
+    @action
+    def shuffle(self) -> None:
+        random.shuffle(self.items)  # error: MC138, MC297
+"""
+    assert_rejected_as_annotated(text, tmp_path)
+
+
+def test_a_spec_with_an_unknown_base_is_searched_for_undefined_names(tmp_path: Path) -> None:
+    text = """\
+from modelcheck.lang import action
+from elsewhere import Base  # error: MC109
+
+class Count(Base):
+    @action
+    def step(self) -> None:
+        self.n = LIMIT  # error: MC138
+"""
+    assert_rejected_as_annotated(text, tmp_path)
 
 
 def test_a_help_adds_the_imports_that_the_file_lacks(tmp_path: Path) -> None:
