@@ -101,7 +101,9 @@ def _matching_indexes(items: Expr, names: NameSupply) -> tuple[Index, Expr] | No
     """For `[x for x in xs if test]`, return `xs[index]` and the indexes that pass the test."""
     match items.operand if isinstance(items, Convert) else items:
         case ListComprehension(
-            Local(name), (*outer, Generator((target,), False, source) as tested)
+            Local(name),
+            (*outer, Generator((target,), False, source) as tested),
+            first_only=first_only,
         ) if (
             name == target
             and not any(
@@ -121,7 +123,7 @@ def _matching_indexes(items: Expr, names: NameSupply) -> tuple[Index, Expr] | No
                 replace(tested, iterable=single),
             )
             return element, ListComprehension(
-                element.index, generators, ListType(INT), span=items.span
+                element.index, generators, ListType(INT), span=items.span, first_only=first_only
             )
         case _:
             return None

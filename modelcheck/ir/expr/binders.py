@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from modelcheck.ir.types import (
     BOOL,
+    DIGEST_IF_SET,
     INT,
     BoolType,
     IntType,
@@ -54,6 +55,11 @@ class ListComprehension:
     generators: tuple[Generator, ...]
     type: ListType | IterableType
     span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
+    first_only: bool = field(default=False, kw_only=True, repr=False, metadata=DIGEST_IF_SET)
+    """Whether only the first item is read, as by `next`, so that later ones do not raise.
+
+    Native code evaluates them anyway, and leaves a step that raises to the Python engine.
+    """
 
 
 @dataclass(frozen=True, slots=True)

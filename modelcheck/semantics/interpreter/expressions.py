@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from itertools import islice
 from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.ir.expr import (
@@ -277,7 +278,7 @@ def iterate(expr: Expr, env: Env) -> Iterator[Value]:
     lazily; any other expression is evaluated eagerly.
     """
     if isinstance(expr, ListComprehension) and isinstance(expr.type, IterableType):
-        return _comprehension_elements(expr.element, expr.generators, env)
+        return _list_items(expr, env)
     value = evaluate(expr, env)
     try:
         return iter(operations.elements(value))
@@ -428,8 +429,13 @@ def _evaluate_membership(element: Expr, container: Expr, env: Env) -> bool:
     return operations.contains(evaluate(container, env), needle)
 
 
+def _list_items(expr: ListComprehension, env: Env) -> Iterator[Value]:
+    items = _comprehension_elements(expr.element, expr.generators, env)
+    return islice(items, 1) if expr.first_only else items
+
+
 def _evaluate_list_comprehension(expr: ListComprehension, env: Env) -> Value:
-    values = _comprehension_elements(expr.element, expr.generators, env)
+    values = _list_items(expr, env)
     unordered = isinstance(expr.type, IterableType) and not expr.type.ordered
     return tuple(sorted_canonically(values) if unordered else values)
 

@@ -6,7 +6,7 @@ its path condition, and a loop is unrolled over every element that it might visi
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import TypeAlias, assert_never
 
@@ -79,6 +79,7 @@ from modelcheck.ir.types import (
     ListType,
     Type,
 )
+from modelcheck.passes.expr_properties import is_total
 from modelcheck.semantics.interpreter.domains import enumerate_type
 from modelcheck.symbolic.encoding import operators
 from modelcheck.symbolic.encoding.environment import ActionOracle, GuardedChoice, SymbolicEnv
@@ -210,7 +211,11 @@ def evaluate(expr: Expr, env: SymbolicEnv) -> Symbolic:  # noqa: PLR0915  # a ca
         case SetComprehension(element, generators):
             return collections.make_set(_evaluate_comprehension(element, generators, env), algebra)
         case ListComprehension(element, generators, type_):
-            evaluated = _evaluate_comprehension(element, generators, env)
+            evaluated = (
+                _evaluate_first(expr, env)
+                if expr.first_only
+                else _evaluate_comprehension(element, generators, env)
+            )
             return (
                 Stream(tuple(evaluated))
                 if isinstance(type_, IterableType)
@@ -398,12 +403,17 @@ def _unroll_generators(
     generators: tuple[Generator, ...], env: SymbolicEnv, continues: _ContinueFlag | None = None
 ) -> Iterator[_Iteration]:
     """Unroll a comprehension lazily; as in Python, the first iterable is evaluated eagerly."""
-    elements = env.algebra.elements(evaluate_iterable(generators[0].iterable, env))
-    return _unroll_elements(elements, generators, env, continues or _ContinueFlag())
+    source, continues = generators[0].iterable, continues or _ContinueFlag()
+    elements: Iterable[tuple[Formula, Symbolic]]
+    if isinstance(source, ListComprehension) and not is_total(source):
+        elements = _loop_elements(source, env, continues)
+    else:
+        elements = env.algebra.elements(evaluate_iterable(source, env))
+    return _unroll_elements(elements, generators, env, continues)
 
 
 def _unroll_elements(
-    elements: tuple[tuple[Formula, Symbolic], ...],
+    elements: Iterable[tuple[Formula, Symbolic]],
     generators: tuple[Generator, ...],
     env: SymbolicEnv,
     continues: _ContinueFlag,
@@ -455,6 +465,16 @@ def _evaluate_quantifier(
             break
     ended = disj_all(decided)
     return neg(ended) if quantifier is Quantifier.ALL else ended
+
+
+def _evaluate_first(expr: ListComprehension, env: SymbolicEnv) -> list[tuple[Formula, Symbolic]]:
+    """Return the guarded items of a comprehension that stops after its first item."""
+    continues = _ContinueFlag()
+    items: list[tuple[Formula, Symbolic]] = []
+    for each in _unroll_generators(expr.generators, env, continues):
+        items.append((each.guard, evaluate(expr.element, each.scope)))
+        continues.condition = conj(continues.condition, neg(each.guard))
+    return items
 
 
 def _evaluate_min_max(expr: MinMax, env: SymbolicEnv) -> Symbolic:

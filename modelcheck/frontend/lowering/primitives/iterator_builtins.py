@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Mapping
+from dataclasses import replace
 from itertools import dropwhile
 
 from modelcheck.frontend.lowering.core import dispatch
@@ -12,7 +13,7 @@ from modelcheck.frontend.lowering.core.arguments import (
     require_deterministic,
     signature_error,
 )
-from modelcheck.frontend.lowering.core.builders import as_list, make_tuple
+from modelcheck.frontend.lowering.core.builders import as_list, eager_clauses, integer, make_tuple
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.expressions.collection_literals import (
     check_hashable,
@@ -58,6 +59,7 @@ from modelcheck.ir.types import (
     Type,
     is_mutable,
 )
+from modelcheck.passes.expr_properties import is_total
 from modelcheck.source.span import Span
 
 _INDEX_VARIABLE = "the place"
@@ -81,9 +83,18 @@ def lower_enumerate(node: ast.Call, scope: Scope, expected: Type | None) -> Expr
     index: Expr = Local(_INDEX_VARIABLE, INT, span=span)
     item = Index(items, index, try_element_type(items.type) or NEVER, span=span)
     start = [*operands[1:], *keywords.values()]
+    count: Expr = Size(items, span=span)
     if start:
-        index = Arith(ArithOp.ADD, dispatch.lower_int(start[0], scope), index, span=span)
-    return _zip_by_index((index, item), Size(items, span=span), span)
+        first = require_deterministic(dispatch.lower_int(start[0], scope), node, scope)
+        index = Arith(ArithOp.ADD, first, index, span=span)
+        if not is_total(first):  # CPython evaluates it even if there are no items
+            count = Index(
+                ListLiteral((count, first), ListType(INT), span=span),
+                integer(0, span),
+                INT,
+                span=span,
+            )
+    return _zip_by_index((index, item), count, span)
 
 
 def lower_zip(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
@@ -144,7 +155,11 @@ def lower_next(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
             pass
         case _:
             raise signature_error(node, scope, usage)
-    span, items = scope.span(node), as_list(lower_iterable(source, scope))
+    iterable = lower_iterable(source, scope)
+    is_lazy = isinstance(iterable.type, IterableType) and not is_total(iterable)
+    if is_lazy and isinstance(iterable, ListComprehension):
+        iterable = replace(iterable, first_only=True)
+    span, items = scope.span(node), as_list(iterable)
     element, zero = try_element_type(items.type) or NEVER, Literal(0, IntType(0, 0), span=span)
     if len(operands) == 1:
         return Index(items, zero, element, span=span)
@@ -171,8 +186,17 @@ def lower_fromkeys(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     generator = Generator((_INDEX_VARIABLE,), False, keys, (), span=span)
     type_ = MapType(key_type, value.type)
     return MapComprehension(
-        Local(_INDEX_VARIABLE, key_type, span=span), value, (generator,), type_, span=span
+        Local(_INDEX_VARIABLE, key_type, span=span),
+        value,
+        (*_evaluation_of(value), generator),
+        type_,
+        span=span,
     )
+
+
+def _evaluation_of(*values: Expr) -> list[Generator]:
+    """Return clauses that run once and raise if one of the values does."""
+    return eager_clauses(*(ListLiteral((e,), ListType(e.type), span=e.span) for e in values))
 
 
 def lower_min_max_by_key(

@@ -65,7 +65,7 @@ if TYPE_CHECKING:
 
     from modelcheck.frontend.lowering.core.scope import Scope
 
-_KEY_VARIABLE = "the key"
+KEY_VARIABLE = "the key"
 """A generated loop variable; the space prevents clashes with user names."""
 
 
@@ -172,8 +172,8 @@ def sorted_by(keyed: KeyedItems, span: Span, *, descending: bool) -> Expr:
     check_hashable(type_, "a key of `sorted`", keyed.key)
     key_set = SetComprehension(keyed.key, (keyed.generator(),), SetType(type_), span=span)
     keys = Sorted(key_set, descending, ListType(type_), span=span)
-    key_generator = Generator((_KEY_VARIABLE,), False, keys, (), span=span)
-    item_generator = keyed.generator_for_key(Local(_KEY_VARIABLE, type_, span=span))
+    key_generator = Generator((KEY_VARIABLE,), False, keys, (), span=span)
+    item_generator = keyed.generator_for_key(Local(KEY_VARIABLE, type_, span=span))
     item, list_type = keyed.item, ListType(keyed.item.type)
     if keyed.is_ordered:
         return ListComprehension(item, (key_generator, item_generator), list_type, span=span)
