@@ -76,6 +76,7 @@ def fixed_order_fields(module: Module) -> frozenset[str]:
 
 
 def _has_fixed_keys(name: str, bodies: Sequence[tuple[Function, Sequence[Node]]]) -> bool:
+    """Return whether all assignments give the field the same keys, and no store adds one."""
     sources: set[Expr | None] = set()
     stores: list[tuple[Function, Expr]] = []
     for function, nodes in bodies:
@@ -95,7 +96,7 @@ def _has_fixed_keys(name: str, bodies: Sequence[tuple[Function, Sequence[Node]]]
                     pass
     source = sources.pop() if len(sources) == 1 else None
     return source is not None and (
-        isinstance(source, Domain)
+        isinstance(source, Domain)  # every possible key is present
         or all(_is_existing_key(key, name, source, function) for function, key in stores)
     )
 
