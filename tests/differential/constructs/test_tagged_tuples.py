@@ -168,6 +168,15 @@ def test_a_form_raises_where_cpython_does(form: str, tmp_path: Path) -> None:
         "try:\n    self.r, self.xs[1] = 1, 1\nexcept IndexError:\n    pass",
         "try:\n    self.r = self.xs[0]\nexcept Exception:\n    pass",
         "try:\n    self.r = self.xs[0]\nexcept IndexError:\n    pass\nfinally:\n    self.r = 1",
+        "try:\n    self.xs[0] += self.xs.pop()\nexcept IndexError:\n    pass",
+        (
+            "slots = [self.table.get(self.n)]\n"
+            "try:\n    self.xs = [slots[0] + 1, self.xs[2]]\nexcept IndexError:\n    pass"
+        ),
+        (
+            "n = self.n\ntry:\n    self.xs = [self.table[6 // n if n else 0], 6 // n, self.xs[0]]\n"
+            "except IndexError:\n    pass"
+        ),
         "a, b = 'no' if self.n else (1, 2)",
         "self.r = len({(1, True), ('a', self.n)})",
         (

@@ -13,6 +13,7 @@ The body may contain only constructs whose exceptions are known, so no calls of 
 from __future__ import annotations
 
 import ast
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final, NoReturn, TypeVar
 
@@ -23,9 +24,9 @@ from modelcheck.frontend.lowering.core.effects import NeedsStatement
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.types.union_splitting import Builtin, operand_class
 from modelcheck.frontend.lowering.resolution.name_resolution import MISSING, lookup_qualified
-from modelcheck.ir.expr import Call, Domain, Expr
+from modelcheck.ir.expr import Call, Domain, Expr, Index, ListLiteral, Lookup
 from modelcheck.ir.stmt import Stmt
-from modelcheck.ir.traversal import is_expr, walk
+from modelcheck.ir.traversal import walk
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.types import BagType, ListType, MapType, SetType, Type
 from modelcheck.lang import require
@@ -98,8 +99,8 @@ def _located(node: _N, source: ast.expr) -> _N:
 
 
 @dataclass(frozen=True)
-class _Lookup:
-    """An operation that raises `error` unless `test` is true."""
+class _Precondition:
+    """The `test` that must be true for a lookup not to raise `error`."""
 
     test: ast.expr
     error: type[LookupError]
@@ -111,7 +112,7 @@ class _LookupFinder:
     def __init__(self, statement: ast.Try, scope: Scope) -> None:
         self.statement = statement
         self.scope = scope
-        self.lookups: list[_Lookup] = []
+        self.lookups: list[_Precondition] = []
         self.tested: set[Expr] = set()
         """The subscripts that cannot raise once the tests have passed."""
 
@@ -129,7 +130,10 @@ class _LookupFinder:
             case ast.Assign([target], value) | ast.AnnAssign(target, _, value) if value is not None:
                 self._visit_in_order([value, target])
             case ast.AugAssign(target, _, value):
-                self._visit_in_order([_as_load(target), value])
+                self._visit(_as_load(target))
+                if self.lookups:  # a side effect of the value could make the store fail
+                    self._lower(value)
+                self._visit_after([target], value)
             case ast.Expr(value) | ast.Return(value) | ast.If(value) | ast.Delete([value]) if value:
                 self._visit(value)
             case ast.Pass() | ast.Return() | ast.Break() | ast.Continue():
@@ -144,14 +148,17 @@ class _LookupFinder:
             self.refuse()
 
     def _visit_in_order(self, operands: list[ast.expr]) -> None:
-        """Visit operands; those before a lookup are skipped if it fails, so they must be total."""
         for position, operand in enumerate(operands):
-            count, tested = len(self.lookups), frozenset(self.tested)
-            self._visit(operand)
-            if len(self.lookups) > count and not all(
-                is_total(self._lower(each), tested) for each in operands[:position]
-            ):
-                self.refuse()
+            self._visit_after(operands[:position], operand)
+
+    def _visit_after(self, earlier: list[ast.expr], operand: ast.expr) -> None:
+        """Visit an operand.  A failed test skips the `earlier` ones, so they must be total."""
+        count, tested = len(self.lookups), frozenset(self.tested)
+        self._visit(operand)
+        if len(self.lookups) > count and not all(
+            is_total(self._lower(each), tested) for each in earlier
+        ):
+            self.refuse()
 
     def _visit_without_lookups(self, operands: list[ast.expr]) -> None:
         count = len(self.lookups)
@@ -215,7 +222,7 @@ class _LookupFinder:
             case _:
                 self.refuse()
         if len(self.lookups) > count:
-            self.tested.update(filter(is_expr, walk(self._lower(node))))
+            self.tested.update(_subscripts_in(self._lower(node)))
 
     def _visit_method(self, receiver: ast.expr, name: str, arguments: list[ast.expr]) -> None:
         if self.scope.is_helper_receiver(receiver):
@@ -228,9 +235,9 @@ class _LookupFinder:
                 self._lower(index)
                 self._test_index(index, receiver)
             case ListType(), "pop" | "popleft", []:
-                self.lookups.append(_Lookup(receiver, IndexError))
+                self.lookups.append(_Precondition(receiver, IndexError))
             case SetType(), "pop", []:
-                self.lookups.append(_Lookup(receiver, KeyError))
+                self.lookups.append(_Precondition(receiver, KeyError))
             case (MapType(), "pop", [_, _]) | (ListType(), "remove", _):
                 pass
             case MapType() | ListType() | SetType() | BagType(), _, _ if name in _SAFE_METHODS:
@@ -240,7 +247,7 @@ class _LookupFinder:
 
     def _test_member(self, key: ast.expr, container: ast.expr) -> None:
         test = ast.Compare(key, [ast.In()], [container])
-        self.lookups.append(_Lookup(_located(test, container), KeyError))
+        self.lookups.append(_Precondition(_located(test, container), KeyError))
 
     def _test_index(self, index: ast.expr, container: ast.expr) -> None:
         function = ast.Name("len", ast.Load())
@@ -248,7 +255,14 @@ class _LookupFinder:
             self.refuse()
         size = ast.Call(function, [container], [])
         test = ast.Compare(ast.UnaryOp(ast.USub(), size), [ast.LtE(), ast.Lt()], [index, size])
-        self.lookups.append(_Lookup(_located(test, container), IndexError))
+        self.lookups.append(_Precondition(_located(test, container), IndexError))
+
+
+def _subscripts_in(expr: Expr) -> Iterator[Expr]:
+    """Yield the subscripts, except those of list displays, which stand for run-time checks."""
+    for each in walk(expr):
+        if isinstance(each, Lookup | Index) and not isinstance(each.operand, ListLiteral):
+            yield each
 
 
 def _is_sequence(type_: Type) -> bool:
