@@ -20,10 +20,13 @@ from modelcheck.ir.expr import (
     Convert,
     Expr,
     FieldRead,
+    Generator,
     Index,
     ListComprehension,
     Local,
+    MapComprehension,
     Membership,
+    Merge,
     Not,
     Reversed,
     SetBinary,
@@ -87,6 +90,10 @@ def _consumed_generators(value: Expr) -> Iterator[ListComprehension]:
         # An explicit call such as `list(...)` has a span of its own, and exhausts its argument.
         case Convert(operand) | Reversed(operand) if operand.span == value.span:
             yield from _consumed_generators(operand)
+        case Merge(_, MapComprehension(generators=(Generator(iterable=pairs),)) as entries) if (
+            pairs.span == entries.span
+        ):
+            yield from _consumed_generators(pairs)
         case _:
             pass
 

@@ -39,6 +39,7 @@ from modelcheck.ir.stmt import (
     Stmt,
 )
 from modelcheck.ir.type_relations.bounds import erase_bounds
+from modelcheck.ir.type_relations.compatibility import is_comparable
 from modelcheck.ir.types import (
     IterableType,
     ListKind,
@@ -91,7 +92,7 @@ def _list_type(type_: Type) -> ListType:
     return ListType(tuple_type((table.key, table.value)), kind=ListKind.ORDERED_DICT)
 
 
-def _part(pair: Expr, index: int) -> Expr:
+def _pair_item(pair: Expr, index: int) -> Expr:
     name, type_ = cast("RecordType", pair.type).fields[index]
     return ir.Attribute(pair, name, type_, span=pair.span)
 
@@ -102,7 +103,7 @@ def _index_of(pairs: Expr, key: Expr) -> Expr:
 
 def _keys(pairs: Expr) -> Expr:
     pair, generator = bind("the pair", pairs)
-    key = _part(pair, 0)
+    key = _pair_item(pair, 0)
     return ir.ListComprehension(key, (generator,), ListType(key.type), span=pairs.span)
 
 
@@ -111,7 +112,7 @@ def _merge(left: Expr, right: Expr, type_: ListType) -> Expr:
     span = right.span
     first, second, result = (ir.Local(each, type_, span=span) for each in ("a", "b", "merged"))
     pair, place = ir.Local("pair", type_.element, span=span), LocalPlace("merged", type_, span=span)
-    key = _part(pair, 0)
+    key = _pair_item(pair, 0)
     updated = ir.Conditional(
         ir.Membership(key, _keys(result), span=span),
         ir.Store(result, _index_of(result, key), pair, type_, span=span),
@@ -172,13 +173,22 @@ class _Rewriter:
             case ir.Keys(table) | ir.MapValues(table) | ir.Items(table) if _is_ordered_dict(
                 table.type
             ):
-                pair, generator = bind("the pair", self._own_pairs(table))
-                key, value = _part(pair, 0), _part(pair, 1)
+                pair, generator = bind("the pair", self._as_pairs(table))
+                key, value = _pair_item(pair, 0), _pair_item(pair, 1)
                 item = ir.MakeTuple((key, value), TupleType((key.type, value.type)), span=node.span)
                 part = {ir.Keys: key, ir.MapValues: value, ir.Items: item}[type(node)]
                 return iterator(part, [generator], node.span)
             case ir.Compare(_, left, right) if all(_is_ordered_dict(x.type) for x in (left, right)):
-                return replace(node, left=self._own_pairs(left), right=self._own_pairs(right))
+                return replace(node, left=self._as_pairs(left), right=self._as_pairs(right))
+            case ir.Compare(_, ir.Items(left), ir.Items(right)) if any(
+                _is_ordered_dict(each.type) for each in (left, right)
+            ):
+                if not is_comparable(left.type, right.type):
+                    raise _unsupported(node.span)
+                # Views compare as sets, even those of two `OrderedDict`s.
+                return cast(
+                    "Expr", map_parts(replace(node, left=left, right=right), self._without_order)
+                )
             case ir.Convert(type=MapType(is_ordered=True)):
                 return None
             case (
@@ -189,14 +199,15 @@ class _Rewriter:
                 return None
 
     def _without_order(self, node: object) -> object:
+        """Rewrite an operand, reading an `OrderedDict` field as a plain dict."""
         if not (isinstance(node, ir.FieldRead) and _is_ordered_dict(node.type)):
             return self.visit(node)
-        pair, generator = bind("the pair", self._own_pairs(node))
-        key, value = _part(pair, 0), _part(pair, 1)
+        pair, generator = bind("the pair", self._as_pairs(node))
+        key, value = _pair_item(pair, 0), _pair_item(pair, 1)
         type_ = MapType(key.type, value.type)
         return ir.MapComprehension(key, value, (generator,), type_, span=node.span)
 
-    def _own_pairs(self, table: Expr) -> Expr:
+    def _as_pairs(self, table: Expr) -> Expr:
         return self._pairs(table, _list_type(erase_bounds(table.type)))
 
     def _pairs(self, table: Expr, type_: ListType) -> Expr:
@@ -237,16 +248,16 @@ class _Rewriter:
                 raise _unsupported(span)
 
     def _block(self, body: tuple[Stmt, ...]) -> tuple[Stmt, ...]:
-        return tuple(each for statement in body for each in self._whole_stores(statement))
+        return tuple(each for statement in body for each in self._expand_entry_store(statement))
 
-    def _whole_stores(self, statement: Stmt) -> Iterator[Stmt]:
+    def _expand_entry_store(self, statement: Stmt) -> Iterator[Stmt]:
         """Yield the statement, with a store into an entry replaced by one of the whole dict."""
         match statement:
             case CallStmt(_, KeyPlace() as place) if _is_ordered_dict(root_place(place).type):
                 result = self._temporary(place.type, place.span)
                 yield replace(statement, result=result)
                 assignment = Assign(place, _load(result), span=statement.span)
-                yield from self._whole_stores(assignment)
+                yield from self._expand_entry_store(assignment)
             case Assign(KeyPlace() as place, value) if _is_ordered_dict(root_place(place).type):
                 entry, span = _entry(place), statement.span
                 table = read_place(entry.base)

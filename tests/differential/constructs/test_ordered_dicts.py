@@ -61,6 +61,8 @@ FORMS: Final = {
         "self.n = max(self.d, key=lambda k: k % 2)",
         "self.xs = [int(self.d == self.e), int(self.d == dict(self.e)), int(self.n in self.d)]",
         "self.n = oneof(self.d)",
+        "self.xs = [int(self.d.items() == self.e.items()), int(self.d.keys() == self.e.keys())]",
+        "self.n = int(self.d.items() != dict(self.e).items())",
     ],
 }
 
@@ -101,6 +103,8 @@ def test_a_form_raises_where_cpython_does(form: str, tmp_path: Path) -> None:
         "for k in {4, 5}:\n    self.d[k] = 0",
         "self.d = OrderedDict((k, 0) for k in {4, 5})",
         "for k in self.d:\n    self.d.move_to_end(k)",
+        "self.d.update((k + 5, v) for k, v in self.d.items())",
+        "self.n = int(self.e.keys() == range(3))",
         "for k, v in self.d.items():\n    self.d[1] = v + 1",
     ],
 )

@@ -96,6 +96,8 @@ def test_clearing_a_nested_list_gives_valid_ir() -> None:
         "row = self.rows[0];; self.rows[0] += (len(row) for _ in range(2))",
         "queue = deque([1]);; queue.extendleft(map(lambda x: x + len(queue), [7, 7]))",
         "seen = {0};; seen.update(x + 1 for x in range(3) if x in seen)",
+        "d = {0: 0};; d.update((k, len(d)) for k in [5, 6])",
+        "d = {0: 0};; d.update(enumerate(len(d) for _ in range(3)))",
         "self.rows[0].extend(self.size() for _ in range(2))",
         "for n in (self.size() for _ in range(2)):;;     self.rows[0].append(n)",
     ],
@@ -109,6 +111,7 @@ def test_a_generator_that_reads_what_its_consumer_changes_is_not_compiled(step: 
     [
         "self.rows[0].extend(list(x for x in [7, 7] if x not in self.rows[0]))",
         "self.rows[0].extend(cell.v for cell in self.cells)",
+        "d = {0: 0};; d.update([(k, len(d)) for k in [5, 6]])",
         "seen = {0};; seen.update(x for x in range(3) if x > 1 and x not in seen)",
         "seen = {0};; seen |= set(x + 1 for x in range(3) if x in seen)",
     ],

@@ -398,7 +398,8 @@ def _keys_as_sets(left: Expr, right: Expr) -> tuple[Expr, Expr]:
 def _reject_iterator_equality(left: Expr, right: Expr) -> None:
     """Reject `==` on an iterable that CPython compares by identity.
 
-    Raises: `LoweringError` for such an operand, or for an items view compared with a set.
+    Raises: `LoweringError` for such an operand, or for a dict's view compared with a set of items,
+    a range or a sort.
     """
     for side, other in ((left, right), (right, left)):
         if not isinstance(side.type, IterableType):
@@ -412,6 +413,10 @@ def _reject_iterator_equality(left: Expr, right: Expr) -> None:
                     span=side.span,
                 )
             )
+        if isinstance(side, Keys | Items) and isinstance(other, Domain | Range):
+            types = format_type(left.type), format_type(right.type)
+            hint = "wrap both operands in `set(...)`"
+            raise LoweringError(NonOverlappingComparison(*types, hint, span=left.span))
         if not isinstance(side, Keys | Items | Domain | Range):
             hint = "wrap both operands in `sorted(...)` or `list(...)`"
             raise LoweringError(
