@@ -8,6 +8,8 @@ from typing import Final
 
 import pytest
 from support.engines import explore_native
+from support.nearby_states import LazyStateSpace
+from support.oracles.semantics_comparison import SemanticsComparison
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.engines.python_engine import Options, explore
@@ -30,6 +32,9 @@ class Tally:
 
     def __contains__(self, key):
         return key in self.seen
+
+    def __getitem__(self, key):
+        return key if key in self.seen else None
 
     def __lt__(self, other):
         return self.count > other.count
@@ -65,6 +70,7 @@ COMPILED: Final = [
     'match m:\n    case {"ok": True, "to": to}:\n        self.n = to + 1',
     "a = self.tallies[k]\nself.n = len(a) + 2 * (k in a) + (4 if a else 0)",
     "self.n = int(self.tallies[k] > self.tallies[0])",
+    "found = self.tallies[k][k]\nself.n = 5 if found is None else found",
 ]
 
 NOT_COMPILED: Final = [
@@ -76,9 +82,21 @@ NOT_COMPILED: Final = [
 ]
 
 
-def load(body: str, folder: Path) -> LoadedSpec:
+INITIALISER: Final = "\n    def __init__(self):\n        self.a = 1"
+
+CLASSES_THAT_ARE_NOT_RECORDS: Final = [
+    f"class Box:{INITIALISER}\n        if self.a > 1:\n            self.b = 2",
+    f"class Box:{INITIALISER}\n        for k in range(0):\n            self.b = k",
+    f"class Box:\n    __len__ = None{INITIALISER}",
+    f"class Box:\n    __slots__ = ('b',){INITIALISER}",
+    f"class Slot:\n    def __set__(self, box, v): ...\nclass Box:\n    a = Slot(){INITIALISER}",
+]
+
+
+def load(body: str, folder: Path, classes: str = "") -> LoadedSpec:
     path = folder / "records.py"
-    path.write_text(SOURCE.replace("BODY", indent(body, " " * 8)), encoding="utf-8")
+    text = SOURCE.replace("BODY", indent(body, " " * 8))
+    path.write_text(f"{text}\n{classes}\n", encoding="utf-8")
     return select_tier(load_spec_file(path, {}), "Records")
 
 
@@ -87,6 +105,7 @@ def test_both_engines_agree(body: str, tmp_path: Path) -> None:
     spec, options = load(body, tmp_path), Options(keep_going=True)
     assert not spec.reasons
     verify_module(spec.module)
+    SemanticsComparison(LazyStateSpace(spec)).compare_states(4)
     program = build_program(spec)
     python, native = (
         explore(program, options),
@@ -101,3 +120,14 @@ def test_both_engines_agree(body: str, tmp_path: Path) -> None:
 @pytest.mark.parametrize("body", NOT_COMPILED)
 def test_what_a_record_cannot_express_runs_on_the_python_tier(body: str, tmp_path: Path) -> None:
     assert load(body, tmp_path).reasons
+
+
+@pytest.mark.parametrize("box", CLASSES_THAT_ARE_NOT_RECORDS)
+def test_a_class_that_is_not_a_record_runs_on_the_python_tier(box: str, tmp_path: Path) -> None:
+    assert [each.code for each in load("self.n = Box().a", tmp_path, box).reasons] == ["MC203"]
+
+
+def test_a_field_may_be_assigned_in_both_branches(tmp_path: Path) -> None:
+    branches = "if self.a:\n    self.b = 2\nelse:\n    self.b = 3"
+    box = f"class Box:{INITIALISER}\n{indent(branches, ' ' * 8)}"
+    assert not load("self.n = Box().b", tmp_path, box).reasons

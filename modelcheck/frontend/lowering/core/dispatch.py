@@ -105,7 +105,7 @@ def lower_condition(node: ast.expr, scope: Scope) -> Expr:
         return lower_bool_op(node, scope, is_test=True)
     value = lower_expr(node, scope, BOOL)
     if defines(value.type, "__bool__"):
-        return lower_as(method_call(node, "__bool__"), scope, BOOL)
+        return lower_as(method_call(node, node, "__bool__"), scope, BOOL)
     if defines(value.type, "__len__") and isinstance(value.type, RecordType):
         value = lower_length(node, scope)
     condition = truth_test(value)
@@ -116,7 +116,7 @@ def lower_condition(node: ast.expr, scope: Scope) -> Expr:
 
 def lower_length(node: ast.expr, scope: Scope) -> Expr:
     """Lower `len(node)` for a record that defines `__len__`; a negative result raises."""
-    length = lower_as(method_call(node, "__len__"), scope, INT)
+    length = lower_as(method_call(node, node, "__len__"), scope, INT)
     if is_nondeterministic(length):
         raise _not_a_condition_error(length, node)
     return checked(length, compare(length, ">=", 0))

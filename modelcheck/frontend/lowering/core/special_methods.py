@@ -32,7 +32,10 @@ def defines(type_: Type, method: str) -> bool:
     )
 
 
-def method_call(receiver: ast.expr, method: str, *arguments: ast.expr) -> ast.Call:
-    """Return `receiver.method(*arguments)`."""
+def method_call(site: ast.expr, receiver: ast.expr, method: str, *arguments: ast.expr) -> ast.Call:
+    """Return `receiver.method(*arguments)`, at the position of the operation `site`.
+
+    The position decides whether a result of `None` raises; see `narrow_operand`.
+    """
     function = ast.copy_location(ast.Attribute(receiver, method, ast.Load()), receiver)
-    return ast.copy_location(ast.Call(function, [*arguments], []), receiver)
+    return ast.copy_location(ast.Call(function, [*arguments], []), site)

@@ -34,7 +34,7 @@ def as_method_call(node: ast.Compare, scope: Scope) -> ast.expr | None:
     if is_membership:
         if not defines(right.type, "__contains__"):
             return None
-        result: ast.expr = method_call(second, "__contains__", first)
+        result: ast.expr = method_call(node, second, "__contains__", first)
         for _ in range(1 if isinstance(op, ast.NotIn) else 2):  # the result is converted to `bool`
             result = ast.copy_location(ast.UnaryOp(ast.Not(), result), node)
         return result
@@ -42,8 +42,8 @@ def as_method_call(node: ast.Compare, scope: Scope) -> ast.expr | None:
     if left.type != right.type:  # a subclass on the right would go first
         return None
     if defines(left.type, method):
-        return method_call(first, method, second)
-    return method_call(second, reflected, first) if defines(left.type, reflected) else None
+        return method_call(node, first, method, second)
+    return method_call(node, second, reflected, first) if defines(left.type, reflected) else None
 
 
 def compare_items(node: ast.Compare, scope: Scope) -> ast.expr | None:

@@ -348,7 +348,7 @@ def _subscript(operand: Expr, node: ast.Subscript, scope: Scope) -> Expr:
     if dict_shapes(operand.type):
         return lower_item(operand, dispatch.lower_expr(node.slice, scope))
     if defines(operand.type, "__getitem__"):
-        return dispatch.lower_expr(method_call(node.value, "__getitem__", node.slice), scope)
+        return dispatch.lower_expr(method_call(node, node.value, "__getitem__", node.slice), scope)
     if isinstance(node.slice, ast.Slice):
         return lower_slice(operand, node, node.slice, scope)
     if _literal_index(node.slice) == 1 and (count := ranked_count(operand)) is not None:

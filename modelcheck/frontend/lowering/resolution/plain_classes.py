@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import ast
-from types import FunctionType
+from types import FunctionType, MemberDescriptorType
 from typing import Final
 
-from modelcheck.frontend.lowering.core.context import LoweringContext
+from modelcheck.frontend.errors.typing import UnsupportedType
+from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.frontend.lowering.resolution.source_lookup import find_definition
 from modelcheck.source.span import Span
 
@@ -42,25 +43,57 @@ def unsupported_method(cls: type) -> str | None:
     return next((each for each in special if each not in allowed), None)
 
 
+def is_plain_attribute(cls: type, name: str) -> bool:
+    """Return whether assigning to `name` on an instance stores the value under that name."""
+    member = vars(cls).get(name)
+    if name.startswith("__"):  # mangled
+        return False
+    if "__slots__" in vars(cls):
+        return isinstance(member, MemberDescriptorType)
+    return not any(hasattr(type(member), each) for each in ("__get__", "__set__"))
+
+
 def assigned_fields(cls: type, context: LoweringContext, span: Span) -> dict[str, ast.expr | None]:
     """Return the attributes that `__init__` assigns, in order, with their annotations.
 
-    Raises: `LoweringError` if its source is missing.
+    Raises: `LoweringError` if its source is missing, or it may leave an attribute unassigned.
     """
-    _, definition = find_definition(vars(cls)["__init__"], context, span, cls.__name__)
+    unit, definition = find_definition(vars(cls)["__init__"], context, span, cls.__name__)
     own = next((each.arg for each in (*definition.args.posonlyargs, *definition.args.args)), "")
     nodes = list(ast.walk(definition))
     annotations = {
         each.target: each.annotation for each in nodes if isinstance(each, ast.AnnAssign)
     }
-    stores = [
+    stores, certain = _stores(definition, own), _definitely_assigned(definition.body, own)
+    fields: dict[str, ast.expr | None] = {}
+    for each in sorted(stores, key=lambda store: (store.lineno, store.col_offset)):
+        if each.attr not in certain:
+            hint = f"assign `{own}.{each.attr}` at the start of `__init__`"
+            raise LoweringError(UnsupportedType(cls.__name__, hint, span=unit.span(each)))
+        fields[each.attr] = fields.get(each.attr) or annotations.get(each)
+    return fields
+
+
+def _stores(node: ast.AST, own: str) -> list[ast.Attribute]:
+    """Return the assignment targets within `node` that are attributes of the variable `own`."""
+    return [
         each
-        for each in nodes
+        for each in ast.walk(node)
         if isinstance(each, ast.Attribute)
         and isinstance(each.ctx, ast.Store)
         and getattr(each.value, "id", None) == own
     ]
-    fields: dict[str, ast.expr | None] = {}
-    for each in sorted(stores, key=lambda store: (store.lineno, store.col_offset)):
-        fields[each.attr] = fields.get(each.attr) or annotations.get(each)
-    return fields
+
+
+def _definitely_assigned(body: list[ast.stmt], own: str) -> set[str]:
+    """Return the attributes of `own` that are assigned on every path through a block."""
+    names: set[str] = set()
+    for statement in body:
+        match statement:
+            case ast.Assign() | ast.AnnAssign(value=ast.expr()):
+                names.update(each.attr for each in _stores(statement, own))
+            case ast.If(_, then, otherwise):
+                names |= _definitely_assigned(then, own) & _definitely_assigned(otherwise, own)
+            case _:
+                pass
+    return names

@@ -66,6 +66,7 @@ from modelcheck.frontend.lowering.resolution.open_annotations import (
 from modelcheck.frontend.lowering.resolution.plain_classes import (
     SPECIAL_METHODS,
     assigned_fields,
+    is_plain_attribute,
     is_plain_class,
     unsupported_method,
 )
@@ -453,6 +454,7 @@ class _TypeAnalyser:
                 if _is_user_defined(vars(base).get(name))
                 and not (is_unordered and name in SPECIAL_METHODS)
             ]
+            overridden += sorted(e for e in SPECIAL_METHODS if vars(base).get(e, True) is None)
             if overridden and self.context.loaded.local_module(base.__module__) is not None:
                 hint = f"remove `{overridden[0]}`: compiled records compare field by field"
                 raise LoweringError(UnsupportedType(cls.__name__, hint, span=self.span))
@@ -547,9 +549,7 @@ class _TypeAnalyser:
         hint = "assign its fields in `__init__`, with names that are no members of the class"
         if (method := unsupported_method(cls)) is not None:
             hint = f"remove `{method}`, or make it a `@dataclass`"
-        is_shadowed = any(hasattr(type(vars(cls).get(each)), "__get__") for each in assigned)
-        is_private = any(each.startswith("__") for each in assigned)
-        if method or not assigned or is_private or (is_shadowed and "__slots__" not in vars(cls)):
+        if method or not assigned or not all(is_plain_attribute(cls, each) for each in assigned):
             raise LoweringError(UnsupportedType(cls.__name__, hint, span=self.span))
         namespace = find_source_unit(cls.__module__, self.context, "", self.span).namespace
         hints = {
