@@ -29,7 +29,9 @@ from modelcheck.source.diagnostic import Diagnostic
 
 _STEPS: Final = frozenset({Role.INIT, Role.ACTION})
 _SINGLE_STATE: Final = _STEPS | {Role.INVARIANT, Role.FINAL, Role.ASSUME}
-_HARMLESS_SPECIAL_METHODS: Final = frozenset({"__repr__", "__str__"})
+_HARMLESS_SPECIAL_METHODS: Final = frozenset(
+    {"__repr__", "__str__", "__len__", "__contains__", "__getitem__", "__iter__"}
+)
 
 
 def check_methods(spec: SpecSource) -> Iterator[Diagnostic]:

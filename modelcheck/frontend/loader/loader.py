@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from enum import Enum
 from functools import cache, cached_property
 from pathlib import Path
-from typing import Final
+from typing import Final, TypeGuard
 
 from modelcheck.frontend.errors.loading import NoSpec, SeveralSpecs, UnknownClass
 from modelcheck.frontend.loader.execution import ExecutedModule, ModuleRunner, UserModule
@@ -57,6 +57,27 @@ class SpecClass:
         """The claims that this variant is declared to violate."""
         return () if self.variant is None else self.variant.breaks
 
+    def is_abstract_base(self, specs: Iterable[SpecClass]) -> bool:
+        """Return whether this class leaves a method to be implemented by one of `specs`."""
+        stubs = {each.name for each in self.node.body if _is_abstract_method(each)}
+        return any(
+            self.cls in each.cls.__mro__[1:] and not stubs.isdisjoint(vars(each.cls))
+            for each in specs
+        )
+
+
+def _is_abstract_method(node: ast.stmt) -> TypeGuard[ast.FunctionDef]:
+    match node:
+        case ast.FunctionDef(
+            body=[ast.Raise(ast.Name(error) | ast.Call(ast.Name(error)))]
+            | [ast.Expr(ast.Constant()), ast.Raise(ast.Name(error) | ast.Call(ast.Name(error)))]
+        ) if error == "NotImplementedError":
+            return True
+        case ast.FunctionDef(decorator_list=decorators):
+            return any(ast.unparse(each).endswith("abstractmethod") for each in decorators)
+        case _:
+            return False
+
 
 @dataclass(frozen=True, eq=False)
 class LoadedFile:
@@ -84,7 +105,7 @@ class LoadedFile:
     """For each overridden name, the parameter that it resolves to."""
 
     def main_spec(self) -> SpecClass:
-        """Return the only spec that is not a variant.
+        """Return the only spec that is neither a variant nor an abstract base of another.
 
         Raises: `SpecError` if there is none (MC105) or more than one (MC106).
         """
@@ -94,6 +115,7 @@ class LoadedFile:
             raise SpecError(
                 NoSpec(self.path, "has only variants", hint, span=_whole_file_span(self.path))
             )
+        specs = [each for each in specs if not each.is_abstract_base(specs)]
         if len(specs) > 1:
             names = ", ".join(f"`{each.name}`" for each in specs)
             hint = f"name one, as in `{self.path}::{specs[0].name}`"

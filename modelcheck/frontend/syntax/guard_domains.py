@@ -20,6 +20,7 @@ from typing import Final, TypeAlias, TypeVar, cast
 
 from modelcheck.frontend.syntax.canonical_iteration import canonicalise_iteration
 from modelcheck.frontend.syntax.leading_guards import Guard, MethodSite, leading_guards, names_in
+from modelcheck.frontend.syntax.lookup_guards import table_containing
 from modelcheck.frontend.syntax.traversal import module_classes
 from modelcheck.lang.marks import Role
 from modelcheck.lang.sorts import Sort
@@ -272,6 +273,9 @@ class _DomainFinder:
         for guard, left, operator, right in self._comparisons():
             if isinstance(operator, ast.In) and (items := self._items(name, left, right)):
                 yield items, (guard,), False
+        for guard in self.guards:
+            if table := table_containing(name, guard.test, self.site, frozenset(self.parameters)):
+                yield table, (guard,), False
 
     def _is_integer(self, name: str) -> bool:
         annotation = self.parameters[name]

@@ -181,3 +181,57 @@ def test_a_guard_after_a_failure_that_depends_on_the_parameter_gives_no_domain(g
     with pytest.raises(SpecError) as raised:
         check(guarded(guards))
     assert "move the guard on `k`" in raised.value.diagnostics[0].help
+
+
+LOOKUP = """\
+from enum import Enum
+DONE, NOTHING = 2, None
+class Phase(Enum):
+    BUSY = 1
+class S(Spec):
+    counts: dict[int, int] = {{1: 0, 3: 2}}
+    phases: dict[int, Phase] = {{3: Phase.BUSY}}
+    taken: int = 0
+
+    @action
+    def step(self, k: int):
+        require({guard})
+        self.taken = k
+
+    @invariant
+    def missed(self):
+        return self.taken != 3
+"""
+
+
+@pytest.mark.parametrize(
+    "guard",
+    [
+        "self.counts.get(k)",
+        "self.counts.get(k) == DONE",
+        "self.counts.get(k) is not None",
+        "self.counts.get(k) in (1, 2)",
+        "self.counts.get(k, 0) > 1",
+        "self.phases.get(k) is Phase.BUSY",
+    ],
+)
+def test_a_lookup_that_fails_for_a_missing_key_ranges_over_the_keys(guard: str) -> None:
+    text = LOOKUP.format(guard=guard)
+    assert depths(check(text)) == compiled_depths(text) == {"missed": 1}
+
+
+@pytest.mark.parametrize(
+    "guard",
+    [
+        "not self.counts.get(k)",
+        "self.counts.get(k, 1)",
+        "self.counts.get(k) != 2",
+        "self.counts.get(k) == NOTHING",
+        "self.counts.get(k) in (None, 2)",
+        "self.counts.get(k, 0) >= 0",
+        "self.counts.get(k, 0) == self.taken",
+    ],
+)
+def test_a_lookup_that_may_pass_for_a_missing_key_gives_no_domain(guard: str) -> None:
+    with pytest.raises(SpecError, match="`k`"):
+        check(LOOKUP.format(guard=guard))
