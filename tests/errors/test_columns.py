@@ -171,4 +171,4 @@ def test_diagnostics_from_several_methods_are_reported_together(tmp_path: Path) 
         "        self.offen = n\n"
     )
     codes = [(code, line) for code, line, *_ in diagnostic_locations(body, tmp_path)]
-    assert codes == [("MC125", 2), ("MC146", 4), ("MC161", 7), ("MC210", 1)]
+    assert codes == [("MC125", 2), ("MC146", 4), ("MC161", 7), ("MC210", 1), ("MC210", 8)]

@@ -284,7 +284,7 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
         points_to = state[self._loop_root(loop)]
         change = points_to.stale
         if change is not None and change.level == 0:
-            hint = f"iterate over `{change.name}.copy()`, or `break` right after the mutation"
+            hint = f"iterate over `{change.name}.copy()`"
             diagnostic = ChangedWhileIterated(change.name, loop.span.line, hint, span=change.span)
             self.diagnostics.append(diagnostic)
             change = None

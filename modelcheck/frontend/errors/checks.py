@@ -186,7 +186,7 @@ class ChoiceInUnordered(NotCompilable):
         "cannot compile a choice for each element of {what}, which is unordered"
     )
     help_template: ClassVar[str] = (
-        "write `oneof(subsets(...))`, or iterate over the sort and filter with `if`"
+        "write `set(oneof(subsets(...)))`, or iterate over the sort and filter with `if`"
     )
 
     what: str

@@ -25,7 +25,7 @@ _RANDOM: Final = (
 )
 _IDENTIFIER: Final = (
     "is random",
-    "take identifiers from a counter field, such as `next_id: int`",
+    "take identifiers from a counter field, such as `next_id: int = 0`",
 )
 _ADDRESS: Final = (
     "differs from one process to the next",
@@ -33,7 +33,7 @@ _ADDRESS: Final = (
 )
 _CLOCK: Final = (
     "depends on the real time",
-    "declare a clock field, `now: int`, and advance it in an action of its own",
+    "declare a clock field, `now: int = 0`, and advance it in an action of its own",
 )
 _IO: Final = (
     "performs I/O",

@@ -112,5 +112,5 @@ def _unknown_fields(spec: SpecSource, members: set[str]) -> Iterator[Diagnostic]
                 and name[:2] != "__"
             ):
                 hint = did_you_mean(name, sorted(members))
-                hint = hint or f"declare it in the class: `{name}: Type`"
+                hint = hint or f"declare it in the class, and initialise it: `{name}: Type = ...`"
                 yield UnknownField(name, spec.node.name, hint, span=function.file.source.span(node))

@@ -267,7 +267,8 @@ class _Declarer:
             inside = "`oneof(...)`" if role is Role.INIT else "`all(...)`"
             problem = f"is marked @{role.value} and takes parameters", f"use {inside} in its body"
         elif inspect.isgeneratorfunction(inspect.unwrap(method.function)):
-            problem = "is a generator, so its body never runs", "move the `yield` to a helper"
+            hint = "remove the `yield`: an action is one atomic step, and a claim returns its value"
+            problem = "is a generator, so its body never runs", hint
         if problem is not None:
             message = f"`{name}` {problem[0]}"
             self.diagnostics.append(WrongSignature(message, problem[1], span=method.span))

@@ -7,6 +7,7 @@ from typing import Final
 
 from modelcheck.frontend.errors.classes import (
     ReservedMethod,
+    UnboundedParameter,
     UnknownActor,
     WrongSignature,
 )
@@ -14,7 +15,11 @@ from modelcheck.frontend.errors.loading import InvalidDecoratorArguments
 from modelcheck.frontend.lowering.calls import functions
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
-from modelcheck.frontend.lowering.declarations.parameters import PyDomain, lower_signature
+from modelcheck.frontend.lowering.declarations.parameters import (
+    PyDomain,
+    declared_parameter_types,
+    lower_signature,
+)
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import evaluated_annotations
 from modelcheck.frontend.lowering.resolution.class_members import Method
 from modelcheck.frontend.lowering.resolution.source_lookup import (
@@ -58,7 +63,10 @@ def create_method_scope(
     parameters = check_positional_parameters(method.definition, method.unit, is_method=True)
     if parameters.defaults:
         problem = f"`{method.name}` has a parameter with a default"
-        hint = "remove the default: the checker tries every value of the parameter"
+        hint = (
+            "remove the default: the checker tries every value of a finite type, "
+            f"or of a leading `require({parameters.args[-1].arg} in ...)`"
+        )
         raise LoweringError(
             WrongSignature(problem, hint, span=method.unit.span(parameters.defaults[0]))
         )
@@ -95,7 +103,12 @@ def lower_action(method: Method, mark: Mark, context: LoweringContext) -> Lowere
     """
     scope = create_method_scope(method, context, FunctionKind.STEP)
     check_return_annotation(method, context, None)
-    signature = lower_signature(method, Role.ACTION, scope)
+    try:
+        signature = lower_signature(method, Role.ACTION, scope)
+    except LoweringError as error:
+        if isinstance(error.diagnostic, UnboundedParameter):
+            _check_body(method, context)
+        raise
     parameters = signature.parameters
     function = functions.lower_function(
         method.definition, parameters, None, scope, signature.domains
@@ -113,6 +126,15 @@ def lower_action(method: Method, mark: Mark, context: LoweringContext) -> Lowere
     action = Action(qualified, mark.fair, actor_parameter, mark.fault, actor, mark.hears)
     domains = {(qualified.name, name): it for name, it in signature.python_domains.items()}
     return LoweredAction(action, domains)
+
+
+def _check_body(method: Method, context: LoweringContext) -> None:
+    """Report the errors in an action's body, if all its parameters have declared types."""
+    scope = create_method_scope(method, context, FunctionKind.STEP)
+    declared = declared_parameter_types(method, context)
+    parameters = tuple((name, type_) for name, type_ in declared.items() if type_ is not None)
+    if len(parameters) == len(declared):
+        functions.lower_function(method.definition, parameters, None, scope)
 
 
 def _is_parameter_path(path: str, parameters: dict[str, Type]) -> bool:

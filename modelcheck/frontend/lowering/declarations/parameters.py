@@ -17,7 +17,7 @@ from typing import Final, cast
 
 from modelcheck.frontend.errors.classes import UnboundedParameter
 from modelcheck.frontend.errors.typing import UnsupportedParameter
-from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.frontend.lowering.core.effects import is_mutable_inside, is_nondeterministic
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.types.type_error_messages import (
@@ -96,6 +96,22 @@ def lower_signature(method: Method, role: Role, scope: Scope) -> Signature:
     return _SignatureBuilder(method, role, scope).build()
 
 
+def declared_parameter_types(method: Method, context: LoweringContext) -> dict[str, Type | None]:
+    """Return the type of each parameter after `self`, or `None` if it has no annotation."""
+    return {
+        each.arg: None
+        if each.annotation is None
+        else analyse_annotation(
+            evaluated_annotations(method.function, context)[each.arg],
+            context,
+            method.unit.span(each.annotation),
+            bounded=True,
+            variables=method.instance.type_arguments,
+        )
+        for each in method.definition.args.args[1:]
+    }
+
+
 class _SignatureBuilder:
     def __init__(self, method: Method, role: Role, scope: Scope) -> None:
         self.method = method
@@ -109,7 +125,7 @@ class _SignatureBuilder:
 
     def build(self) -> Signature:
         method = self.method
-        declared = {each.arg: self._declared_type(each) for each in method.definition.args.args[1:]}
+        declared = declared_parameter_types(method, self.scope.context)
         domains: dict[str, GuardDomain] = {}
         if not all(each is not None and _is_small(each) for each in declared.values()):
             domains = find_domains(method.definition, self.site, self.role)
@@ -121,18 +137,6 @@ class _SignatureBuilder:
         if domains and self.role is not Role.ACTION:
             self.signature.definition = self._without_requires()
         return self.signature
-
-    def _declared_type(self, parameter: ast.arg) -> Type | None:
-        if parameter.annotation is None:
-            return None
-        method, context = self.method, self.scope.context
-        return analyse_annotation(
-            evaluated_annotations(method.function, context)[parameter.arg],
-            context,
-            method.unit.span(parameter.annotation),
-            bounded=True,
-            variables=method.instance.type_arguments,
-        )
 
     def _bound_by_guard(self, name: str, declared: Type | None, domain: GuardDomain) -> Type | None:
         """Record the domain of a parameter and return its type, or `None` if it is of no use."""

@@ -45,15 +45,19 @@ def referenced_method(node: ast.expr, scope: Scope) -> Callable[..., object] | N
 
 
 def boolean_operator_error(
-    node: ast.BoolOp | ast.UnaryOp, scope: Scope
+    node: ast.BoolOp | ast.UnaryOp, scope: Scope, *, is_result: bool = False
 ) -> BooleanOperatorOnFormula:
-    """Build the diagnostic for `and`, `or` or `not` applied to formulas or predicates."""
+    """Build the diagnostic for `and`, `or` or `not` applied to formulas or predicates.
+
+    With `is_result`, `node` is returned, so it cannot be a bare predicate.
+    """
     span = scope.span(node)
     if isinstance(node, ast.UnaryOp):
         if is_formula(node.operand, scope):
             hint = f"implies({ast.unparse(node.operand)}, lambda: False)"
         else:
             hint = f"lambda: not {_predicate_call_text(node.operand, scope)}"
+            hint = f"always({hint})" if is_result else hint
         return BooleanOperatorOnFormula("not", hint, span=span)
     operator, connective = ("and", "all_of") if isinstance(node.op, ast.And) else ("or", "any_of")
     operands = ", ".join(_formula_operand_text(each, scope) for each in node.values)
@@ -79,32 +83,51 @@ def predicate_expected_error(node: ast.Attribute, scope: Scope) -> NotAFormula |
     return NotAFormula(text, problem, f"write `{hint}`", span=scope.span(node))
 
 
-def formula_expected_error(node: ast.expr, scope: Scope) -> NotAFormula:
+def formula_expected_error(node: ast.expr, scope: Scope, *, is_result: bool = False) -> NotAFormula:
     """Build the diagnostic for an expression that is neither a formula nor a predicate.
 
+    With `is_result`, `node` is returned, so it cannot be a bare predicate.
     Raises: `LoweringError` if the expression has an error of its own.
     """
     text, span = ast.unparse(node), scope.span(node)
     match node:
         case ast.GeneratorExp() | ast.ListComp() | ast.List() | ast.Tuple():
             problem = "is a collection, not a formula"
-            return NotAFormula(text, problem, f"write `all_of(*{text})`", span=span)
+            return NotAFormula(text, problem, _junction_hint("all_of", node), span=span)
         case ast.Call(
             func=function, args=[ast.GeneratorExp(elt=element) | ast.ListComp(elt=element)]
         ):
             for builtin, connective in _CONNECTIVE_BY_BUILTIN:
                 if lookup_qualified(function, scope) is builtin and is_formula(element, scope):
                     problem = "combines booleans, not temporal formulas"
-                    hint = f"write `{connective}(*{ast.unparse(node.args[0])})`"
+                    hint = _junction_hint(connective, node.args[0])
                     return NotAFormula(text, problem, hint, span=span)
         case _:
             pass
     dispatch.lower_expr(node, scope)
     hint = f"write `lambda: {text}`"
-    if isinstance(node, ast.Call) and not node.args and referenced_method(node.func, scope):
+    if is_result:
+        hint = f"write `always(lambda: {text})`, or use `eventually`"
+    elif isinstance(node, ast.Call) and not node.args and referenced_method(node.func, scope):
         hint = f"remove the call, as in `{ast.unparse(node.func)}`, or write `lambda: {text}`"
     problem = "is evaluated immediately, when there is no state yet"
     return NotAFormula(text, problem, hint, span=span)
+
+
+def _junction_hint(connective: str, formulas: ast.expr) -> str:
+    """Suggest `all_of` or `any_of`, without a lambda that captures a loop variable (MC242)."""
+    if isinstance(formulas, ast.GeneratorExp | ast.ListComp):
+        targets = [name for each in formulas.generators for name in _names(each.target)]
+        lambdas = (each for each in ast.walk(formulas.elt) if isinstance(each, ast.Lambda))
+        if any(name in targets for each in lambdas for name in _names(each)):
+            call = f"self.formula({', '.join(targets)})"
+            loops = "".join(map(ast.unparse, formulas.generators))
+            return f"write `{connective}(*({call}{loops}))`, with a method that returns the formula"
+    return f"write `{connective}(*{ast.unparse(formulas)})`"
+
+
+def _names(node: ast.expr) -> list[str]:
+    return [each.id for each in ast.walk(node) if isinstance(each, ast.Name)]
 
 
 def _formula_operand_text(node: ast.expr, scope: Scope) -> str:

@@ -109,7 +109,7 @@ def _lower_formula_block(
 
 
 def _reject_bare_predicate(node: ast.expr, scope: Scope) -> None:
-    """Reject a bare predicate as the result: no operator says when it must hold."""
+    """Reject a bare predicate or condition as the result: no operator says when it must hold."""
     if isinstance(node, ast.IfExp):
         _reject_bare_predicate(node.body, scope)
         _reject_bare_predicate(node.orelse, scope)
@@ -118,6 +118,10 @@ def _reject_bare_predicate(node: ast.expr, scope: Scope) -> None:
         text = ast.unparse(node)
         hint = f"write `always({text})`, or `all_of({text})` for the initial state only"
         raise LoweringError(NotAFormula(text, problem, hint, span=scope.span(node)))
+    elif isinstance(node, ast.UnaryOp) and isinstance(node.op, ast.Not):
+        raise LoweringError(boolean_operator_error(node, scope, is_result=True))
+    elif not isinstance(node, ast.BoolOp) and not is_formula(node, scope):
+        raise LoweringError(formula_expected_error(node, scope, is_result=True))
 
 
 def _statement_in_formula_error(statement: ast.stmt, scope: Scope) -> LoweringError:
@@ -204,7 +208,17 @@ def _lower_formula_operands(node: ast.Call, body: _FormulaContext, count: int) -
     usage = f"{ast.unparse(node.func)}({', '.join(['claim', 'claim'][:count])})"
     if node.keywords or len(node.args) != count:
         raise signature_error(node, body.scope, usage)
-    return [_lower_formula_expr(each, body) for each in node.args]
+    operands: list[Formula] = []
+    for each in node.args:
+        try:
+            operands.append(_lower_formula_expr(each, body))
+        except LoweringError as error:
+            if not isinstance(error.diagnostic, NotAFormula):
+                raise
+            body.scope.report(error.diagnostic)  # The other operand often lacks a `lambda` too.
+    if len(operands) < count:
+        raise LoweringError(None)
+    return operands
 
 
 def _lower_junction(node: ast.Call, quantifier: Quantifier, body: _FormulaContext) -> Formula:

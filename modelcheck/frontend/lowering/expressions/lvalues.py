@@ -240,9 +240,8 @@ def _key_and_item_types(base: Place, scope: Scope, node: ast.expr) -> tuple[Type
         case BagType(element=element):
             return element, INT
         case MapType():
-            raise LoweringError(
-                InvalidAssignmentTarget("changed: a Map is frozen", span=scope.span(node))
-            )
+            verb, hint = "changed: a Map is frozen", "declare it as a `dict`, which can be changed"
+            raise LoweringError(InvalidAssignmentTarget(verb, hint, span=scope.span(node)))
         case other:
             raise LoweringError(not_indexable_error(other, ast.unparse(node), scope.span(node)))
 

@@ -174,7 +174,7 @@ def unknown_field_diagnostic(node: ast.Attribute, instance: Instance, scope: Sco
     else:
         hint = spelling_hint(node.attr, sorted(instance.fields))
         if not hint.startswith("did you"):
-            hint = f"declare it in the class: `{node.attr}: Type`"
+            hint = f"declare it in the class, and initialise it: `{node.attr}: Type = ...`"
     return UnknownField(node.attr, cls.__name__, hint, span=scope.attribute_span(node))
 
 
@@ -189,7 +189,7 @@ def is_old_self(node: ast.expr, scope: Scope) -> bool:
     if len(node.args) != 1 or node.keywords or not scope.is_self(node.args[0]):
         raise LoweringError(InvalidOldArgument(_suggest_old_usage(node), span=span))
     if not scope.allows_old:
-        hint = "use it in a @step_invariant, a @cover or a @constraint, or in one of their helpers"
+        hint = "use it in a `@step_invariant`, `@cover` or `@constraint`, or in their helpers"
         if scope.function_kind in {FunctionKind.INIT, FunctionKind.STEP}:
             hint = "save the field in a local before assigning it: `before = ...`"
         raise LoweringError(OldOutsideStep(scope.function_kind.value, hint, span=span))

@@ -418,7 +418,7 @@ def _reject_iterator_equality(left: Expr, right: Expr) -> None:
             hint = "wrap both operands in `set(...)`"
             raise LoweringError(NonOverlappingComparison(*types, hint, span=left.span))
         if not isinstance(side, Keys | Items | Domain | Range):
-            hint = "wrap both operands in `sorted(...)` or `list(...)`"
+            hint = "wrap both operands in `Counter(...)`, or in `sorted(...)` if they can be sorted"
             raise LoweringError(
                 NonOverlappingComparison(
                     format_type(left.type), format_type(right.type), hint, span=left.span

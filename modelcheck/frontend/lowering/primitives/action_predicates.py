@@ -38,8 +38,8 @@ def lower_happened(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
         raise LoweringError(MisplacedActionPredicate("happened", location, hint, span=span))
     if not scope.allows_old:
         location = scope.function_kind.value
-        hint = "use it in a @step_invariant, a @cover, a @constraint, a @fair method, or a "
-        hint += "predicate of a @temporal claim, or in one of their helpers"
+        hint = "use it in a `@step_invariant`, `@cover`, `@constraint` or `@fair` method, in a "
+        hint += "predicate of a `@temporal` claim, or in their helpers"
         if scope.function_kind is FunctionKind.HELPER:
             location = f"a helper that `{scope.call_stack[0].rpartition('.')[2]}` calls"
         elif scope.function_kind in {FunctionKind.INIT, FunctionKind.STEP}:

@@ -69,7 +69,7 @@ def suggest_annotation(annotation: object) -> str:
     if isinstance(annotation, type) and issubclass(annotation, Enum):
         return _enum_hint(annotation)
     if isinstance(annotation, NewType):
-        return "use the underlying type instead of `NewType`"
+        return f"write `{annotation.__name__} = ...` with the underlying type, without `NewType`"
     if isinstance(annotation, type) and _is_dataclass_or_typeddict(
         cast("type[object]", annotation)
     ):

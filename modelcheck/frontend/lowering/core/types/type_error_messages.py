@@ -15,6 +15,7 @@ from modelcheck.frontend.errors.typing import (
 from modelcheck.frontend.lowering.core.types.mistakes import is_wrong_type
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.type_relations.bounds import erase_bounds
+from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.type_relations.overlap import may_compare_equal
 from modelcheck.ir.types import (
     NONE,
@@ -125,13 +126,13 @@ def operand_types_error(
     match [symbol, left, right]:
         case "+", SetType(), SetType():
             hint = "write `|` for the union of sets"
-        case "+" | "|" | "-", SetType(element=element), _ if element == right:
+        case "+" | "|" | "-", SetType(element=element), _ if is_assignable(right, element):
             hint = "put the element in braces: `{...}`"
         case _, SetType(), ListType() | IterableType():
             hint = "wrap the right operand in `set(...)`"
         case _, IterableType(), SetType():
             hint = "wrap the left operand in `set(...)`"
-        case "+", ListType(element=element), _ if element == right:
+        case "+", ListType(element=element), _ if is_assignable(right, element):
             hint = "put the element in brackets: `[...]`"
         case "-", ListType(), _:
             hint = "filter it: `[x for x in items if ...]`"
