@@ -13,7 +13,7 @@ import heapq
 import itertools
 from collections.abc import Callable, ItemsView, Iterable, Iterator, KeysView, ValuesView
 from types import BuiltinMethodType, GeneratorType, MethodType
-from typing import Final
+from typing import Final, TypeAlias
 
 from modelcheck.lang import Map
 from modelcheck.lang.order import Place, class_of, in_order, is_a
@@ -50,6 +50,13 @@ _ENDLESS: Final = (itertools.count, itertools.cycle, itertools.repeat)
 CONSUMER_NAMES: Final = frozenset(_METHODS).union(*_CONSUMERS.values())
 """The names of the functions and methods that `StepControl.callee` adapts."""
 
+Unpacking: TypeAlias = tuple[tuple[int, "Unpacking"], ...]
+"""The items of an assignment target that are unpacked in turn, by their index."""
+
+
+class SkippedError(BaseException):
+    """A search of a dict would have raised the cause in another insertion order."""
+
 
 class IterationLimit(BaseException):
     """A step ran out of iterations; a spec's `except Exception` does not catch this."""
@@ -64,6 +71,10 @@ class StepControl:
         self.is_reversed = False
         self.saw_set_order = False
         """Whether code that may depend on the order has iterated over a set."""
+        self.searched_dicts = 0
+        """The number of dicts that the running searches have iterated over."""
+        self.has_default_dicts = False
+        """Whether looking up a key may insert it."""
         self.keys: dict[int, Place] = {}
         """The sort keys of immutable objects by `id`; whoever adds one keeps the object alive."""
         self._adapters = {
@@ -111,6 +122,46 @@ class StepControl:
         if ordered is not iterable and is_a(iterable, set):
             return _while_unchanged(ordered, iterable)
         return ordered
+
+    def unpack(self, value: PyObject, unpacking: Unpacking) -> PyObject:
+        """Order the sets that an assignment target unpacks."""
+        items = [*self.in_order(value)]
+        for index, inner in unpacking:
+            if -len(items) <= index < len(items):
+                items[index] = self.unpack(items[index], inner)
+        return items
+
+    def unpack_each(self, iterable: PyObject, unpacking: Unpacking) -> PyObject:
+        """Order the sets that the target of a loop unpacks."""
+        if unpacking:
+            return map(self.unpack, iterable, itertools.repeat(unpacking))
+        return map(self.in_order, iterable)
+
+    def searched(self, iterable: PyObject) -> PyObject:
+        """Return an iterable of a search, counting it if it is a dict."""
+        if isinstance(iterable, _DICTS) and len(iterable) > 1:
+            self.searched_dicts += 1
+        return iterable
+
+    def search(self, start: int, items: Iterator[object], is_all: bool, looks_up: bool) -> bool:
+        """Return `all(items)` or `any(items)`; `start` is `searched_dicts` before the search.
+
+        The insertion order of a dict may be lost, so the items after the deciding one run too.
+        Raises: `SkippedError` if one of those raises.
+        """
+        try:
+            result = all(items) if is_all else any(items)
+            if self.searched_dicts > start and not (looks_up and self.has_default_dicts):
+                try:
+                    for _ in items:
+                        pass
+                except (MemoryError, RecursionError):
+                    raise
+                except Exception as error:
+                    raise SkippedError from error
+        finally:
+            self.searched_dicts = start
+        return result
 
     def callee(self, function: PyObject) -> PyObject:
         """Return `function`, adapted to see sets in order if it iterates over its arguments."""
@@ -163,6 +214,7 @@ class StepControl:
         return (each for each in iterator if self.tick())
 
 
+_DICTS: Final[PyObject] = (dict, type({}.keys()), type({}.values()), type({}.items()))
 _MAP_CLASSES: Final = frozenset({Map, KeysView, ItemsView, ValuesView})
 
 

@@ -41,6 +41,19 @@ class TypeHint:
             return obj in self.literals
         return self.admits_class_of(obj) or (self.cls in _COLLECTIONS and type(obj) in _COLLECTIONS)
 
+    def as_argument(self, obj: PyObject) -> PyObject:
+        """Return the named tuple that equals a plain tuple, if the hint has one; or else `obj`."""
+        if type(obj) is not tuple or self.admits_argument(obj):
+            return obj
+        for each in self.options or (self,):
+            names = getattr(each.cls, "_fields", None) if issubclass(each.cls, tuple) else None
+            if names is not None and len(names) == len(obj):
+                hints = [each.attributes.get(name) or TypeHint() for name in names]
+                items = [*map(TypeHint.as_argument, hints, obj)]
+                if all(map(TypeHint.admits_argument, hints, items)):
+                    return tuple.__new__(each.cls, items)
+        return obj
+
     def admits_class_of(self, obj: PyObject) -> bool:
         """Return whether `obj` is an instance, whatever its contents and bounds."""
         if self.options:
@@ -95,6 +108,10 @@ class Observations:
     is_reflective: bool
     """Whether an object is used as a whole, as in `vars(self)`, which may reveal any order."""
     compares_identities: bool
+    inspecting_classes: frozenset[str]
+    """The classes whose special methods use `vars` or `__dict__`, and "" if other code does."""
+    writes_frozen_objects: bool
+    has_default_dicts: bool
 
 
 @dataclass(frozen=True, eq=False)
@@ -111,6 +128,8 @@ class SpecDescription:
     """The globals of the user's modules."""
     sources: Mapping[str, SourceFile]
     """The user's source files, by the file name of their code objects."""
+    is_abstract: bool = False
+    """Whether its states come from a refinement mapping."""
     engine_cache: dict[type, PyObject] = field(default_factory=dict[type, PyObject], repr=False)
     """Keeps the engine's tables, so that all its users agree on the ids of values."""
 

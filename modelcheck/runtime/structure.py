@@ -126,10 +126,10 @@ def leaf_rank(obj: PyObject) -> int:
     return int.from_bytes(leaf_text(obj).encode(errors="backslashreplace"))
 
 
-def decompose(obj: PyObject) -> tuple[Shape, list[PyObject]]:
+def decompose(obj: PyObject, *, keeps_order: bool = False) -> tuple[Shape, list[PyObject]]:
     """Return the shape and the children of an object that is not a leaf.
 
-    A `Counter` loses its zero counts (decision 003).
+    A `Counter` loses its zero counts (decision 003).  Attributes are sorted unless `keeps_order`.
     Raises: `UnsupportedObject`.
     """
     cls = class_of(obj)
@@ -144,7 +144,7 @@ def decompose(obj: PyObject) -> tuple[Shape, list[PyObject]]:
         attributes = attributes | _slot_values(obj, slots)
     if base is defaultdict:
         attributes = attributes | {"default_factory": obj.default_factory}
-    shape = _shape(cls, tuple(attributes), detail)
+    shape = (_exact_shape if keeps_order else _shape)(cls, tuple(attributes), detail)
     children += map(attributes.__getitem__, shape.names)
     return shape, children
 
@@ -313,6 +313,9 @@ def _shape(cls: type[PyObject], names: tuple[str, ...], detail: Hashable) -> Sha
     others = sorted(set(names).difference(declared, ["__orig_class__"]))
     if _is_frozen_dataclass(cls):  # a cached value follows from the fields
         others = [each for each in others if not is_a(getattr(cls, each, None), cached_property)]
-    if (*declared, *others) != names:
-        return _shape(cls, (*declared, *others), detail)
+    return _exact_shape(cls, (*declared, *others), detail)
+
+
+@lru_cache(maxsize=None)  # noqa: UP033
+def _exact_shape(cls: type[PyObject], names: tuple[str, ...], detail: Hashable) -> Shape:
     return Shape(cls, _class_layout(cls)[0] or object, names, detail)

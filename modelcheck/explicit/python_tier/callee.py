@@ -8,6 +8,7 @@ from typing import Final, TypeAlias
 from modelcheck.explicit.cpython.value_conversion import to_value
 from modelcheck.explicit.python_tier.choices import Offer, Options
 from modelcheck.explicit.python_tier.heap import Node
+from modelcheck.explicit.python_tier.monitor import CHECKER_EXCEPTIONS
 from modelcheck.explicit.python_tier.read_cache import ReadCache
 from modelcheck.ir.values import format_value
 from modelcheck.lang import Disabled
@@ -34,7 +35,7 @@ class Binding:
         objects: tuple[PyObject, ...],
         *,
         is_reusable: bool,
-        error: Exception | None = None,
+        error: BaseException | None = None,
     ) -> None:
         self.labels, self.objects, self.is_reusable = labels, objects, is_reusable
         self.error = error
@@ -91,9 +92,9 @@ class Callee:
             return binding.extended(self._offer(position, instance, binding.objects))
         except Disabled:
             return []
-        except (MemoryError, RecursionError):
+        except CHECKER_EXCEPTIONS:
             raise
-        except Exception as error:  # noqa: BLE001  # user code may raise anything
+        except BaseException as error:  # noqa: BLE001  # user code may raise anything
             return [Binding(binding.labels, (), is_reusable=False, error=error)]
 
     def arguments(self, instance: PyObject, labels: tuple[PyObject, ...]) -> tuple[PyObject, ...]:

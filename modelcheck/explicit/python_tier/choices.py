@@ -73,6 +73,9 @@ class Options:
         cached = self._cache.get(key)
         if cached is not None:
             return cached
+        if hint is not None:
+            objects = [*map(hint.as_argument, objects)]
+            nodes = [heap.freeze(each, 0) for each in objects]
         distinct = {
             node if node in heap.immutable else -id(obj): (node, heap.immutable.get(node, obj))
             for node, obj in zip(nodes, objects, strict=True)

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial, wraps
 from types import CoroutineType
-from typing import NoReturn
+from typing import Final, NoReturn
 
-from modelcheck.explicit.cpython.choice_enumeration import OutOfBounds
+from modelcheck.explicit.cpython.choice_enumeration import InternedState, OutOfBounds
 from modelcheck.explicit.cpython.claims import BoundClaim, ClaimOutcome
+from modelcheck.explicit.cpython.error_messages import format_exception
 from modelcheck.explicit.cpython.state_proxies import STATE_ATTRIBUTE
 from modelcheck.explicit.python_tier.callee import Callee
 from modelcheck.explicit.python_tier.errors import (
@@ -22,18 +23,24 @@ from modelcheck.explicit.python_tier.errors import (
 )
 from modelcheck.explicit.python_tier.heap import ABSENT, Heap, Node
 from modelcheck.explicit.python_tier.instances import StateWasRead, Unfreezable
-from modelcheck.explicit.python_tier.monitor import LIMIT_EXCEPTIONS
+from modelcheck.explicit.python_tier.monitor import (
+    CHECKER_EXCEPTIONS,
+    REJECTING_EXCEPTIONS,
+)
 from modelcheck.explicit.python_tier.read_cache import ReadCache
 from modelcheck.explicit.python_tier.steps import SAMPLE_PERIOD, THOROUGH_RUNS, StepRunner
+from modelcheck.host.watchdog import LimitExceeded
 from modelcheck.ir.module import Claim
 from modelcheck.lang import Disabled
 from modelcheck.lang.formulas import Formula
-from modelcheck.lang.intrinsics import current_run
+from modelcheck.lang.intrinsics import Failure, current_run
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.runtime.description import MethodDescription
 from modelcheck.runtime.limits import MAX_ITERATIONS
 from modelcheck.runtime.structure import PyObject, attributes_of
 from modelcheck.source.diagnostic import SpecError
+
+_RAISED: Final = object()
 
 
 class ClaimGuard:
@@ -60,14 +67,19 @@ class ClaimGuard:
                 self._check_purity(view, evaluate)
                 self._check_globals(evaluate)
                 is_sampled = self._count <= THOROUGH_RUNS or self._count % SAMPLE_PERIOD == 0
-                if is_sampled and _verdict(self._again(view, evaluate)) != _verdict(result):
-                    raise SpecError(Nondeterminism(method.name, span=method.span))
-                if depends_on_order:
-                    self._check_reverse_order(view, evaluate, result)
-        except LIMIT_EXCEPTIONS as error:
-            raise runner.locator.endless_step(error, method.name, method.span) from None
+                if is_sampled:
+                    self._check_determinism(view, evaluate, result)
+                mirrors = self._mirrors(view) if runner.instances.has_mirrors else ()
+                if depends_on_order or mirrors:
+                    self._check_reverse_order(view, evaluate, result, mirrors)
+        except REJECTING_EXCEPTIONS as error:
+            raise runner.locator.rejection(error, method.name, method.span) from None
         except Unfreezable as error:
             raise SpecError(UnsupportedValue(method.name, *error.args, span=method.span)) from None
+        except (Exception, *CHECKER_EXCEPTIONS):
+            raise
+        except BaseException as error:  # noqa: BLE001  # the callers catch only `Exception`
+            raise Failure(format_exception(error)).with_traceback(error.__traceback__) from None
         finally:
             runner.output.is_muted = control.is_reversed = False
         return result
@@ -118,6 +130,12 @@ class ClaimGuard:
         self._check_purity(view, evaluate)
         return result
 
+    def _check_determinism(
+        self, view: PyObject, evaluate: Callable[[], PyObject], result: PyObject
+    ) -> None:
+        if _verdict(self._again(view, evaluate)) != _verdict(result):
+            raise SpecError(Nondeterminism(self._method.name, span=self._method.span))
+
     def _check_globals(self, evaluate: Callable[[], PyObject]) -> None:
         snapshot, method = self._instances.globals, self._method
         if what := snapshot.changed():
@@ -126,28 +144,42 @@ class ClaimGuard:
             snapshot.restore()
             raise SpecError(GlobalMutation(method.name, f"`{what}`", span=span or method.span))
 
+    def _mirrors(self, view: PyObject) -> list[tuple[PyObject, InternedState]]:
+        split = self._instances.split_mirror
+        return [(e, mirror) for e in self._views(view) if (mirror := split(e.modelcheck_state)[1])]
+
     def _check_reverse_order(
-        self, view: PyObject, evaluate: Callable[[], PyObject], result: PyObject
+        self,
+        view: PyObject,
+        evaluate: Callable[[], PyObject],
+        result: PyObject,
+        mirrors: Sequence[tuple[PyObject, InternedState]],
     ) -> None:
-        control = self._control
-        control.is_reversed = True
+        """Evaluate with sets in reverse order, and each view over its mirror if it has one."""
+        control, verdict = self._control, _verdict(result)
+        control.is_reversed, control.fuel = True, MAX_ITERATIONS
+        for each, mirror in mirrors:
+            self._instances.reset(each, mirror)
         try:
-            verdicts = _verdict(result), _verdict(self._again(view, evaluate))
-        except (MemoryError, SpecError):
+            is_same = _verdict(evaluate() if mirrors else self._again(view, evaluate)) == verdict
+        except CHECKER_EXCEPTIONS:
             raise
-        except Exception:  # noqa: BLE001  # errors may depend on the order (decision 014)
-            return
-        if None not in verdicts and verdicts[0] != verdicts[1]:
+        except BaseException:  # noqa: BLE001  # user code may raise anything
+            is_same = False
+        for each, _ in mirrors:
+            self._instances.reset(each)
+        # An error in canonical order is reported as an evaluation error.
+        if not is_same and verdict is not _RAISED:
             control.is_reversed = control.saw_set_order = False
             span = self._runner.locator.first_line(evaluate, lambda: control.saw_set_order)
             raise SpecError(SetOrderDependence(self._method.name, span=span or self._method.span))
 
 
 def _verdict(result: PyObject) -> object:
-    """Return what two evaluations must agree on, or `None` if one of the bindings raised."""
+    """Return what two evaluations must agree on."""
     if not is_a(result, list):
         return result
-    return None if any(each.raised for each in result) else [each.arguments for each in result]
+    return _RAISED if any(each.raised for each in result) else [each.arguments for each in result]
 
 
 def _without_defaults(heap: Heap, node: Node) -> object:
@@ -204,9 +236,9 @@ class GenericClaim(BoundClaim):
                     arguments = callee.arguments(view, labels)
                 if _truth(callee.function(owner, *arguments)) is truth:
                     return [*outcomes, ClaimOutcome(labels)]
-            except (MemoryError, RecursionError, SpecError):
+            except CHECKER_EXCEPTIONS:
                 raise
-            except (Exception, SystemExit) as error:  # noqa: BLE001  # all are evaluation errors
+            except BaseException as error:  # noqa: BLE001  # all are evaluation errors
                 if not outcomes and not (labels and isinstance(error, Disabled)):
                     text = self._runner.locator.describe(error, callee.method.span.path)
                     outcomes.append(ClaimOutcome(labels, f"{self.name} raises {text}"))
@@ -229,12 +261,15 @@ def guarded_predicate(runner: StepRunner, method: MethodDescription) -> Callable
     """Return a `@fair` method as a function of the spec's instance and the labels of a binding."""
     callee, guard = Callee(method, 0, runner.options), ClaimGuard(runner, method)
 
-    @wraps(method.function)
-    def predicate(view: PyObject, *labels: PyObject) -> bool:
+    def evaluate(view: PyObject, labels: tuple[PyObject, ...]) -> bool:
         try:
-            return guard.run(view, lambda: _truth(_call(callee, view, labels)))
+            return _truth(_call(callee, view, labels))
         except Disabled:
             return False
+
+    @wraps(method.function)
+    def predicate(view: PyObject, *labels: PyObject) -> bool:
+        return guard.run(view, partial(evaluate, view, labels))
 
     return predicate
 
@@ -284,8 +319,8 @@ def guarded_formula(runner: StepRunner, method: MethodDescription) -> Callable[.
 
     def reject(error: BaseException) -> NoReturn:
         span = runner.locator.raised_at(error) or method.span
-        if isinstance(error, LIMIT_EXCEPTIONS):
-            raise runner.locator.endless_step(error, method.name, span) from None
+        if isinstance(error, REJECTING_EXCEPTIONS):
+            raise runner.locator.rejection(error, method.name, span) from None
         if isinstance(error, StateWasRead):
             raise SpecError(StateDependentFormula(method.name, span=span)) from None
         problem = f"building the formula raises {runner.locator.describe(error, span.path)}"
@@ -297,7 +332,9 @@ def guarded_formula(runner: StepRunner, method: MethodDescription) -> Callable[.
         if labels not in checked:
             try:
                 build(runner.instances.stateless_instance(), labels)
-            except (Exception, StateWasRead, *LIMIT_EXCEPTIONS) as error:  # noqa: BLE001
+            except (KeyboardInterrupt, LimitExceeded):
+                raise
+            except BaseException as error:  # noqa: BLE001  # user code may raise anything
                 reject(error)
             checked.add(labels)
         return with_guards(build(view, labels), view)

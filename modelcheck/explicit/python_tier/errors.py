@@ -102,6 +102,19 @@ class StateDependentFormula(Diagnostic):
     claim: str
 
 
+class DictOrderDependence(Diagnostic):
+    """A search of a dict raises or not, depending on the insertion order."""
+
+    code: ClassVar[str] = "MC409"
+    message_template: ClassVar[str] = "depending on the order of a dict, `{step}` raises {error}"
+    help_template: ClassVar[str] = (
+        "handle every key, or iterate over `list(...)` to make the order part of the state"
+    )
+
+    step: str
+    error: str
+
+
 RUN_TIME_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     SharedMutation,
     GlobalMutation,
@@ -111,4 +124,5 @@ RUN_TIME_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     EndlessStep,
     UnsupportedValue,
     StateDependentFormula,
+    DictOrderDependence,
 )

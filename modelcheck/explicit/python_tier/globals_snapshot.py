@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections import UserDict, UserList, deque
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from enum import Enum
 from types import CellType, FunctionType, MappingProxyType, SimpleNamespace
 
 from modelcheck.lang import Map
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.lang.sorts import Sort
+from modelcheck.runtime.description import SpecDescription
 from modelcheck.runtime.structure import PyObject, UnsupportedObject, attributes_of, decompose
 
 
@@ -19,7 +20,9 @@ class GlobalsSnapshot:
     Objects of libraries, such as loggers and caches, are not followed.
     """
 
-    def __init__(self, namespaces: Iterable[Mapping[str, object]]) -> None:
+    def __init__(self, description: SpecDescription) -> None:
+        namespaces = description.namespaces
+        self._watches_frozen_objects = description.observations.writes_frozen_objects
         self.constants: dict[int, tuple[PyObject, str]] = {}
         """The containers and instances by `id`, each with an expression that names it."""
         self._modules = {each.get("__name__") for each in namespaces}
@@ -84,7 +87,7 @@ class GlobalsSnapshot:
         except UnsupportedObject:
             return
         self.constants[id(obj)] = obj, name
-        if not shape.is_frozen:
+        if self._watches_frozen_objects or not shape.is_frozen:
             self._records.append((obj, name, children))
         names = [f"{name}.{each}" for each in shape.names]
         yield from zip(children, [name] * (len(children) - len(names)) + names, strict=True)
@@ -130,6 +133,11 @@ class GlobalsSnapshot:
             else:
                 live.clear()
                 (live.update if is_a(live, (dict, set)) else live.extend)(copy)
+        for obj, _, children in self._records:
+            shape, current = decompose(obj)
+            if shape.base is object and current != children and len(current) == len(children):
+                for name, value in zip(shape.names, children, strict=True):
+                    object.__setattr__(obj, name, value)
         self._records = [(obj, name, decompose(obj)[1]) for obj, name, _ in self._records]
 
 

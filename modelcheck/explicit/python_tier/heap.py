@@ -6,7 +6,7 @@ says which dicts keep their insertion order; the others, and all sets, are put i
 
 from __future__ import annotations
 
-from collections import Counter, deque
+from collections import Counter, OrderedDict, deque
 from collections.abc import Callable, Hashable, Sequence, Sized
 from enum import Enum
 from functools import partial
@@ -48,6 +48,8 @@ class Heap:
         self._control = description.control
         self._order_mask = description.order_mask
         self._compares_identities = description.observations.compares_identities
+        self._writes_frozen_objects = description.observations.writes_frozen_objects
+        self._keeps_attribute_order = bool(description.observations.inspecting_classes)
         self._owner_paths = owner_paths
         self.root: PyObject = None
         """The spec instance that is being frozen or thawed; its objects may refer back to it."""
@@ -65,6 +67,7 @@ class Heap:
         self._attribute_masks: dict[Shape, list[int]] = {}
         self._compound_classes: set[object] = set()
         self._keys: dict[Node, Place] = {}
+        self._unordered: dict[Node, Hashable] = {}
         self._values: dict[Node, Value] = {ABSENT: None}
 
     def pin(self, obj: PyObject, name: str) -> None:
@@ -112,7 +115,7 @@ class Heap:
             return self._by_content[key]
         if is_a(obj, (Spec, Component)) and (owner := self._owner_node(obj)):
             return owner
-        shape, children = decompose(obj)
+        shape, children = self.decompose(obj)
         if shape.base is not FunctionType:
             self._compound_classes.add(shape.cls)
         if not self.is_value(shape, children):
@@ -126,8 +129,14 @@ class Heap:
             node = self._by_content[key] = self._intern(shape, nodes, mask)
         return node
 
+    def decompose(self, obj: PyObject) -> tuple[Shape, list[PyObject]]:
+        """Return the shape and children of an object as the heap stores them."""
+        return decompose(obj, keeps_order=self._keeps_attribute_order)
+
     def is_value(self, shape: Shape, children: Sized) -> bool:
         """Return whether the spec cannot tell an object from a shallow copy of it."""
+        if shape.base is object and self._writes_frozen_objects:
+            return False
         is_record = shape.base in {tuple, object} and len(children) > 0
         return shape.is_frozen and not (is_record and self._compares_identities)
 
@@ -221,6 +230,19 @@ class Heap:
         """Return the key of a node in the canonical order."""
         return self._keys[node]
 
+    def unordered(self, node: Node) -> Hashable:
+        """Return a key that is equal for nodes that differ only in the order of dicts."""
+        if node not in self.parts:
+            return node
+        if node not in self._unordered:
+            shape, children = self.parts[node]
+            keys, count = [*map(self.unordered, children)], len(children) - len(shape.names)
+            if shape.is_mapping and shape.base is not OrderedDict:
+                pairs = zip(keys[: count // 2], keys[count // 2 : count], strict=True)
+                keys[:count] = [frozenset(pairs)]
+            self._unordered[node] = shape, *keys
+        return self._unordered[node]
+
     def value(self, node: Node) -> Value:
         """Return a node as a value of a trace, which omits container classes and dict order."""
         if node not in self._values:
@@ -278,7 +300,7 @@ def _collection_value(shape: Shape, values: tuple[Value, ...]) -> Value:
         return make_tuple_value(values) if shape.cls is tuple else values
     half = len(values) // 2
     pairs = [*zip(values[:half], values[half:], strict=True)]
-    if shape.base.__name__ == "OrderedDict" or len(dict(pairs)) < half:
+    if shape.base is OrderedDict or len(dict(pairs)) < half:
         return tuple(map(make_tuple_value, pairs))
     counts = [(key, n) for key, n in pairs if type(n) is int]
     return BagValue(counts) if shape.base is Counter and len(counts) == half else MapValue(pairs)

@@ -1,7 +1,7 @@
 """Convert between states and instances of a spec class on the Python tier.
 
-A state has a heap node for each field, then for each hidden attribute.  If objects are shared, the
-id of the sharing pattern follows.
+A state has a heap node for each field, then for each hidden attribute.  If objects are shared or
+the state has a mirror (see `reversal.py`), one id for the sharing pattern and the mirror follows.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Iterator
 from copy import deepcopy
-from typing import Final, NoReturn
+from typing import Final, NoReturn, TypeAlias
 
 from modelcheck.explicit.cpython.choice_enumeration import (
     InstanceFactory,
@@ -48,6 +48,8 @@ from modelcheck.semantics.trace import State
 
 _ROOT_ATTRIBUTE: Final = "modelcheck_root"
 _MAX_READS: Final = 1 << 16
+
+_Suffix: TypeAlias = tuple[Pattern, InternedState | None]
 
 
 class Unfreezable(BaseException):
@@ -92,6 +94,12 @@ class _Layout:
             bounded = hint if hint is not None and has_bounds(hint, set()) else None
             mask = spec.order_mask(description.cls, name)
             self.slots[name] = _Slot(prefix + name, name, mask, bounded, hint is None)
+        names = {"", *(each.__name__ for each in description.cls.__mro__)}
+        is_inspected = not names.isdisjoint(spec.observations.inspecting_classes)
+        self.order = (
+            _Slot(f"{prefix}__dict__", "", 0, None, is_hidden=True) if is_inspected else None
+        )
+        """Holds the names in `vars(self)`, if the spec may read them."""
         self.components = {n: _Layout(each, spec) for n, each in description.components.items()}
         self.lazy: PyObject = None
         """Thaws each attribute on first access, so `__dict__` holds all that may have changed."""
@@ -110,6 +118,7 @@ class GenericInstances(InstanceFactory):
         self._root = _Layout(description.root, description)
         self._layouts = [*self._root.descendants()]
         slots = [slot for layout in self._layouts for slot in layout.slots.values()]
+        slots += [each.order for each in self._layouts if each.order is not None]
         self._slots = sorted(slots, key=lambda slot: slot.is_hidden)
         self._visible = [each for each in self._slots if not each.is_hidden]
         self._bounded = [each for each in self._slots if each.hint is not None]
@@ -117,7 +126,7 @@ class GenericInstances(InstanceFactory):
             slot.index = index
         self.size = len(self._slots)
         self.heap = Heap(description, [each.description.path for each in self._layouts])
-        self.globals = GlobalsSnapshot(description.namespaces)
+        self.globals = GlobalsSnapshot(description)
         for obj, name in self.globals.constants.values():
             if class_of(obj).__eq__ is object.__eq__ and leaf_key(obj) is None:
                 self.heap.pin(obj, name)
@@ -129,8 +138,9 @@ class GenericInstances(InstanceFactory):
         self.writes: list[tuple[int, Node]] = []
         """The fields that the last lazy instance to be frozen may have changed."""
         self._valid_parts: set[tuple[int, int]] = set()
-        self._patterns: dict[Pattern, int] = {}
-        self._pattern_list: list[Pattern] = []
+        self.has_mirrors = False
+        self._suffix_ids: dict[_Suffix, int] = {}
+        self._suffixes: list[_Suffix] = []
         for layout in self._layouts:
             self._make_classes(layout)
 
@@ -183,10 +193,12 @@ class GenericInstances(InstanceFactory):
             )
         return owners[self._root], self.reset(owners[self._root])
 
-    def reset(self, instance: PyObject) -> list[tuple[Alias, PyObject]]:
-        """Restore an instance's fields from its state; return the object of each alias."""
-        state = instance.modelcheck_state
-        pattern = self._pattern_list[state[-1]] if len(state) > self.size else Pattern()
+    def reset(
+        self, instance: PyObject, state: InternedState | None = None
+    ) -> list[tuple[Alias, PyObject]]:
+        """Restore an instance's fields from a state, or its own; return each alias's object."""
+        state = state or instance.modelcheck_state
+        pattern = self._pattern_of(state)
         thawer = SharedThawer(self.heap, state, pattern, self.globals.constants)
         self.heap.root = instance
         pending = [(self._root, instance)]
@@ -198,6 +210,10 @@ class GenericInstances(InstanceFactory):
             for name, slot in layout.slots.items() if type(owner) is layout.eager else ():
                 if state[slot.index] != ABSENT:
                     _set_attribute(owner, name, thawer.thaw((slot.index,)))
+            if layout.order is not None and state[layout.order.index] != ABSENT:
+                ordered = {n: attributes[n] for n in thawer.thaw((layout.order.index,))}
+                attributes.clear()
+                attributes.update(ordered)
         return [(each, thawer.thaw(each.place)) for each in pattern]
 
     def blank_instance(self) -> PyObject:
@@ -235,7 +251,7 @@ class GenericInstances(InstanceFactory):
             if nodes[slot.index] not in slot.within_bounds:
                 self._check_bounds(slot, nodes[slot.index])
         if is_shared:
-            nodes.append(self._pattern_id(self._find_pattern(instance, nodes)))
+            nodes.append(self._suffix_id(self._find_pattern(instance, nodes)))
         return tuple(nodes)
 
     def state_after_init(self, instance: PyObject) -> InternedState:
@@ -287,6 +303,9 @@ class GenericInstances(InstanceFactory):
                 raise OutOfBounds(message)
             nodes[slot.index] = ABSENT if value is self else freeze(value, slot.mask)
             self.writes.append((slot.index, nodes[slot.index]))
+        if layout.order is not None:
+            names = tuple(each for each in attributes_of(obj) if each != "__orig_class__")
+            nodes[layout.order.index] = freeze(names, 0)
         for name, component in layout.components.items():
             if name not in attributes_of(obj):
                 message = f"{component.description.path} is not set"
@@ -339,21 +358,24 @@ class GenericInstances(InstanceFactory):
             problem = f"`{first}` and `{second}` share a dict whose order matters"
             raise Unfreezable(problem, "store a copy: `d.copy()`") from None
 
-    def _pattern_id(self, pattern: Pattern) -> int:
-        if pattern not in self._patterns:
-            self._pattern_list.append(pattern)
-            self._patterns[pattern] = len(self._pattern_list) - 1
-        return self._patterns[pattern]
+    def _suffix_id(self, pattern: Pattern, mirror: InternedState | None = None) -> int:
+        if (pattern, mirror) not in self._suffix_ids:
+            self._suffixes.append((pattern, mirror))
+            self._suffix_ids[pattern, mirror] = len(self._suffixes) - 1
+        return self._suffix_ids[pattern, mirror]
+
+    def _pattern_of(self, state: InternedState) -> Pattern:
+        return self._suffixes[state[-1]][0] if len(state) > self.size else ()
 
     def split(self, state: InternedState) -> tuple[InternedState, bool]:
         """Drop the sharing that the spec cannot observe; also return whether there is any."""
         if len(state) == self.size:
             return state, False
-        pattern = self._pattern_list[state[-1]]
+        pattern = self._pattern_of(state)
         observable = tuple(e for e in pattern if e.has_identity or self._compares_identities)
         if not observable:
             return state[:-1], True
-        return (*state[:-1], self._pattern_id(observable)), observable != pattern
+        return (*state[:-1], self._suffix_id(observable)), observable != pattern
 
     def describe_place(self, state: InternedState, place: Path | int) -> str:
         """Return the expression for a place of the state, or for a constant."""
@@ -363,6 +385,23 @@ class GenericInstances(InstanceFactory):
 
     def field_name(self, index: int) -> str:
         return self._slots[index].name
+
+    # Mirrors
+
+    def with_mirror(self, state: InternedState, mirror: InternedState) -> InternedState:
+        self.has_mirrors = True
+        return (*state[: self.size], self._suffix_id(self._pattern_of(state), mirror))
+
+    def split_mirror(self, state: InternedState) -> tuple[InternedState, InternedState | None]:
+        """Return the state without its mirror, and the mirror if there is one."""
+        if len(state) == self.size:
+            return state, None
+        pattern, mirror = self._suffixes[state[-1]]
+        return (*state[:-1], self._suffix_id(pattern)) if pattern else state[:-1], mirror
+
+    def unordered(self, state: InternedState) -> object:
+        """Return a key that is equal for states that differ only in dict order and sharing."""
+        return tuple(map(self.heap.unordered, state[: self.size]))
 
     # Values
 

@@ -5,21 +5,25 @@ from __future__ import annotations
 import io
 import sys
 from collections.abc import Callable, Mapping
-from contextlib import suppress
 from types import FrameType
 from typing import Final, TextIO
 
 from modelcheck.explicit.cpython.error_messages import format_exception
 from modelcheck.explicit.python_tier.choices import MAX_CHOICES, ChoiceLimit
-from modelcheck.explicit.python_tier.errors import EndlessStep
+from modelcheck.explicit.python_tier.errors import DictOrderDependence, EndlessStep
+from modelcheck.explicit.python_tier.instances import StateWasRead, Unfreezable
+from modelcheck.host.watchdog import LimitExceeded
 from modelcheck.lang.order import is_a
-from modelcheck.runtime.control import IterationLimit
+from modelcheck.runtime.control import IterationLimit, SkippedError
 from modelcheck.runtime.limits import MAX_ITERATIONS
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.span import SourceFile, Span
 
-LIMIT_EXCEPTIONS: Final = (IterationLimit, ChoiceLimit, RecursionError)
+REJECTING_EXCEPTIONS: Final = (IterationLimit, ChoiceLimit, RecursionError, SkippedError)
+STOPPING_EXCEPTIONS: Final = (KeyboardInterrupt, LimitExceeded, MemoryError, SpecError)
+CHECKER_EXCEPTIONS: Final = (*REJECTING_EXCEPTIONS, *STOPPING_EXCEPTIONS, StateWasRead, Unfreezable)
+"""Every other exception from spec code is an evaluation error."""
 
 _MAX_OUTPUT_LINES: Final = 20
 
@@ -83,8 +87,11 @@ class Locator:
             text = f"KeyError: there is no key {error.args[0]!r}"
         return f"{text} (line {span.line})" if span else text
 
-    def endless_step(self, error: BaseException, step: str, default: Span) -> SpecError:
-        """Return the rejection for one of `LIMIT_EXCEPTIONS`."""
+    def rejection(self, error: BaseException, step: str, default: Span) -> SpecError:
+        """Return the rejection for one of `REJECTING_EXCEPTIONS`."""
+        if isinstance(error, SkippedError) and (cause := error.__cause__) is not None:
+            span = self.raised_at(cause) or default
+            return SpecError(DictOrderDependence(step, format_exception(cause), span=span))
         limit = f"{MAX_ITERATIONS:,} loop iterations"
         if isinstance(error, ChoiceLimit):
             limit = f"{MAX_CHOICES} choices"
@@ -115,8 +122,11 @@ class Locator:
         previous = sys.gettrace()
         sys.settrace(trace)
         try:
-            with suppress(Exception, *LIMIT_EXCEPTIONS):
-                run()
+            run()
+        except (KeyboardInterrupt, LimitExceeded):
+            raise
+        except BaseException:  # noqa: BLE001, S110  # only the line is of interest
+            pass
         finally:
             sys.settrace(previous)
         return found[0] if found else None

@@ -12,7 +12,7 @@ from typing import TypeAlias
 
 from modelcheck.explicit.python_tier.heap import Heap, Node
 from modelcheck.ir.values import format_value
-from modelcheck.runtime.structure import PyObject, compose, decompose
+from modelcheck.runtime.structure import PyObject, compose
 
 Path: TypeAlias = tuple[int, ...]
 """A field's index, and then a child's index in each node."""
@@ -53,7 +53,7 @@ def find_pattern(
                 origin = id(obj) if id(obj) in constants else target
                 aliases.append(Alias(place, origin, node in heap.with_identity))
                 return
-        shape, children = decompose(obj)
+        shape, children = heap.decompose(obj)
         masks = heap.child_masks(shape, len(children), mask)
         nodes = [*map(heap.freeze, children, masks)]
         for index, n in enumerate(heap.child_order(shape, nodes, mask)):

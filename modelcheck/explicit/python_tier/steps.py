@@ -27,7 +27,13 @@ from modelcheck.explicit.python_tier.errors import (
 )
 from modelcheck.explicit.python_tier.heap import ABSENT
 from modelcheck.explicit.python_tier.instances import GenericInstances, Unfreezable
-from modelcheck.explicit.python_tier.monitor import LIMIT_EXCEPTIONS, Locator, OutputLimiter
+from modelcheck.explicit.python_tier.monitor import (
+    REJECTING_EXCEPTIONS,
+    STOPPING_EXCEPTIONS,
+    Locator,
+    OutputLimiter,
+)
+from modelcheck.explicit.python_tier.reversal import order_dependent, with_mirrors
 from modelcheck.lang import Disabled
 from modelcheck.lang.intrinsics import current_run
 from modelcheck.runtime.control import IterationLimit
@@ -51,6 +57,10 @@ class StepRunner:
         self.locator = Locator(description.sources)
         self.output = OutputLimiter()
         self.control = description.control
+        self.control.has_default_dicts = description.observations.has_default_dicts
+        self._keeps_mirrors = not description.is_abstract
+        self._needs_mirrors = False
+        """Whether reverse set order gives a successor of this state other orders of dicts."""
         self._chooser = StepChooser(self.options)
         self._init = Callee(description.init, INIT_ACTION, self.options)
         self._actions = [Callee(e, n, self.options) for n, e in enumerate(description.actions)]
@@ -78,11 +88,30 @@ class StepRunner:
         token, control.is_reversed = current_run.set(self._chooser), False
         try:
             with self.output:
-                self._last = state, self._checked_transitions(state, is_replay=is_replay)
+                self._last = state, self._mirrored_transitions(state, is_replay=is_replay)
         finally:
             current_run.reset(token)
             control.is_reversed, control.saw_set_order, control.fuel, output.is_muted = saved
         return self._last[1]
+
+    def _mirrored_transitions(
+        self, state: InternedState | None, *, is_replay: bool
+    ) -> list[Transition]:
+        instances, self._needs_mirrors = self.instances, False
+        state, mirror = (None, None) if state is None else instances.split_mirror(state)
+        forward = self._checked_transitions(state, is_replay=is_replay)
+        if mirror is None and not (self._needs_mirrors and self._keeps_mirrors):
+            return forward
+        self.control.is_reversed = True
+        backward = self._expand(mirror or state)
+        if (differing := order_dependent(instances, forward, backward)) is not None:
+            callee = self._callee(differing[0])
+            step = callee.describe(differing[1])
+            raise SpecError(SetOrderDependence(step, span=callee.method.span))
+        return with_mirrors(instances, forward, backward)
+
+    def _callee(self, index: int) -> Callee:
+        return self._init if index == INIT_ACTION else self._actions[index]
 
     def _checked_transitions(
         self, state: InternedState | None, *, is_replay: bool
@@ -145,12 +174,12 @@ class StepRunner:
         name, span = callee.method.name, callee.method.span
         try:
             return callee.bindings(self.instances.instance_over(state))
-        except LIMIT_EXCEPTIONS as error:
-            raise self.locator.endless_step(error, name, span) from None
+        except REJECTING_EXCEPTIONS as error:
+            raise self.locator.rejection(error, name, span) from None
         except Unfreezable as error:
             raise SpecError(UnsupportedValue(name, *error.args, span=span)) from None
 
-    def domain_error(self, callee: Callee, error: Exception) -> SpecError:
+    def domain_error(self, callee: Callee, error: BaseException) -> SpecError:
         """Return the rejection for a constant domain that cannot be listed."""
         method = callee.method
         problem = f"a parameter's domain raises {self.locator.describe(error, method.span.path)}"
@@ -164,7 +193,7 @@ class StepRunner:
             control.saw_set_order = False
             start = len(transitions)
             self._run_choices(callee, binding, state, transitions)
-            if control.saw_set_order:
+            if control.saw_set_order and not control.is_reversed:
                 self._check_reverse_order(callee, binding, state, transitions[start:])
         return transitions
 
@@ -193,7 +222,7 @@ class StepRunner:
                 self._effects = None
                 if control.saw_set_order:
                     self._check_reverse_order(callee, binding, state, transitions[start:])
-                if len(effects) == len(transitions) - start:
+                if len(effects) == len(transitions) - start and not self._needs_mirrors:
                     binding.effects.put(state, reads, effects)
         return transitions
 
@@ -247,16 +276,16 @@ class StepRunner:
             after = instances.state_after_action(state or self._blank, instance)
         except Disabled:
             return None
-        except (MemoryError, SpecError):
+        except STOPPING_EXCEPTIONS:
             raise
         except OutOfBounds as error:
             return StepError(str(error), instances.unchecked_values(instance))
-        except LIMIT_EXCEPTIONS as error:
+        except REJECTING_EXCEPTIONS as error:
             step = callee.describe(binding.labels)
-            raise self.locator.endless_step(error, step, callee.method.span) from None
+            raise self.locator.rejection(error, step, callee.method.span) from None
         except Unfreezable as error:
             self._reject_value(callee, binding, state, error)
-        except (Exception, SystemExit) as error:  # noqa: BLE001  # all are evaluation errors
+        except BaseException as error:  # noqa: BLE001  # all are evaluation errors
             return StepError(self.locator.describe(error, callee.method.span.path), None)
         if len(after) > instances.size:
             return self._without_shadow(after)
@@ -348,7 +377,7 @@ class StepRunner:
             if differing:
                 break
         index, labels, *_ = (*differing, *transitions, (INIT_ACTION, ()))[0]
-        callee = self._init if index == INIT_ACTION else self._actions[index]
+        callee = self._callee(index)
         raise SpecError(Nondeterminism(callee.describe(labels), span=callee.method.span))
 
     def _check_reverse_order(
@@ -358,21 +387,16 @@ class StepRunner:
         state: InternedState | None,
         transitions: list[Transition],
     ) -> None:
-        """Run a binding with sets in reverse order.  Which error is raised may differ."""
+        """Run a binding with sets in reverse order."""
         control, was_muted = self.control, self.output.is_muted
         others: list[Transition] = []
         control.is_reversed = self.output.is_muted = True
         self._run_choices(callee, binding, state, others)
         control.is_reversed, self.output.is_muted = False, was_muted
-        if any(isinstance(each[3], StepError) for each in (*transitions, *others)):
+        if _fingerprint(transitions) == _fingerprint(others):
             return
-        first, second = (
-            {e[3] for e in run if isinstance(e[3], tuple)} for run in (transitions, others)
-        )
-        if first == second:
-            return
-        # A dict that is filled from a set may differ in its order alone.
-        if {*map(self.instances.to_values, first)} == {*map(self.instances.to_values, second)}:
+        if order_dependent(self.instances, transitions, others) is None:
+            self._needs_mirrors = True
             return
         again: list[Transition] = []
         self._run_choices(callee, binding, state, again)

@@ -148,6 +148,7 @@ class _Declarer:
             self.control,
             (*(each.namespace for each in self.modules), *self.loaded.executed.external.values()),
             {str(each.namespace.get("__file__")): each.source for each in self.modules},
+            is_abstract=is_refined,
         )
         return LoadedSpec(
             Typed(_with_constants(module, original)),

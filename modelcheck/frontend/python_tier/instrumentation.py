@@ -10,11 +10,14 @@ The hooks leave every object other than a set unchanged, so the rewrite needs no
 from __future__ import annotations
 
 import ast
+from collections.abc import Mapping
 from typing import Final, TypeVar
 
-from modelcheck.frontend.python_tier.effects import EffectAnalysis
+from modelcheck.frontend.python_tier.effects import EffectAnalysis, last_name
+from modelcheck.frontend.python_tier.searches import find_searches
 from modelcheck.frontend.syntax.canonical_iteration import INJECTED_GLOBALS, Instrumentation
-from modelcheck.runtime.control import CONSUMER_NAMES, StepControl
+from modelcheck.runtime.control import CONSUMER_NAMES, StepControl, Unpacking
+from modelcheck.runtime.structure import PyObject
 
 _N = TypeVar("_N", bound=ast.AST)
 
@@ -22,6 +25,9 @@ _CONTROL: Final = "__control__"
 _ORDER_INDEPENDENT: Final = frozenset({"all", "any", "set", "frozenset", "oneof", "the"})
 _COMPARING: Final = frozenset({"sorted", "min", "max", "sum"})
 _NEVER_SETS: Final = (ast.Constant, ast.List, ast.Tuple, ast.ListComp, ast.GeneratorExp)
+_SEQUENCE_MAKERS: Final = frozenset({"range", "list", "tuple", "sorted", "enumerate", "zip"})
+_TUPLE_YIELDERS: Final = frozenset({"items", "enumerate", "zip", "product", "combinations"})
+_SEARCH, _VALUE = "__search__", "__value__"
 
 
 def instrumentation(control: StepControl) -> Instrumentation:
@@ -51,13 +57,16 @@ def instrument(tree: _N) -> _N:
         if isinstance(each, ast.ListComp | ast.SetComp | ast.GeneratorExp)
         and not effects.has_effect(each, set())
     }
+    searches = find_searches(effects)
+    searches = {k: v for k, v in searches.items() if any(map(_may_be_dict, _loops(k)))}
+    searched = {each for search in searches for each in _loops(search) if _may_be_dict(each)}
     unordered: set[ast.expr] = set()
     for node in nodes:
         match node:
             case _ if node in annotations:
                 pass
             case ast.For():
-                node.iter = _ordered("loop", node.iter)
+                node.iter = _iterable("loop", node, is_searched=node in searched)
                 node.body.insert(
                     0, ast.copy_location(ast.Expr(_hook("tick", node.iter)), node.iter)
                 )
@@ -68,23 +77,124 @@ def instrument(tree: _N) -> _N:
                 is_unordered = node in unordered or isinstance(node, ast.SetComp)
                 hook = "any_order" if is_unordered and node in pure else "in_order"
                 for each in node.generators:
-                    each.iter = _ordered(hook, each.iter)
+                    each.iter = _iterable(hook, each, is_searched=each in searched)
             case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr=name)):
                 is_keyed = any(each.arg in {"key", None} for each in node.keywords)
                 if name in _ORDER_INDEPENDENT or (name in _COMPARING and not is_keyed):
                     unordered.update(node.args[:1])
                 if name in consumers and not (name == "pop" and node.args):
                     node.func = _hook("callee", node.func, node.func)
-            case (
-                ast.Starred(ctx=ast.Load())
-                | ast.YieldFrom()
-                | ast.AugAssign(op=ast.Add())
-                | ast.Assign(targets=[ast.Tuple() | ast.List() | ast.Subscript(slice=ast.Slice())])
-            ):
+            case ast.Starred(ctx=ast.Load()) | ast.YieldFrom() | ast.AugAssign(op=ast.Add()):
                 node.value = _ordered("in_order", node.value)
             case _:
                 pass
+    _StatementRewriter(searches).visit(tree)
     return tree
+
+
+class _StatementRewriter(ast.NodeTransformer):
+    """Replaces searches by calls of `StepControl.search`, and orders the sets that are unpacked."""
+
+    def __init__(self, searches: Mapping[ast.AST, bool]) -> None:
+        self._searches = searches
+
+    def visit_Call(self, node: ast.Call) -> ast.expr:
+        self.generic_visit(node)
+        return self._search(node, node.func, node.args[0]) if node in self._searches else node
+
+    def visit_For(self, node: ast.For) -> ast.AST | list[ast.stmt]:
+        """Turn a search loop into a generator that yields where the loop returns."""
+        self.generic_visit(node)
+        if node not in self._searches:
+            return node
+        result = next(each for each in ast.walk(node) if isinstance(each, ast.Return))
+        generator, test = _template(f"def {_SEARCH}(): pass\nif {_SEARCH}(): pass", node.iter)
+        generator.body, test.body = [_YieldForReturn().visit(node)], [result]
+        test.test = self._search(node, None, test.test)
+        return [generator, test]
+
+    def _search(self, node: ast.AST, function: ast.expr | None, items: ast.expr) -> ast.expr:
+        is_all = function is not None and last_name(function) == "all"
+        (start,) = _template(f"{_CONTROL}.searched_dicts", items)
+        flags = (_constant(each, items) for each in (is_all, self._searches[node]))
+        return _hook("search", items, start.value, items, *flags)
+
+    def visit_Assign(self, node: ast.Assign) -> ast.AST | list[ast.stmt]:
+        self.generic_visit(node)
+        if len(node.targets) == 1:
+            node.value = _assigned(node.targets[0], node.value)
+            return node
+        if not any(isinstance(each, ast.Tuple | ast.List) for each in node.targets):
+            return node
+        statements = _template(f"{_VALUE} = {_VALUE}\n" * (len(node.targets) + 1), node)
+        statements[0].value = node.value
+        for statement, target in zip(statements[1:], node.targets, strict=True):
+            statement.targets, statement.value = [target], _assigned(target, statement.value)
+        return statements
+
+
+class _YieldForReturn(ast.NodeTransformer):
+    def visit_Return(self, node: ast.Return) -> ast.stmt:
+        return _template("yield True", node)[0]
+
+
+def _loops(search: ast.AST) -> list[ast.For | ast.comprehension]:
+    match search:
+        case ast.Call(args=[ast.GeneratorExp(generators=generators)]):
+            return [*generators]
+        case _:
+            return [each for each in ast.walk(search) if isinstance(each, ast.For)]
+
+
+def _may_be_dict(loop: ast.For | ast.comprehension) -> bool:
+    match loop.iter:
+        case ast.Call(func=ast.Name(id=name)):
+            return name not in _SEQUENCE_MAKERS
+        case _:
+            return not isinstance(loop.iter, _NEVER_SETS)
+
+
+def _iterable(hook: str, loop: ast.For | ast.comprehension, *, is_searched: bool) -> ast.expr:
+    """Return the iterable of a loop in order, with the items ordered that its target unpacks."""
+    source, unpacking = loop.iter, _unpacking(loop.target)
+    result = _ordered(hook, _hook("searched", source, source) if is_searched else source)
+    has_tuples = isinstance(source, ast.Call) and last_name(source) in _TUPLE_YIELDERS
+    if unpacking is None or (has_tuples and not unpacking):
+        return result
+    return _hook("unpack_each", source, result, _constant(unpacking, source))
+
+
+def _assigned(target: ast.expr, value: ast.expr) -> ast.expr:
+    unpacking = _unpacking(target)
+    if unpacking:
+        return _hook("unpack", value, value, _constant(unpacking, value))
+    is_slice = isinstance(target, ast.Subscript) and isinstance(target.slice, ast.Slice)
+    return _ordered("in_order", value) if is_slice or unpacking is not None else value
+
+
+def _unpacking(target: ast.expr) -> Unpacking | None:
+    """Return the nested targets of a target, or `None` if it does not unpack."""
+    if not isinstance(target, ast.Tuple | ast.List):
+        return None
+    items = target.elts
+    star = next((n for n, each in enumerate(items) if isinstance(each, ast.Starred)), len(items))
+    return tuple(
+        (n if n < star else n - len(items), inner)
+        for n, each in enumerate(items)
+        if (inner := _unpacking(each)) is not None
+    )
+
+
+def _constant(value: object, location: ast.AST) -> ast.expr:
+    return _template(repr(value), location)[0].value
+
+
+def _template(text: str, location: ast.AST) -> list[PyObject]:
+    """Parse statements, and put all their nodes at `location`."""
+    module = ast.parse(text)
+    for each in ast.walk(module):
+        ast.copy_location(each, location)
+    return module.body
 
 
 def _ordered(hook: str, iterable: ast.expr) -> ast.expr:

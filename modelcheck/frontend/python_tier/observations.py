@@ -21,6 +21,8 @@ from modelcheck.frontend.python_tier.effects import (
     last_name,
 )
 from modelcheck.frontend.python_tier.identities import compares_identities
+from modelcheck.frontend.python_tier.reflection import inspecting_classes, writes_frozen_objects
+from modelcheck.frontend.python_tier.searches import find_searches, has_default_dicts
 from modelcheck.frontend.syntax.leading_guards import MUTATING_METHODS
 from modelcheck.runtime.description import Observations
 
@@ -43,7 +45,15 @@ def find_observations(trees: Sequence[ast.Module]) -> Observations:
     analysis = _OrderAnalysis(trees)
     analysis.solve()
     masks = {name: mask for (scope, name), mask in analysis.masks.items() if scope == _ATTRIBUTE}
-    return Observations(masks, analysis.is_reflective(), compares_identities(analysis.nodes))
+    inspecting = inspecting_classes(analysis.nodes)
+    return Observations(
+        masks,
+        is_reflective="" in inspecting or analysis.is_reflective(),
+        compares_identities=compares_identities(analysis.nodes),
+        inspecting_classes=inspecting,
+        writes_frozen_objects=bool(inspecting) or writes_frozen_objects(analysis.nodes),
+        has_default_dicts=analysis.has_default_dicts,
+    )
 
 
 class _OrderAnalysis(EffectAnalysis):
@@ -65,6 +75,14 @@ class _OrderAnalysis(EffectAnalysis):
         """The variables and attributes whose declaration or assignment mentions a set."""
         self.has_ties = any(map(_suggests_ties, self.nodes))
         self.has_floats = any(map(_suggests_floats, self.nodes))
+        self.has_default_dicts = has_default_dicts(self.nodes)
+        self.searches = {
+            inner
+            for tree in trees
+            for search, looks_up in find_searches(EffectAnalysis([*ast.walk(tree)])).items()
+            if not (looks_up and self.has_default_dicts)
+            for inner in (search, *(e for e in ast.walk(search) if isinstance(e, ast.For)))
+        }
 
     def solve(self) -> None:
         previous = None
@@ -120,7 +138,7 @@ class _OrderAnalysis(EffectAnalysis):
                 mask = self.target_mask(target) | isinstance(operator, ast.Add)
                 self.use(value, _ALL if is_aliased else mask)
             case ast.For(target=target, iter=iterable):
-                self.use(iterable, self.target_mask(target) << 1 | (not self.is_search(node)))
+                self.use(iterable, self.target_mask(target) << 1 | (node not in self.searches))
                 for each in (*node.body, *node.orelse):
                     self.visit(each)
             case ast.If(test=test) | ast.While(test=test):
@@ -283,7 +301,9 @@ class _OrderAnalysis(EffectAnalysis):
             first, inner = call.args[0], mask << 1 if name in {"oneof", "the"} else mask & ~1
             inner |= mask << 1 if name in {"min", "max"} else 0
             if isinstance(first, ast.GeneratorExp | ast.ListComp):
-                self.use_comprehension(first, inner, is_ordered=False)
+                stops_early = name in {"all", "any"} and isinstance(first, ast.GeneratorExp)
+                is_ordered = stops_early and call not in self.searches
+                self.use_comprehension(first, inner, is_ordered=is_ordered)
             else:
                 self.use(first, inner)
             self.use_all(arguments[1:], mask)
@@ -345,24 +365,6 @@ class _OrderAnalysis(EffectAnalysis):
                 self.use(each, here[0] | here[-1] if is_known else _ALL)
             if any(isinstance(each, ast.Starred) for each in call.args):
                 self.use_all(call.args, _ALL)
-
-    def is_search(self, loop: ast.For) -> bool:
-        """Return whether a loop only looks for an element, to return one fixed constant."""
-        results: set[str] = set()
-        for node in ast.walk(loop):
-            if isinstance(node, ast.Return) and isinstance(node.value, ast.Constant):
-                results.add(repr(node.value.value))
-            elif isinstance(node, ast.stmt) and not isinstance(
-                node, ast.For | ast.If | ast.Continue
-            ):
-                return False
-        targets = {each.id for each in ast.walk(loop.target) if isinstance(each, ast.Name)}
-        inside = set(ast.walk(loop))
-        is_read_later = any(
-            isinstance(each, ast.Name) and each.id in targets and each not in inside
-            for each in ast.walk(self.scope or loop)
-        )
-        return len(results) <= 1 and not (is_read_later or self.has_effect(loop, set()))
 
 
 def _mentions_set(node: ast.AST) -> bool:
