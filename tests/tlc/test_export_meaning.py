@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 from support.engines import load_program
 from support.oracles.tlc import TlcResult, needs_tlc, run_tlc
+from support.thoroughness import IS_FULL
 
 from modelcheck.cli.main import run
 from modelcheck.explicit.engines.python_engine import explore
@@ -21,7 +22,14 @@ def export_and_run_tlc(spec: str, module: str, folder: Path) -> TlcResult:
 
 
 @needs_tlc
-@pytest.mark.parametrize(("file", "name"), [("verdicts", "Blink"), ("constructs", "Constructs")])
+@pytest.mark.parametrize(
+    ("file", "name"),
+    [
+        ("verdicts", "Blink"),
+        ("constructs", "Constructs"),
+        pytest.param("tuples", "Tuples", marks=pytest.mark.skipif(not IS_FULL, reason="slow")),
+    ],
+)
 def test_tlc_finds_the_same_states_and_no_violation(file: str, name: str, tmp_path: Path) -> None:
     path = SPECS / f"{file}.py"
     result = explore(load_program(path, name))
@@ -52,3 +60,28 @@ def test_tlc_finds_the_violation_and_its_trace_replays(
     assert message in output.read_text(encoding="utf-8")
     code = run(["replay", f"{path}::{name}", str(output)])
     assert code == 0, capsys.readouterr()
+
+
+def test_tuples_are_told_apart_by_length_and_model_values_are_untyped(capsys) -> None:
+    assert run(["export", str(SPECS / "tuples.py")]) == 0
+    module = capsys.readouterr().out
+    assert "Len(m) = 3" in module
+    assert "names = {value_a, value_b}" in module
+
+
+def test_fairness_over_an_infinite_type_is_refused_until_the_help_is_applied(
+    tmp_path: Path, capsys
+) -> None:
+    text = (
+        "from typing import Annotated\nfrom annotated_types import Interval\n"
+        "from modelcheck.lang import *\nclass S(Spec):\n    todo: set[int] = {1, 2}\n"
+        "    @action(fair='weak')\n    def finish(self, k: int):\n"
+        "        require(k in self.todo)\n        self.todo.remove(k)\n"
+    )
+    path = tmp_path / "spec.py"
+    path.write_text(text, encoding="utf-8")
+    assert run(["export", str(path)]) == 150
+    assert "spec.py:7:" in capsys.readouterr().err
+    bounded = text.replace("k: int", "k: Annotated[int, Interval(ge=0, le=3)]")
+    path.write_text(bounded, encoding="utf-8")
+    assert run(["export", str(path)]) == 0

@@ -19,6 +19,7 @@ from modelcheck.export.tla.syntax.terms import (
     junction,
     prefix_operation,
 )
+from modelcheck.export.tla.value_encoding import unsupported_error
 from modelcheck.ir.bit_width import is_bounded
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import (
@@ -35,6 +36,7 @@ from modelcheck.ir.expr import (
 from modelcheck.ir.module import Claim, Guard
 from modelcheck.passes.normal_form import function_as_expression
 from modelcheck.passes.stuttering_specialisation import reads_state
+from modelcheck.source.diagnostic import SpecError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -43,6 +45,7 @@ if TYPE_CHECKING:
     from modelcheck.export.tla.scope import Scope
     from modelcheck.ir.expr import Expr
     from modelcheck.ir.module import GuardedCommand
+    from modelcheck.ir.stmt import Parameter
 
 _EXISTENTIAL_KINDS = {ClaimKind.COVER, ClaimKind.FINAL}
 """Claim kinds whose parameters are existentially quantified."""
@@ -218,10 +221,7 @@ def _for_all_bindings(step: GuardedCommand, start: int, scope: Scope, body: Term
             scope(each)
             for each in _equality_guards(step, parameter.name, {each.name for each in preceding})
         ]
-        if is_bounded(parameter.type) or reads_state(parameter.domain):
-            domain = scope.values.type_set(parameter.type, parameter.span)
-        else:
-            domain = as_set(parameter.domain, scope)
+        domain = _constant_domain(parameter, parameter.domain, scope)
         if tests:
             domain = set_filter(name, domain, junction("/\\", tests))
         head = concat(rf"\A {name} \in ", domain.parenthesized_for(Precedence.MERGE), " :")
@@ -229,6 +229,24 @@ def _for_all_bindings(step: GuardedCommand, start: int, scope: Scope, body: Term
             r"\A", preceding, scope, binder(head, _for_all_bindings(step, index + 1, scope, body))
         )
     return quantify_parameters(r"\A", step.parameters[start:], scope, body)
+
+
+def _constant_domain(parameter: Parameter, domain: Expr, scope: Scope) -> Term:
+    """Return a finite set that holds a parameter's values in every state.
+
+    Raises: `SpecError` (MC610) if there is none.
+    """
+    if is_bounded(parameter.type):
+        return scope.values.type_set(parameter.type, parameter.span)
+    if not reads_state(domain):
+        return as_set(domain, scope)
+    what = f"fairness for each `{parameter.name}` in a way that TLC can check: its type is infinite"
+    advice = (
+        f"bound the integers and lists in the type of `{parameter.name}`, as in "
+        "`Annotated[int, Interval(ge=0, le=3)]`, with `from typing import Annotated` and "
+        "`from annotated_types import Interval`"
+    )
+    raise SpecError(unsupported_error(what, parameter.span, advice))
 
 
 def _equality_guards(step: GuardedCommand, name: str, others: set[str]) -> Iterator[Expr]:

@@ -172,6 +172,8 @@ def _atom_spellings(
             spelling = f"{type_name}_{name}" if type_name in qualified else name
             if is_model_value or spelling != name or not is_verbatim_string(name):
                 spelling = unique_name(to_identifier(spelling), taken)
+                if is_model_value and spelling[1:2] == "_":  # TLC would read `a_2` as of type `a`
+                    spelling = unique_name(f"value_{to_identifier(name)}", taken)
                 taken.add(spelling)
             spellings[type_name, name] = spelling
     return spellings

@@ -180,6 +180,8 @@ class ValueEncoding:
                 return self.reference(name)
             case RecordType(name) if not is_tuple(name):
                 return self.reference(name)
+            case RecordType(fields=[(_, only)]):
+                return Term(concat("[1..1 -> ", self.type_set(only, span).text, "]"))
             case RecordType(fields=fields):
                 sets = [self.type_set(each, span) for _, each in fields]
                 texts = [

@@ -221,11 +221,17 @@ def translate_isinstance(expr: IsInstance, scope: Scope) -> Term:
     if all(map(_has_membership_test, others)):
         return junction("/\\", tests)
     rest = [each for each in union_members(expr.operand.type) if not _has_membership_test(each)]
-    if not all(isinstance(each, RecordType) and not is_tuple(each.name) for each in rest):
-        names = ", ".join(map(show_type, tested))
-        raise SpecError(unsupported_error(f"whether a value is of {names} here", expr.span))
-    tag = Term(concat(value.parenthesized_for(Precedence.APPLIED), f".{scope.values.encoding.tag}"))
-    tags = [string_literal(each.name) for each in records if isinstance(each, RecordType)]
+    names = {each.name for each in rest if isinstance(each, RecordType)}
+    if len(names) < len(rest) or len({*map(is_tuple, names)}) > 1:
+        shown = ", ".join(map(show_type, tested))
+        raise SpecError(unsupported_error(f"whether a value is of {shown} here", expr.span))
+    if any(map(is_tuple, names)):
+        tag = apply_operator("Len", value)
+        tags = [str(len(each.fields)) for each in records if isinstance(each, RecordType)]
+    else:
+        field = f".{scope.values.encoding.tag}"
+        tag = Term(concat(value.parenthesized_for(Precedence.APPLIED), field))
+        tags = [string_literal(each.name) for each in records if isinstance(each, RecordType)]
     if len(tags) == 1:
         tests.append(infix_operation(tag, "=", Term(tags[0]), Precedence.COMPARE))
     else:
