@@ -31,6 +31,10 @@ from modelcheck.symbolic.values.inferred_bounds import infer_bounds
 _MAX_ROUNDS: Final = 8
 """How often the bounds of a proof may grow.  A list doubles in each round."""
 
+_MAX_SEARCHED_STATES: Final = 2000
+_MAX_SEARCHED_DEPTH: Final = 64
+"""The limits of the search for bounds that are invariant, but not inductive."""
+
 
 class UnboundedFieldError(EncodingError):
     """No inductive bound was found for a collection."""
@@ -82,6 +86,24 @@ class FiniteFields:
         grown = self._with_targets(normal_successors(self.declared, state), check_cancelled)
         return None if grown.normal.module.fields == self.normal.module.fields else grown
 
+    def with_reachable_states(self, check_cancelled: CancellationCheck) -> FiniteFields | None:
+        """Return bounds that suffice for every reachable state; `None` if there are too many."""
+        states: dict[State, None] = {}
+        steps: Iterable[Step] = normal_initial_states(self.declared)
+        for _ in range(_MAX_SEARCHED_DEPTH):
+            level: list[State] = []
+            for step in steps:
+                check_cancelled()
+                if step.state is not None and step.state not in states:
+                    states[step.state] = None
+                    level.append(step.state)
+                if len(states) > _MAX_SEARCHED_STATES:
+                    return None
+            if not level:
+                return replace(self, states=tuple(states))
+            steps = (step for each in level for step in normal_successors(self.declared, each))
+        return None
+
     def _with_targets(
         self, steps: Iterable[Step], check_cancelled: CancellationCheck
     ) -> FiniteFields:
@@ -122,7 +144,8 @@ def with_inductive_bounds(
 ) -> NormalModule:
     """Return the spec with bounds on its collections that no step from within them exceeds.
 
-    The initial states respect them too, so the reachable states are unchanged.
+    The initial states respect them too, so the reachable states are unchanged.  Failing that, a
+    small spec gets the bounds of its reachable states, which a proof treats like declared ones.
     Raises: `UnboundedFieldError` if there are none; as `encode_system` does; `CancelledError`.
     """
     fields = FiniteFields(normal, bounds_integers)
@@ -134,7 +157,10 @@ def with_inductive_bounds(
         field, state = overflow
         grown = fields.with_successors(state, deadline.check_cancelled)
         if grown is None or not remaining:
-            raise UnboundedFieldError(field)
+            reachable = fields.with_reachable_states(deadline.check_cancelled)
+            if reachable is None:
+                raise UnboundedFieldError(field)
+            return reachable.normal
         fields = grown
     return fields.normal
 

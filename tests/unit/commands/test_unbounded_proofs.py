@@ -38,6 +38,20 @@ class Counters(Spec):
         return self.down > -5000
 """
 
+ONCE = """
+class Once(Spec):
+    log: list[bool] = []
+
+    @action
+    def add(self) -> None:
+        require(True not in self.log)
+        self.log.append(True)
+
+    @invariant
+    def short(self) -> bool:
+        return len(self.log) <= 1
+"""
+
 QUEUE = """
 class Packet(NamedTuple):
     number: int
@@ -107,6 +121,11 @@ def test_a_guard_gives_a_list_an_inductive_bound(spec_file):
     found = verdicts(prove_all(ProveRequest(spec_file(QUEUE.format(guard="len(self.log) < 3")))))
     assert isinstance(found["fits"], Holds)
     assert isinstance(found["short"], Violated)
+
+
+def test_a_list_without_an_inductive_bound_gets_that_of_the_reachable_states(spec_file):
+    found = verdicts(prove_all(ProveRequest(spec_file(ONCE))))
+    assert isinstance(found["short"], Holds)
 
 
 def test_a_growing_list_is_refused_at_its_field(spec_file):
