@@ -24,4 +24,4 @@ class Growth:
         """One sentence, without its full stop."""
         *others, last = (f"`{name}`" for name in self.fields)
         names, verb = (f"{', '.join(others)} and {last}", "keep") if others else (last, "keeps")
-        return f"{names} {verb} growing, so the state space is probably infinite"
+        return f"{names} {verb} growing, so the state space may be infinite"
