@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from itertools import combinations
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
 from modelcheck.frontend.checks.abstract_heap import (
     EMPTY_SHAPE,
@@ -34,7 +34,7 @@ from modelcheck.frontend.checks.abstract_heap import (
 )
 from modelcheck.frontend.checks.call_graph import CallGraph, transition_functions
 from modelcheck.frontend.checks.dataflow import ForwardAnalysis
-from modelcheck.frontend.checks.lazy_generators import check_lazy_loop, lazy_reads
+from modelcheck.frontend.checks.lazy_generators import check_lazy_loop, lazy_reads, sort_key_reads
 from modelcheck.frontend.checks.loop_commutativity import distinct_loop_variables
 from modelcheck.frontend.checks.points_to import ShapeEnv, points_to_shape
 from modelcheck.frontend.checks.update_patterns import key_path
@@ -108,6 +108,9 @@ ALIAS_DIAGNOSTICS = (
     SharedObjectChanged,
     StaleAlias,
 )
+
+_LAZY_ARGUMENT_HINT: Final = "pass a list: write `list(...)` around the generator"
+_SORT_KEY_HINT: Final = "a list is empty while `sort` calls the key: assign `sorted(...)` instead"
 
 _RESULT = Root("result", "return")
 """Holds the current helper's return values on the paths that have returned."""
@@ -471,18 +474,22 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
             self.mutations.setdefault(owner, {}).setdefault(region.level, span)
 
     def _check_lazy_argument(self, statement: Assign, state: AliasState) -> None:
-        """Report a generator that reads the collection which a method adds its items to."""
+        """Report a generator or a sort key that reads the collection which its method changes."""
         place = statement.place
         root, level = self._place_root(place), len(key_path(place))
         shape = state[root].shape if root in state else EMPTY_SHAPE
         objects = shape[level].objects if level < len(shape) else frozenset[Region]()
-        for read in lazy_reads(statement, self.call_graph):
+        hints = {
+            **dict.fromkeys(lazy_reads(statement, self.call_graph), _LAZY_ARGUMENT_HINT),
+            **dict.fromkeys(sort_key_reads(statement, self.call_graph), _SORT_KEY_HINT),
+        }
+        for read, hint in hints.items():
             other = self._place_root(read)
             is_alias = (
                 other in state and first_shared_level(state[other].shape, objects) is not None
             )
             if may_overlap(read, place) if other == root else is_alias:
-                span, hint = statement.span, "pass a list: write `list(...)` around the generator"
+                span = statement.span
                 self.diagnostics.append(ChangedWhileIterated(root.name, span.line, hint, span=span))
 
 

@@ -12,6 +12,7 @@ from modelcheck.frontend.checks.call_graph import CallGraph, format_root
 from modelcheck.frontend.errors.checks import ChangedWhileIterated
 from modelcheck.frontend.lowering.core.access_paths import as_place, steps
 from modelcheck.frontend.lowering.core.effects import root_place
+from modelcheck.frontend.lowering.primitives.key_functions import KEY_VARIABLE
 from modelcheck.ir.expr import (
     And,
     BagBinary,
@@ -30,8 +31,10 @@ from modelcheck.ir.expr import (
     Not,
     Reversed,
     SetBinary,
+    SetComprehension,
     SetOp,
     Slice,
+    Sorted,
 )
 from modelcheck.ir.stmt import Assign, FieldPlace, For, KeyPlace, LocalPlace, Place
 from modelcheck.ir.traversal import Node, children, is_expr, walk
@@ -68,6 +71,19 @@ def lazy_reads(update: Assign, call_graph: CallGraph) -> Iterator[Place]:
         for part in _set_sources(generator) if is_union else [generator]:
             yield from _places_read(part)
             yield from _fields_read_by_callees(part, call_graph)
+
+
+def sort_key_reads(update: Assign, call_graph: CallGraph) -> Iterator[Place]:
+    """Yield the places that the key of `list.sort` reads; CPython empties the list meanwhile."""
+    match update.value:
+        case ListComprehension(
+            _, (Generator((name,), _, Sorted(SetComprehension() as keys)), _)
+        ) if name == KEY_VARIABLE:
+            items = {target for each in keys.generators for target in each.targets}
+            yield from (e for e in _places_read(keys.element) if format_root(e) not in items)
+            yield from _fields_read_by_callees(keys.element, call_graph)
+        case _:
+            pass
 
 
 def _is_slice_assignment(value: Expr) -> bool:

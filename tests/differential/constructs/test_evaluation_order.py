@@ -121,6 +121,21 @@ def test_what_cpython_evaluates_raises_although_it_is_unused(value: str) -> None
     assert SemanticsComparison(LazyStateSpace(spec)).compare_states().errors > 0
 
 
+@pytest.mark.parametrize(
+    "form",
+    [
+        "self.xs.sort(key=lambda x: x * len(self.xs))",
+        "self.xs.sort(key=self._rank)",
+        "ys = self.xs\nys.sort(key=lambda x: self.xs.count(x))",
+        "ys = [2, 1]\nys.sort(key=lambda x: ys.count(x))\nself.r = ys[0]",
+    ],
+)
+def test_a_sort_key_that_reads_the_emptied_list_is_not_compiled(form: str) -> None:
+    with pytest.raises(SpecError) as raised:
+        lower_forms([form])
+    assert [each.code for each in raised.value.diagnostics] == ["MC182"]
+
+
 DECREMENT: Final = "self.bags[True][True] -= 1\n"
 
 
