@@ -1,4 +1,7 @@
-"""Report comparisons of objects that CPython compares by identity, which values do not have."""
+"""Report comparisons that the IR's equality of values does not express.
+
+CPython compares the instances of a plain class by identity, and the views of dicts as sets.
+"""
 
 from __future__ import annotations
 
@@ -6,7 +9,15 @@ from collections.abc import Iterator
 
 from modelcheck.frontend.checks.call_graph import CallGraph
 from modelcheck.frontend.errors.typing import UnsupportedType
-from modelcheck.ir.expr import Compare, CountOf, IndexOf, Literal, Membership, UniqueElement
+from modelcheck.ir.expr import (
+    Compare,
+    CountOf,
+    IndexOf,
+    ListLiteral,
+    Literal,
+    Membership,
+    UniqueElement,
+)
 from modelcheck.ir.module import Module
 from modelcheck.ir.types import (
     IterableType,
@@ -16,45 +27,52 @@ from modelcheck.ir.types import (
     TupleType,
     Type,
     UnionType,
+    show_type,
 )
 from modelcheck.source.diagnostic import Diagnostic
 
-_HINT = "its instances are compared by identity here: make it a `@dataclass`, or compare a field"
+_IDENTITY_HINT = (
+    "its instances are compared by identity here: make it a `@dataclass`, or compare a field"
+)
+_VIEW_HINT = "wrap it in `set(...)` or `list(...)` before comparing it"
 
 
 def check_identity(module: Module, call_graph: CallGraph) -> Iterator[Diagnostic]:
-    """Yield a diagnostic (MC203) for each operation that compares instances of a plain class."""
-    if not any(_plain_class(each.type) for each in module.named):
-        return
+    """Yield a diagnostic (MC203) for each comparison of plain objects, views or ranges."""
     for function in call_graph.all_functions(module):
         for node in call_graph.nodes(function):
             match node:
                 case Compare(left=Literal(value=None)) | Compare(right=Literal(value=None)):
+                    continue
+                case Compare(right=ListLiteral(())):  # a test for emptiness
                     continue
                 case (
                     Compare(left=value)
                     | Membership(element=value)
                     | CountOf(element=value)
                     | IndexOf(element=value)
-                    | UniqueElement(operand=value)
                 ):
-                    if (name := _plain_class(value.type)) is not None:
-                        yield UnsupportedType(name, _HINT, span=node.span)
+                    type_ = value.type
+                case UniqueElement():
+                    type_ = node.type
                 case _:
-                    pass
+                    continue
+            if (part := _incomparable_part(type_)) is not None:
+                hint = _VIEW_HINT if isinstance(part, IterableType) else _IDENTITY_HINT
+                yield UnsupportedType(show_type(part), hint, span=node.span)
 
 
-def _plain_class(type_: Type) -> str | None:
-    """Return the name of a class within the type that has no `__eq__`."""
+def _incomparable_part(type_: Type) -> Type | None:
+    """Return a class without `__eq__`, or the type of a view or range, within the type."""
     match type_:
-        case RecordType(name, by_identity=True):
-            return name
+        case RecordType(by_identity=True) | IterableType():
+            return type_
         case RecordType(fields=fields):
             parts = tuple(each for _, each in fields)
         case UnionType(parts) | TupleType(parts):
             pass
-        case ListType(element) | IterableType(element) | MapType(value=element):
+        case ListType(element) | MapType(value=element):
             parts = (element,)
         case _:
             return None
-    return next(filter(None, map(_plain_class, parts)), None)
+    return next(filter(None, map(_incomparable_part, parts)), None)

@@ -39,7 +39,6 @@ from modelcheck.ir.stmt import (
     Stmt,
 )
 from modelcheck.ir.type_relations.bounds import erase_bounds
-from modelcheck.ir.type_relations.compatibility import is_comparable
 from modelcheck.ir.types import (
     IterableType,
     ListKind,
@@ -180,15 +179,6 @@ class _Rewriter:
                 return iterator(part, [generator], node.span)
             case ir.Compare(_, left, right) if all(_is_ordered_dict(x.type) for x in (left, right)):
                 return replace(node, left=self._as_pairs(left), right=self._as_pairs(right))
-            case ir.Compare(_, ir.Items(left), ir.Items(right)) if any(
-                _is_ordered_dict(each.type) for each in (left, right)
-            ):
-                if not is_comparable(left.type, right.type):
-                    raise _unsupported(node.span)
-                # Views compare as sets, even those of two `OrderedDict`s.
-                return cast(
-                    "Expr", map_parts(replace(node, left=left, right=right), self._without_order)
-                )
             case ir.Convert(type=MapType(is_ordered=True)):
                 return None
             case (

@@ -61,8 +61,7 @@ FORMS: Final = {
         "self.n = max(self.d, key=lambda k: k % 2)",
         "self.xs = [int(self.d == self.e), int(self.d == dict(self.e)), int(self.n in self.d)]",
         "self.n = oneof(self.d)",
-        "self.xs = [int(self.d.items() == self.e.items()), int(self.d.keys() == self.e.keys())]",
-        "self.n = int(self.d.items() != dict(self.e).items())",
+        "self.n = int(set(self.d.items()) == set(self.e.items()))",
     ],
 }
 
@@ -105,6 +104,11 @@ def test_a_form_raises_where_cpython_does(form: str, tmp_path: Path) -> None:
         "for k in self.d:\n    self.d.move_to_end(k)",
         "self.d.update((k + 5, v) for k, v in self.d.items())",
         "self.n = int(self.e.keys() == range(3))",
+        "self.n = int(self.d.items() == self.e.items())",
+        "self.n = int(self.d.items() in [self.e.items()])",
+        "self.n = int([self.d.keys()] == [self.e.keys()])",
+        "self.n = int(dict(self.d).items() == dict(self.e).items())",
+        "self.n = int(range(self.n) == range(2))",
         "for k, v in self.d.items():\n    self.d[1] = v + 1",
     ],
 )
