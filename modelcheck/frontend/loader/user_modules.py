@@ -20,13 +20,29 @@ _STDLIB: Final = f"{Path(os.__file__).parent}{os.sep}"
 _SITE_PACKAGES: Final = ("site-packages", "dist-packages")
 
 
+_KNOWN_MODULES: Final[dict[str, ModuleType]] = {}
+"""The module that was last classified under each name: per process, like `sys.modules`."""
+_CANDIDATE_PATHS: Final[dict[str, str]] = {}
+"""The paths of the known modules that may be imported afresh, depending on the spec's folder."""
+
+
 def reimported_modules(folder: Path) -> dict[str, ModuleType]:
-    """Return the entries of `sys.modules` that each load of a spec in `folder` imports afresh."""
-    prefix = _path_prefix(folder)
+    """Return the entries of `sys.modules` that each load of a spec in `folder` imports afresh.
+
+    Each module is inspected once, because a host such as pytest has thousands of them.
+    """
+    modules, prefix = sys.modules.copy(), _path_prefix(folder)
+    for name, module in modules.items():
+        if _KNOWN_MODULES.get(name, ...) is not module:
+            _CANDIDATE_PATHS.pop(name, None)
+            if (path := _candidate_path(name, module)) is not None:
+                _CANDIDATE_PATHS[name] = path
+            _KNOWN_MODULES[name] = module
     return {
-        name: module
-        for name, module in [*sys.modules.items()]
-        if _is_reimported(name, _module_path(module), prefix)
+        name: modules[name]
+        for name, path in [*_CANDIDATE_PATHS.items()]
+        if name in modules
+        and (is_user_module(name, path) or is_component_module(name) or path.startswith(prefix))
     }
 
 
@@ -37,7 +53,7 @@ def is_component_module(name: str) -> bool:
 
 def is_in_folder(folder: Path, path: str) -> bool:
     """Return whether the module at `path` is under `folder`, and is not installed there."""
-    return _is_source_under(path, _path_prefix(folder))
+    return path.startswith(_path_prefix(folder)) and not _is_installed(path)
 
 
 @cache
@@ -52,20 +68,22 @@ def is_user_module(name: str, path: str) -> bool:
     )
 
 
-def _is_reimported(name: str, path: str | None, prefix: str) -> bool:
+def _candidate_path(name: str, module: ModuleType | None) -> str | None:
+    """Return the module's path, or `None` if no spec imports it afresh."""
     if is_component_module(name):
-        return True
-    if path is None or name.partition(".")[0] in {"modelcheck", "__main__"}:
-        return False
-    return is_user_module(name, path) or _is_source_under(path, prefix)
+        return str(COMPONENTS_FOLDER)
+    if name.partition(".")[0] in {"modelcheck", "__main__"}:
+        return None
+    path = _module_path(module)
+    return None if path is None or _is_installed(path) else path
 
 
 def _path_prefix(folder: Path) -> str:
     return str(folder).removesuffix(os.sep) + os.sep
 
 
-def _is_source_under(path: str, prefix: str) -> bool:
-    return path.startswith(prefix) and "site-packages" not in path
+def _is_installed(path: str) -> bool:
+    return path.startswith(_STDLIB) or "site-packages" in path
 
 
 def _module_path(module: ModuleType | None) -> str | None:

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from importlib.machinery import ModuleSpec
 from importlib.util import spec_from_file_location
 from pathlib import Path
+from types import ModuleType
 
 import pytest
 
 from modelcheck.frontend.errors.loading import ReimportFailed
 from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.loader.user_modules import is_in_folder, reimported_modules
 from modelcheck.host.supervisor import call_in_child
 from modelcheck.source.diagnostic import SpecError
 
@@ -165,6 +168,22 @@ def test_a_module_is_executed_once_for_each_spec(folder: Path) -> None:
     for _ in range(3):
         times = load_and_read(folder, "import large, tables", "FOUND = tables.KNOWN.count('large')")
         assert times == 1
+
+
+def test_a_standard_library_below_the_folder_of_the_spec_is_not_user_code() -> None:
+    folder = Path(os.__file__).parents[1]
+    assert "os" not in reimported_modules(folder)
+    assert not is_in_folder(folder, os.__file__)
+
+
+def test_a_module_that_replaces_an_installed_one_is_classified_again(
+    folder: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for place in ("site-packages", "src", "site-packages"):
+        module = ModuleType("tables")
+        module.__file__ = str(folder / place / "tables.py")
+        monkeypatch.setitem(sys.modules, "tables", module)
+        assert ("tables" in reimported_modules(folder / "specs")) == (place == "src")
 
 
 def test_a_changed_file_is_read_again(folder: Path) -> None:
