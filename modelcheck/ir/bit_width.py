@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from functools import reduce
+from functools import lru_cache, reduce
 from typing import Final
 
 from modelcheck.ir.sparse_types import (
@@ -60,6 +60,7 @@ def is_bounded(type_: Type) -> bool:
             return isinstance(type_, NeverType)
 
 
+@lru_cache(maxsize=4096)
 def cardinality(type_: Type) -> int:
     """Return the number of values of a type, saturating at `SATURATION_LIMIT`.
 
@@ -114,6 +115,7 @@ def _saturating_pow(base: int, exponent: int) -> int:
     )
 
 
+@lru_cache(maxsize=4096)
 def bit_width(type_: Type) -> int:
     """Return the width of a packed value in bits, saturating at `SATURATION_LIMIT`.
 

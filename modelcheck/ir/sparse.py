@@ -11,6 +11,7 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
+from functools import lru_cache
 from types import MappingProxyType
 from typing import Any, Final, TypeVar
 
@@ -57,6 +58,7 @@ _NO_SIZES: Final = MappingProxyType[str, int]({})
 _T = TypeVar("_T", bound=SetType | MapType | BagType | ListType)
 
 
+@lru_cache(maxsize=4096)  # the code generator asks at each use of a value
 def is_boxed(type_: Type) -> bool:
     """Return whether the type is a collection that is represented as an array of entries."""
     match type_:
