@@ -43,6 +43,8 @@ _MAX_VALIDATED_CHARS: Final = 20_000
 _GC_THRESHOLD: Final = 100_000
 """Allocations between garbage collections."""
 
+gc.disable()  # until collection ends: it creates long-lived objects and little garbage
+
 settings.register_profile("fixed", derandomize=True)
 settings.register_profile("search", derandomize=False)
 settings.load_profile("fixed")
@@ -80,6 +82,7 @@ def pytest_collection_finish() -> None:
     gc.collect()
     gc.freeze()
     gc.set_threshold(_GC_THRESHOLD)
+    gc.enable()
 
 
 def _with_large_stack(test: Callable[..., object]) -> Callable[..., object]:
