@@ -30,7 +30,6 @@ from modelcheck.commands.common.spec_runner import (
     validate_claim_names,
     validate_constraint_names,
 )
-from modelcheck.explicit.explanation.explainer import first_doomed_step
 from modelcheck.explicit.limits import (
     ProgressObserver,
 )
@@ -67,6 +66,8 @@ def _explicit_search(
 
 def _add_points_of_no_return(spec: PreparedSpec, result: Result) -> Result:
     """Annotate each counterexample with the step after which the violation is unavoidable."""
+    from modelcheck.explicit.explanation.explainer import first_doomed_step  # slow to import
+
     return replace(
         result,
         properties=tuple(

@@ -5,8 +5,6 @@ from __future__ import annotations
 import textwrap
 from typing import TYPE_CHECKING
 
-from wcwidth import wcswidth
-
 from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:
@@ -92,5 +90,7 @@ def _display_width(line: str) -> int:
     text = line if "\t" not in line else _expand_tabs(line)
     if text.isascii():
         return len(text)
+
+    from wcwidth import wcswidth  # slow to import
 
     return max(wcswidth(text), 0) if text.isprintable() else len(text)

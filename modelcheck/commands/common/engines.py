@@ -12,6 +12,7 @@ from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.commands.common.errors import NoNativeEngine
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, ProgressObserver, stop_reason
 from modelcheck.explicit.store.memory import Region
+from modelcheck.host.build_id import build_id
 from modelcheck.host.resources import usable_cpus
 from modelcheck.semantics.results.verdict import Result
 from modelcheck.source.diagnostic import ConfigError
@@ -114,6 +115,10 @@ def preload_engines() -> None:
     import_module("modelcheck.explicit.engines.python_engine")
     if native_unavailable_reason() is None:
         import_module("modelcheck.explicit.engines.native")
+        import_module("modelcheck.explicit.jit.ir_modules")
+        import_module("modelcheck.explicit.liveness.native.compilation")
+        import_module("modelcheck.explicit.liveness.native.entry_points")
+        build_id()
 
 
 def native_unavailable_reason() -> str | None:

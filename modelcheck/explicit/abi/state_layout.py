@@ -23,8 +23,6 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
-from tabulate import tabulate
-
 from modelcheck.ir.bit_width import bit_width
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Field, Module
@@ -113,6 +111,8 @@ def layout_fields(fields: tuple[Field, ...], *, has_excluded_bit: bool = False) 
 
 def format_layout(layout: Layout) -> str:
     """Format the layout as a table, followed by the size of a state."""
+    from tabulate import tabulate  # slow to import
+
     rows = [
         (
             slot.field.name,

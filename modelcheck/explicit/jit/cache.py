@@ -23,8 +23,6 @@ from pathlib import Path
 from tempfile import mkstemp
 from typing import Final
 
-from platformdirs import user_cache_path
-
 from modelcheck.explicit.jit.cache_eviction import evict_stale, touch_entry
 
 _DIGEST_BYTES: Final = hashlib.sha256().digest_size
@@ -118,6 +116,8 @@ def _user_cache_dir() -> Path:
         base = Path(os.environ.get(name, ""))
         if sys.platform == "linux" and base.is_absolute():
             return base / subdirectory / "modelcheck"
+
+    from platformdirs import user_cache_path  # slow to import
 
     return user_cache_path("modelcheck")
 

@@ -13,7 +13,6 @@ from modelcheck.explicit.abi.claim_bits import ClaimBits, assign_claim_bits
 from modelcheck.explicit.abi.state_ids import StateIdFormat, state_id_format
 from modelcheck.explicit.abi.state_layout import WORD_BITS, Layout, state_layout
 from modelcheck.explicit.codegen.llvm.binding import binding, compiler_version
-from modelcheck.explicit.jit import ir_modules
 from modelcheck.explicit.jit.cache import Cache, cache_key
 from modelcheck.explicit.jit.compiler import Kernel, OptLevel, compile_module, load_kernel
 from modelcheck.explicit.jit.future import Future
@@ -76,20 +75,24 @@ def compile_spec(
     id_format = state_id_format(layout.words, layout.used_bits, max_bytes)
     config = KernelConfig(layout.words, id_format, group.order > 1, bool(bits.steps))
 
+    # The code generator is slow to import, and cached code does not need it.
     @functools.cache
     def kernel_text() -> str:
+        from modelcheck.explicit.jit.ir_modules import kernel_ir
 
-        return ir_modules.kernel_ir(config)
+        return kernel_ir(config)
 
     @functools.cache
     def actions_text() -> str:
+        from modelcheck.explicit.jit.ir_modules import actions_ir
 
-        return ir_modules.actions_ir(module, group)
+        return actions_ir(module, group)
 
     @functools.cache
     def claims_text() -> str:
+        from modelcheck.explicit.jit.ir_modules import claims_ir
 
-        return ir_modules.claims_ir(module, group)
+        return claims_ir(module, group)
 
     # The kernel comes first: its IR is quick to generate, and compiles while the rest is generated.
     ir_units = (

@@ -6,8 +6,6 @@ import re
 from itertools import zip_longest
 from typing import TYPE_CHECKING, Final
 
-from wcwidth import wcswidth
-
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
@@ -41,6 +39,8 @@ def _display_width(text: str) -> int:
     visible = _ANSI_ESCAPE.sub("", text) if "\x1b" in text else text
     if visible.isascii():
         return len(visible)
+
+    from wcwidth import wcswidth  # slow to import
 
     width = wcswidth(visible)
     return len(visible) if width < 0 else width

@@ -126,7 +126,7 @@ def test_the_cache_is_disabled_without_a_home_directory(monkeypatch) -> None:
 
     for name in (CACHE_DIR_ENV, "XDG_CACHE_HOME", "HOME"):
         monkeypatch.delenv(name, raising=False)
-    monkeypatch.setattr("modelcheck.explicit.jit.cache.user_cache_path", unknown)
+    monkeypatch.setattr("platformdirs.user_cache_path", unknown)
     assert default_cache() == Cache(None)
 
 
