@@ -30,6 +30,58 @@ from modelcheck.symbolic.smt.integers import UnboundedIntEncoding
 
 DECLARATIONS: Final = Path(__file__).parents[1] / "specs" / "unannotated" / "declarations.py"
 
+COMPILED: Final = {
+    "a defaultdict that the constructor annotates": (
+        2,
+        """
+        def __init__(self): self.seen: dict[int, set[int]] = defaultdict(set)
+        @action
+        def act(self): self.seen[0].add(1)
+        """,
+    ),
+    "a bounded deque that the constructor annotates": (
+        3,
+        """
+        def __init__(self): self.recent: deque[int] = deque(maxlen=2)
+        @action
+        def act(self): self.recent.append(1)
+        """,
+    ),
+    "a string that only shrinks": (
+        4,
+        """
+        text = "abc"
+        @action
+        def act(self): self.text = self.text[len(self.text) // 9 + 1 :]
+        """,
+    ),
+    "an object that only its own method changes": (
+        2,
+        """
+        switch = Switch()
+        @action
+        def act(self): self.switch.flip()
+        """,
+    ),
+    "objects that only an alias changes": (
+        2,
+        """
+        switches = [Switch(), Switch()]
+        @action
+        def act(self):
+            for each in self.switches: each.is_on = True
+        """,
+    ),
+}
+"""The number of states, counted by hand, and the body of a spec class."""
+
+SWITCH: Final = """
+from collections import defaultdict, deque
+class Switch:
+    def __init__(self): self.is_on = False
+    def flip(self): self.is_on = not self.is_on
+"""
+
 UNSOUND_TO_COMPILE: Final = {
     "a default whose rows are one list": """
         rows: list[list[int]] = [[0]] * 2
@@ -159,6 +211,13 @@ def test_z3_follows_cpython_on_generated_actions(seed: int, tmp_path: Path) -> N
     spec = load(spec_source([each for each in bodies if "groups" not in each]), tmp_path)
     system = encode_system(normalise(spec.module), UnboundedIntEncoding())
     SmtComparison(system).compare_states(first_states_with_steps(spec.module, 4 if IS_FULL else 1))
+
+
+@pytest.mark.parametrize("case", COMPILED)
+def test_a_field_is_inferred_from_its_uses(case: str, tmp_path: Path) -> None:
+    distinct, body = COMPILED[case]
+    space = LazyStateSpace(load(SWITCH + class_source(body), tmp_path))
+    assert SemanticsComparison(space).compare_states().states == distinct
 
 
 @pytest.mark.parametrize("case", UNSOUND_TO_COMPILE)

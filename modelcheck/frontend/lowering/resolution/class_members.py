@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable
-from dataclasses import dataclass, replace
+from collections import deque
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, is_dataclass, replace
 from types import FunctionType
-from typing import Any, ClassVar, Final, Generic, get_origin
+from typing import Any, ClassVar, Final, Generic, cast, get_origin
 
 from modelcheck.frontend.errors.classes import (
     ClassAttribute,
@@ -41,6 +42,8 @@ from modelcheck.frontend.lowering.resolution.open_annotations import (
     fill_open_parts,
     is_open,
 )
+from modelcheck.frontend.lowering.resolution.plain_classes import is_plain_class
+from modelcheck.frontend.lowering.resolution.record_classes import is_frozen
 from modelcheck.frontend.lowering.resolution.self_attributes import (
     changed_attributes,
     initialised_attributes,
@@ -324,7 +327,7 @@ class _MemberCollector:
         if self.attributes:
             changed = {name for each in self.definitions for name in changed_attributes(each)}
             for name, (target, _, cls, unit) in self.attributes.items():
-                if name in changed:
+                if name in changed or self._holds_mutable_objects(name):
                     undeclared[name] = cls, Any, unit.span(target)
                 elif name not in self.fields:
                     instance.constants.add(name)
@@ -347,6 +350,23 @@ class _MemberCollector:
                 except LoweringError as error:
                     self.context.report_error(error)
         instance.defaults = {n: each for n, each in instance.defaults.items() if n in self.fields}
+
+    def _holds_mutable_objects(self, name: str) -> bool:
+        """Return whether a spec's attribute, not named like a constant, holds a mutable record.
+
+        Such a record usually changes through its methods or an alias, which the syntax hides.
+        """
+
+        def is_or_holds(value: object) -> bool:
+            if isinstance(value, dict):
+                return any(map(is_or_holds, cast("dict[object, object]", value).values()))
+            if isinstance(value, (list, tuple, deque)):
+                return any(map(is_or_holds, cast("Iterable[object]", value)))
+            cls = type(value)
+            return is_plain_class(cls, self.context) or (is_dataclass(cls) and not is_frozen(cls))
+
+        is_candidate = self.base_class is Spec and not name.isupper()
+        return is_candidate and is_or_holds(getattr(self.instance.cls, name, None))
 
     def _is_redeclared(self, name: str, cls: type) -> bool:
         """Return whether a subclass of the component `cls` redeclares the field with bounds."""

@@ -186,7 +186,7 @@ def _assigned_values(definition: ast.ClassDef, name: str) -> Iterator[tuple[ast.
             case ast.AnnAssign(ast.Name(field), _, ast.expr() as value) if field == name:
                 if node in definition.body:
                     yield value, 0
-            case ast.Assign([target], value):
+            case ast.Assign([target], value) | ast.AnnAssign(target, _, value) if value is not None:
                 depth = 0
                 while isinstance(target, ast.Subscript):
                     target, depth = target.value, depth + 1

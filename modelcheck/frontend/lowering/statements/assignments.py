@@ -26,6 +26,7 @@ from modelcheck.frontend.lowering.core.effects import (
     NeedsStatement,
     has_effect,
     is_nondeterministic,
+    root_place,
 )
 from modelcheck.frontend.lowering.core.iterable_properties import reject_iterator
 from modelcheck.frontend.lowering.core.scope import Scope
@@ -75,7 +76,7 @@ from modelcheck.ir.expr import (
     Size,
     Slice,
 )
-from modelcheck.ir.stmt import Assign, CallStmt, If, LocalPlace, Place, Stmt
+from modelcheck.ir.stmt import Assign, CallStmt, FieldPlace, If, LocalPlace, Place, Stmt
 from modelcheck.ir.type_relations.accessors import (
     element_type,
     is_partial_type,
@@ -86,12 +87,14 @@ from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.types import (
     NEVER,
     NONE,
+    STR,
     IntType,
     IterableType,
     ListType,
     Type,
     UnionType,
     is_mutable,
+    is_text,
     tuple_type,
 )
 
@@ -188,6 +191,9 @@ def _resolve_target(target: ast.expr, value: Expr, scope: Scope) -> Place:
         return abstract_place
     if not isinstance(target, ast.Name):
         place = lower_place(target, scope)
+        root = root_place(place)
+        if is_text(value.type) and place.type == STR and isinstance(root, FieldPlace):
+            scope.context.inference.observe_growth(root.name, value.span)
         dispatch.check_type(value, place.type)
         return place
     check_assignable_name(target.id, scope, target)
