@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from random import Random
+from typing import TypeAlias
 
 from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
@@ -12,9 +13,16 @@ from support.thoroughness import IS_FULL, fuzz_spec_count
 from fuzz.source.draw import RandomSource, seeded_randint
 from fuzz.source.specs import GeneratedSpec, random_spec
 
+SpecGenerator: TypeAlias = Callable[[RandomSource], GeneratedSpec]
+
 
 def run_on_generated_specs(
-    test: Callable[[GeneratedSpec], None], default_count: int, seed: int, *, shrinks: bool = False
+    test: Callable[[GeneratedSpec], None],
+    default_count: int,
+    seed: int,
+    *,
+    shrinks: bool = False,
+    generate: SpecGenerator = random_spec,
 ) -> None:
     """Run `test` on `default_count` specs, generated deterministically from `seed`.
 
@@ -23,7 +31,7 @@ def run_on_generated_specs(
     """
     if not IS_FULL:
         for number in range(default_count):
-            test(random_spec(RandomSource(seeded_randint(seed, number))))
+            test(generate(RandomSource(seeded_randint(seed, number))))
         return
     chosen = settings(
         max_examples=fuzz_spec_count(default_count),
@@ -37,17 +45,17 @@ def run_on_generated_specs(
         phases=(Phase.generate, Phase.shrink) if shrinks else (Phase.generate,),
         derandomize=False,
     )
-    chosen(given(_spec_strategy())(test))()
+    chosen(given(_spec_strategy(generate))(test))()
 
 
-def _spec_strategy() -> st.SearchStrategy[GeneratedSpec]:
+def _spec_strategy(generate: SpecGenerator) -> st.SearchStrategy[GeneratedSpec]:
     """Return a strategy for specs.
 
     Decisions come from a Hypothesis-backed `Random`. Failures still shrink, but examples are not
     spliced from earlier ones, so all are different.
     """
 
-    def generate(random: Random) -> GeneratedSpec:
-        return random_spec(RandomSource(random.randint))
+    def draw(random: Random) -> GeneratedSpec:
+        return generate(RandomSource(random.randint))
 
-    return st.randoms(use_true_random=False).map(generate)
+    return st.randoms(use_true_random=False).map(draw)

@@ -10,11 +10,12 @@ from typing import Final
 
 from compare_engines import generate_seeded_spec
 from fuzz.runner import run_on_generated_specs
-from fuzz.source.specs import GeneratedSpec
+from fuzz.source.draw import RandomSource
+from fuzz.source.specs import GeneratedSpec, random_spec
 from support.engines import load_program, native_options
 from support.oracles.brute_force_orbits import all_permutations, reachable_states
 from support.oracles.engine_comparison import forced_sparse
-from support.thoroughness import fuzz_spec_count
+from support.thoroughness import IS_FULL, fuzz_spec_count
 
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.cpython.loaded_spec import Program
@@ -27,15 +28,20 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.verdict import Limits, Reason, Result, Violated
 from modelcheck.source.diagnostic import SpecError
 
-SPECS: Final = 20
+SPECS: Final = 12
 SPARSE_SPECS: Final = 2
 SEED: Final = 3
-"""Most of this seed's specs have symmetries."""
 LIMITS: Final = Limits(states=3000, depth=3)
 MAX_BRUTE_FORCE_STATES: Final = 100
 """Orbits are counted by brute force up to this many states."""
-MIN_COMPARED: Final = 0.3
+MIN_COMPARED: Final = 0.5
 """The smallest fraction of specs that must be symmetric and small enough to compare."""
+
+
+def mostly_symmetric_spec(rng: RandomSource) -> GeneratedSpec:
+    """Generate a spec; in a few, constants may distinguish some or all of the processes."""
+    rng.is_brief = not (IS_FULL or rng.one_in(4))
+    return random_spec(rng, with_symmetry=rng.with_high_probability())
 
 
 def symmetry_invariant_summary(result: Result) -> tuple[object, ...]:
@@ -108,7 +114,7 @@ def test_generated_specs_have_the_same_results_with_and_without_symmetry(
     def check_spec(generated: GeneratedSpec) -> None:
         outcomes[compare_with_and_without_symmetry(generated, tmp_path, outcomes.total())] += 1
 
-    run_on_generated_specs(check_spec, SPECS, SEED)
+    run_on_generated_specs(check_spec, SPECS, SEED, generate=mostly_symmetric_spec)
     for outcome, total in outcomes.items():
         record_property(outcome, total)
     assert outcomes["counted"] > 0

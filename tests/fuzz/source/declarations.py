@@ -104,27 +104,30 @@ def optional(type_: Type) -> UnionType:
 _BIG = (2**31, 2**32, 2**62, 2**63 - 1, 2 - 2**63, 2**64)
 
 
-def random_declarations(rng: RandomSource) -> Declarations:
+def random_declarations(rng: RandomSource, *, with_symmetry: bool = False) -> Declarations:
+    """Generate declarations; `with_symmetry`, no constant distinguishes two of the processes."""
+    processes = 3 if with_symmetry else rng.pick((2, 2, 3, 2, 3, 1))
     sorts = (
-        SortType("Proc", rng.pick((2, 2, 3, 2, 3, 1)), symmetric=True),
+        SortType("Proc", processes, symmetric=True),
         SortType("Rank", rng.pick((2, 2, 3)), symmetric=False),
     )
     enum = EnumType("Phase", ("IDLE", "BUSY", "DONE", "LOST")[: rng.pick((2, 2, 3, 4))])
     item = SortType("Item", rng.pick((2, 2, 3)), symmetric=True)
     mood = random_mood_type(rng)
     big = rng.pick(_BIG) if rng.one_in(16) else None
-    declared = _random_constants(rng, (*sorts, item), enum)
+    declared = _random_constants(rng, (*sorts, item), enum, with_symmetry=with_symmetry)
     world = Declarations(sorts, enum, item, mood, big, (), *declared)
     world = replace(world, records=_random_record_types(rng, world), infers_ack=rng.one_in(12))
     return _add_random_fields(rng, world)
 
 
 def _random_constants(
-    rng: RandomSource, sorts: tuple[SortType, ...], enum: EnumType
+    rng: RandomSource, sorts: tuple[SortType, ...], enum: EnumType, *, with_symmetry: bool
 ) -> tuple[tuple[Var, ...], tuple[str, ...]]:
     proc, rank, item = sorts
     limit = rng.number(2, 3)
-    weights = ", ".join(str(rng.number(0, 2)) for _ in range(proc.size))
+    drawn = [str(rng.number(0, 2)) for _ in range(proc.size)]
+    weights = ", ".join(drawn[:1] * proc.size if with_symmetry else drawn)
     declared = (
         f"LIMIT: Final[int] = {limit}",
         "HALF: Final[int] = LIMIT // 2 + 1",

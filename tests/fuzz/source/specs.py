@@ -44,10 +44,12 @@ _HELPERS = (
 )
 
 
-def random_spec(rng: RandomSource, *, with_temporal: bool = False) -> GeneratedSpec:
-    """Generate a spec, optionally with temporal claims."""
+def random_spec(
+    rng: RandomSource, *, with_temporal: bool = False, with_symmetry: bool = False
+) -> GeneratedSpec:
+    """Generate a spec, optionally with temporal claims or with interchangeable processes."""
     rng.risk = rng.pick((0, 0, 8, 4))
-    world = declarations.random_declarations(rng)
+    world = declarations.random_declarations(rng, with_symmetry=with_symmetry)
     scope = Scope(world, world.fields)
     generated: list[helpers.GeneratedHelper] = []
     functions, methods = (rng.number(0, 2), (1, 4)) if not rng.is_brief else (0, (0, 1))
