@@ -11,10 +11,10 @@ and no action of Counters matches it:
 
 from __future__ import annotations
 
-import textwrap
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.values import format_value
+from modelcheck.report.terminal.layout import wrap_words
 from modelcheck.report.traces.state_diff import diff_states
 
 if TYPE_CHECKING:
@@ -75,12 +75,6 @@ def _limit_successors(successors: list[str]) -> list[str]:
 def _labeled_lines(label: str, label_width: int, texts: list[str], width: int) -> list[str]:
     """Return the wrapped `texts` as lines, with `label` before the first."""
     indent = 2 + (label_width + 2 if label_width else 0)
-    lines = [
-        line
-        for text in texts
-        for line in textwrap.wrap(
-            text, max(20, width - indent), break_long_words=False, break_on_hyphens=False
-        )
-    ]
+    lines = [line for text in texts for line in wrap_words(text, max(20, width - indent))]
     first = f"  {label:<{label_width}}  " if label_width else "  "
     return [f"{' ' * indent if number else first}{line}" for number, line in enumerate(lines)]

@@ -21,6 +21,7 @@ from modelcheck.report.explanations.liveness import explain_liveness_violation
 from modelcheck.report.explanations.method_source import body_lines, mentioned_fields
 from modelcheck.report.explanations.refinement import explain_refinement_failure
 from modelcheck.report.explanations.source_text import source_text, truncate
+from modelcheck.report.terminal.layout import wrap_words
 from modelcheck.semantics.interpreter.environment import Env, EvaluationError
 from modelcheck.semantics.interpreter.transition_system import claim_holds, enumerate_bindings
 from modelcheck.semantics.results.verdict import PropertyResult, Violated
@@ -92,7 +93,7 @@ def explain_violation(
             message = claim_result.verdict.message or ""
             if exceeded_bound_advice(module, trace) is not None:
                 message = f"bound exceeded: {message}"
-            lines = textwrap.wrap(message, width, break_long_words=False, break_on_hyphens=False)
+            lines = wrap_words(message, width)
             return lines + _explain_claim_error(
                 module, ExplanationFormatter(sources, width), claim_result.verdict
             )
@@ -398,14 +399,7 @@ class ExplanationFormatter:
 
 def _wrap_words(text: str, width: int, indent: str = "", subsequent_indent: str = "") -> list[str]:
     """Word-wrap `text` to `width`, but to no less than `_MIN_WRAP_WIDTH`."""
-    return textwrap.wrap(
-        text,
-        max(_MIN_WRAP_WIDTH, width),
-        initial_indent=indent,
-        subsequent_indent=subsequent_indent,
-        break_long_words=False,
-        break_on_hyphens=False,
-    )
+    return wrap_words(text, max(_MIN_WRAP_WIDTH, width), indent, subsequent_indent)
 
 
 def _format_arguments(values: list[str]) -> str:

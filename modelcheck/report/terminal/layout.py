@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import textwrap
 from dataclasses import dataclass, replace
 
@@ -10,6 +11,28 @@ from modelcheck.report.terminal.style import Style, Styler, no_color
 _HEADLINE_WIDTH = 80
 _LABEL_WIDTH = 11
 _MAX_LABEL_WIDTH = 14
+
+_STRING_LITERAL = re.compile(r'"(?:[^"\\]|\\.)*"')
+_MAX_UNBROKEN_WORD = 28
+"""A word of a string that is at most this long is never split."""
+
+
+def has_long_string(text: str) -> bool:
+    """Return whether `text` has a string literal with a word that may be split across lines."""
+    words = (word for each in _STRING_LITERAL.findall(text) for word in each.split())
+    return any(len(word) > _MAX_UNBROKEN_WORD for word in words)
+
+
+def wrap_words(text: str, width: int, indent: str = "", subsequent_indent: str = "") -> list[str]:
+    """Word-wrap `text`.  A word that is too long overflows, unless `text` has a long string."""
+    return textwrap.wrap(
+        text,
+        width,
+        initial_indent=indent,
+        subsequent_indent=subsequent_indent,
+        break_long_words=has_long_string(text),
+        break_on_hyphens=False,
+    )
 
 
 @dataclass(frozen=True)
@@ -54,8 +77,7 @@ class LabeledRows:
 
     def add_wrapped(self, label: str, text: str, style: Style | None = None) -> None:
         """Add `text`, word-wrapped; empty text adds no row."""
-        lines = textwrap.wrap(text, self.text_width, break_long_words=False, break_on_hyphens=False)
-        self.add_lines(label, lines, style)
+        self.add_lines(label, wrap_words(text, self.text_width), style)
 
     @property
     def text_width(self) -> int:

@@ -8,6 +8,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.values import format_value
+from modelcheck.report.terminal.layout import has_long_string, wrap_words
 from modelcheck.report.terminal.style import Style, Styler
 from modelcheck.report.terminal.table import table_lines
 from modelcheck.report.traces.choice_labels import (
@@ -146,6 +147,8 @@ def _actor_and_action_cells(
 
 def _wrap_call(text: str, width: int) -> str:
     """Wrap a call after spaces and opening parentheses."""
+    if has_long_string(text):
+        return _wrap_hanging(text, width)
     lines = [""]
     for piece in re.split(r"(?<=[( ])", text):
         if len((lines[-1] + piece).rstrip()) <= width or not lines[-1].strip():
@@ -226,7 +229,4 @@ def _wrap_and_indent(text: str, width: int) -> str:
 
 
 def _wrap_hanging(text: str, width: int) -> str:
-    lines = textwrap.wrap(
-        text, width, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False
-    )
-    return "\n".join(lines)
+    return "\n".join(wrap_words(text, width, subsequent_indent="  "))
