@@ -7,7 +7,7 @@ from copy import deepcopy
 
 
 def assign_defaults(instance: object, fields: Iterable[str]) -> None:
-    """Give a new instance its own copy of the default of each of the `fields` that has one."""
+    """Assign a copy of its default to each of the `fields` of a new instance that has one."""
     cls = type(instance)
     for name in fields:
         if hasattr(cls, name):

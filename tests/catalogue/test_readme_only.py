@@ -25,7 +25,8 @@ from modelcheck.semantics.results.verdict import Violated
 
 FOLDER: Final = Path(__file__).parent / "specs" / "first_try" / "readme_only"
 EXPECTED: Final = json.loads((FOLDER / "expected.json").read_text(encoding="utf-8"))
-SEARCHED: Final = [*EXPECTED] if IS_FULL else Random(0).sample(sorted(EXPECTED), 4)  # noqa: S311
+_RANDOM: Final = Random(0)  # noqa: S311  # not for security
+SEARCHED: Final = [*EXPECTED] if IS_FULL else _RANDOM.sample(sorted(EXPECTED), 4)
 
 COMPILED: Final = {
     *("causal_chat", "circuit_breaker", "condvar_queue", "lease_fencing", "payment_retries"),

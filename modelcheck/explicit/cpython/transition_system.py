@@ -47,7 +47,7 @@ class TransitionSystem:
     enumerations are not interleaved.
     """
 
-    def __new__(  # noqa: PYI034
+    def __new__(  # noqa: PYI034  # the result need not be of the class `cls`
         cls, program: Program, _instances: InstanceFactory | None = None
     ) -> TransitionSystem:
         """Create the subclass that a program on the Python tier asks for."""

@@ -99,7 +99,8 @@ def compile_domain(
     arguments = ast.arguments([], earlier, None, [], [], None, [])
     function = canonicalise_iteration(ast.Expression(ast.Lambda(arguments, deepcopy(expression))))
     code = compile(ast.fix_missing_locations(function), f"<domain of {name}>", "eval")
-    return cast("Callable[..., Iterable[object]]", eval(code, dict(namespace)))  # noqa: S307
+    domain = eval(code, dict(namespace))  # noqa: S307  # the user's own expression
+    return cast("Callable[..., Iterable[object]]", domain)
 
 
 def without_hashing(expression: ast.expr) -> ast.expr:

@@ -74,7 +74,7 @@ def test_a_string_is_never_markup_or_a_control_character(spec: str, form: str) -
     text = report(spec, form)
     assert not {"\x1b", "\u202e"} & set(text)
     if form == "junit":
-        ET.fromstring(text)  # noqa: S314
+        ET.fromstring(text)  # noqa: S314  # our own output
     elif form != "dot":
         assert '"<script>' not in text
 

@@ -1,7 +1,7 @@
 """Compiled specs follow CPython on aliases, mutable records and side effects in expressions.
 
-The oracle runs the class on deep copies of one instance, so objects keep their identity from step
-to step.  The Python engine cannot serve: it rebuilds each field from its value.
+The oracle calls the actions on deep copies of one instance, so objects keep their identity from
+step to step.  The Python engine cannot serve: it rebuilds each field from its value.
 """
 
 from __future__ import annotations
@@ -122,7 +122,7 @@ def load(bodies: Sequence[str], folder: Path) -> LoadedSpec:
 
 def compare_with_cpython(spec: LoadedSpec, walks: int) -> None:
     """Check every step from the states of random walks against the interpreter."""
-    module, random = spec.module, Random(0)  # noqa: S311
+    module, random = spec.module, Random(0)  # noqa: S311  # not for security
     assert verify_module(module) == ()
 
     def state_of(instance: object) -> tuple[Any, ...]:

@@ -121,7 +121,7 @@ def compiled_depths(text: str) -> dict[str, int] | None:
     try:
         spec = lower(load_spec_file(Path("spec.py"), {}, text=PRELUDE + text), "S")
     except SpecError as error:
-        assert all(isinstance(e, NotCompilable) and not e.is_mistake for e in error.diagnostics)  # noqa: PT017
+        assert all(isinstance(e, NotCompilable) and not e.is_mistake for e in error.diagnostics)  # noqa: PT017  # it may also compile
         return None
     return depths(explore(build_program(spec), Options(keep_going=True)))
 

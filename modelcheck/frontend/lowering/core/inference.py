@@ -80,7 +80,7 @@ class Inference:
         return unsettled is None
 
     def _refresh_records(self) -> None:
-        """Give the records inside every inferred type the field types found since."""
+        """Update the records inside every inferred type with the latest field types."""
         latest = {(cls.__name__, name): each for (cls, name), each in self.record_fields.items()}
 
         def refresh(type_: Type, enclosing: tuple[str, ...] = ()) -> Type:

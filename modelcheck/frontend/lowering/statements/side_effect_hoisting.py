@@ -224,7 +224,7 @@ class _Hoister:
         if not any(each in self.replacements for each in ast.walk(node)):
             return node
         if node in self.replacements:
-            return self.replacements[node]  # pyrefly: ignore[bad-return]
+            return self.replacements[node]  # pyrefly: ignore[bad-return]  # both are expressions
         result = copy(node)
         for name, value in ast.iter_fields(node):
             if isinstance(value, list):
