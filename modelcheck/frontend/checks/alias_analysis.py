@@ -218,7 +218,7 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
         return self._store(statement, statement.place, shape, state)
 
     def _move(self, statement: Assign, shape: Shape, state: AliasState) -> tuple[Shape, AliasState]:
-        """Give an object that leaves its container regions of its own, as if it were new."""
+        """Allocate fresh regions for an object that leaves its container, as if it were new."""
         source = source_place(statement.value)
         root = source and self._place_root(source)
         regions = _all_regions(shape)
@@ -287,7 +287,7 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
         points_to = state[self._loop_root(loop)]
         change = points_to.stale
         if change is not None and change.level == 0:
-            hint = f"iterate over `{change.name}.copy()`"
+            hint = "iterate over a copy: add `.copy()` to the collection in the `for`"
             diagnostic = ChangedWhileIterated(change.name, loop.span.line, hint, span=change.span)
             self.diagnostics.append(diagnostic)
             change = None

@@ -247,6 +247,8 @@ def _suggest_explicit_test(node: ast.expr, type_: Type) -> str:
             return f"{text} != 0"
         case SetType() | MapType() | ListType():
             return f"len({text}) > 0"
+        case IterableType(element=BoolType()):
+            return f"all{text}" if isinstance(node, ast.GeneratorExp) else f"all({text})"
         case IterableType():
             return f"len(list({text})) > 0"
         case BagType():

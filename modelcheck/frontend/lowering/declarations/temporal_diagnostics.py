@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from inspect import signature
 from typing import Final
 
@@ -51,17 +51,31 @@ def boolean_operator_error(
 
     With `is_result`, `node` is returned, so it cannot be a bare predicate.
     """
-    span = scope.span(node)
-    if isinstance(node, ast.UnaryOp):
-        if is_formula(node.operand, scope):
-            hint = f"implies({ast.unparse(node.operand)}, lambda: False)"
-        else:
-            hint = f"lambda: not {_predicate_call_text(node.operand, scope)}"
-            hint = f"always({hint})" if is_result else hint
-        return BooleanOperatorOnFormula("not", hint, span=span)
-    operator, connective = ("and", "all_of") if isinstance(node.op, ast.And) else ("or", "any_of")
-    operands = ", ".join(_formula_operand_text(each, scope) for each in node.values)
-    return BooleanOperatorOnFormula(operator, f"{connective}({operands})", span=span)
+    hint = _without_boolean_operator(node, scope)
+    if is_result and hint.startswith("lambda"):
+        hint = f"always({hint})"
+    return BooleanOperatorOnFormula(type(node.op).__name__.lower(), hint, span=scope.span(node))
+
+
+def _without_boolean_operator(node: ast.BoolOp | ast.UnaryOp, scope: Scope) -> str:
+    """Return source text for `node` that uses the temporal connectives."""
+    if isinstance(node, ast.BoolOp):
+        connective = "all_of" if isinstance(node.op, ast.And) else "any_of"
+        return f"{connective}({', '.join(_formula_operand_text(x, scope) for x in node.values)})"
+    if _has_formula(node.operand, scope):
+        return f"implies({_formula_operand_text(node.operand, scope)}, lambda: False)"
+    return f"lambda: not {_predicate_call_text(node.operand, scope)}"
+
+
+def _has_formula(node: ast.expr, scope: Scope) -> bool:
+    """Return whether `node` is a formula, or applies Boolean operators to one."""
+    match node:
+        case ast.BoolOp(values=operands):
+            return any(_has_formula(each, scope) for each in operands)
+        case ast.UnaryOp(op=ast.Not(), operand=operand):
+            return _has_formula(operand, scope)
+        case _:
+            return is_formula(node, scope)
 
 
 def predicate_expected_error(node: ast.Attribute, scope: Scope) -> NotAFormula | None:
@@ -71,7 +85,8 @@ def predicate_expected_error(node: ast.Attribute, scope: Scope) -> NotAFormula |
         return None
     text = ast.unparse(node)
     mark = getattr(method, MARK, None)
-    names = ", ".join([*signature(method).parameters][1:])
+    parameters = [*signature(method).parameters][1:]
+    names = ", ".join(parameters)
     if isinstance(mark, Mark) and mark.role is Role.ACTION:
         problem, hint = "is an action, not a state predicate", f"lambda: happened({text})"
     elif returns_formula(method, scope.context):
@@ -80,10 +95,14 @@ def predicate_expected_error(node: ast.Attribute, scope: Scope) -> NotAFormula |
         problem, hint = "has parameters, but is given no arguments", f"lambda: {text}({names})"
     else:
         return None
-    return NotAFormula(text, problem, f"write `{hint}`", span=scope.span(node))
+    unbound = [x for x in parameters if x not in scope.locals and hint.endswith(f"({names})")]
+    addition = f", and add `{', '.join(unbound)}` to this method's parameters" if unbound else ""
+    return NotAFormula(text, problem, f"write `{hint}`{addition}", span=scope.span(node))
 
 
-def formula_expected_error(node: ast.expr, scope: Scope, *, is_result: bool = False) -> NotAFormula:
+def formula_expected_error(
+    node: ast.expr, scope: Scope, loop_variables: Container[str] = (), *, is_result: bool = False
+) -> NotAFormula:
     """Build the diagnostic for an expression that is neither a formula nor a predicate.
 
     With `is_result`, `node` is returned, so it cannot be a bare predicate.
@@ -108,6 +127,8 @@ def formula_expected_error(node: ast.expr, scope: Scope, *, is_result: bool = Fa
     hint = f"write `lambda: {text}`"
     if is_result:
         hint = f"write `always(lambda: {text})`, or use `eventually`"
+    elif captured := [each for each in _names(node) if each in loop_variables]:
+        hint += f", and build the formula in a method with the parameter `{captured[0]}`"
     elif isinstance(node, ast.Call) and not node.args and referenced_method(node.func, scope):
         hint = f"remove the call, as in `{ast.unparse(node.func)}`, or write `lambda: {text}`"
     problem = "is evaluated immediately, when there is no state yet"
@@ -131,6 +152,8 @@ def _names(node: ast.expr) -> list[str]:
 
 
 def _formula_operand_text(node: ast.expr, scope: Scope) -> str:
+    if isinstance(node, ast.BoolOp | ast.UnaryOp) and _has_formula(node, scope):
+        return _without_boolean_operator(node, scope)
     text = ast.unparse(node)
     is_valid_operand = is_formula(node, scope) or is_predicate(node, scope)
     return text if is_valid_operand else f"lambda: {text}"
@@ -140,4 +163,6 @@ def _predicate_call_text(node: ast.expr, scope: Scope) -> str:
     """Return source text that evaluates the predicate `node`."""
     if isinstance(node, ast.Lambda):
         return f"({ast.unparse(node.body)})"
+    if isinstance(node, ast.BoolOp | ast.IfExp):
+        return f"({ast.unparse(node)})"
     return f"{ast.unparse(node)}()" if referenced_method(node, scope) else ast.unparse(node)

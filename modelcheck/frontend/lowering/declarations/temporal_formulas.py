@@ -177,7 +177,7 @@ def _lower_formula_expr(node: ast.expr, body: _FormulaContext) -> Formula:
         case ast.BoolOp() | ast.UnaryOp(op=ast.Not()):
             raise LoweringError(boolean_operator_error(node, scope))
         case _:
-            raise LoweringError(formula_expected_error(node, scope))
+            raise LoweringError(formula_expected_error(node, scope, body.loop_variables))
 
 
 def _lower_formula_call(node: ast.Call, body: _FormulaContext) -> Formula:
@@ -200,7 +200,7 @@ def _lower_formula_call(node: ast.Call, body: _FormulaContext) -> Formula:
         )
     helper = helper_calls.resolve_helper(node, scope)
     if helper is None or not returns_formula(helper.function, scope.context):
-        raise LoweringError(formula_expected_error(node, scope))
+        raise LoweringError(formula_expected_error(node, scope, body.loop_variables))
     return _lower_formula_helper_call(helper, node, body)
 
 

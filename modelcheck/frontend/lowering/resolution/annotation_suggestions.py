@@ -109,4 +109,4 @@ def suggest_immutable_type(type_: Type) -> str:
         case ListType(element):
             return f"`tuple[{show_type(element)}, ...]`"
         case _:
-            return "a `NamedTuple` with a field per position, or a `Map` from positions"
+            return "`@dataclass(frozen=True)` on its class, and give its fields immutable types"
