@@ -6,8 +6,10 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.semantics.state_measures import (
+    DEFAULT_MAX_COUNT,
     Classes,
     ConstraintSuggestion,
+    Part,
     Quantity,
     declared_limit,
     measure_value,
@@ -45,14 +47,24 @@ def exceeded_bound_advice(module: Module, trace: Trace) -> BoundAdvice | None:
             history = [measure_value(field.name, each[index], classes) for each in states[:-1]]
             stride = amount - history[-1].get(measure, limit) if history else 0
             allowed = limit - stride
+            is_default = measure.path[-1:] == (Part.COUNT,) and limit == DEFAULT_MAX_COUNT
             if (
                 not history
                 or measure not in history[-1]
                 or history[0].get(measure, allowed) > allowed
             ):
-                return BoundAdvice(
-                    f"If that value is intended, {verb.lower()} the bound or remove it."
-                )
+                text = f"If that value is intended, {verb.lower()} the bound or remove it."
+                return BoundAdvice(_count_advice(amount) if is_default else text)
             text = f"{verb} the bound, or cut the search off with `@constraint(within=True)`:"
+            if is_default:
+                text = f"{_count_advice(amount)} Or cut the search off with a constraint:"
             return BoundAdvice(text, suggest_constraint(module, {measure: allowed}, classes))
     return None
+
+
+def _count_advice(count: int) -> str:
+    return (
+        f"A `Counter[T]` counts up to {DEFAULT_MAX_COUNT}. For more, declare it as "
+        f"`Annotated[Counter[T], Interval(ge=0, le={10 ** (len(str(count)) + 1)})]`, with "
+        "`from typing import Annotated` and `from annotated_types import Interval`."
+    )

@@ -104,3 +104,19 @@ def test_the_advice_for_an_exceeded_bound_avoids_the_error(tmp_path: Path) -> No
     assert advice.constraint.method[-1] == "    return all(x <= 5 for x in self.clock.values())"
     result = explore(with_constraint("Bounded", advice.constraint, tmp_path))
     assert (result.stopped, result.properties) == (Reason.CONSTRAINT, ())
+
+
+def test_the_advice_for_a_plain_counter_shows_how_to_raise_its_bound(tmp_path: Path) -> None:
+    path = tmp_path / "stock.py"
+    path.write_text(
+        "from collections import Counter\nfrom modelcheck.lang import *\n"
+        "class Stock(Spec):\n    items: Counter[bool] = Counter()\n"
+        "    @action\n    def fill(self): self.items[True] = 300\n",
+        encoding="utf-8",
+    )
+    program = load_program(path, "Stock")
+    (error,) = explore(program).properties
+    assert isinstance(error.verdict, Violated)
+    advice = exceeded_bound_advice(program.module, error.verdict.trace)
+    assert advice is not None
+    assert "Annotated[Counter[T], Interval(ge=0, le=10000)]" in advice.text
