@@ -25,6 +25,7 @@ from modelcheck.frontend.lowering.core.dispatch import (
 )
 from modelcheck.frontend.lowering.core.effects import NeedsStatement
 from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
+from modelcheck.frontend.lowering.core.operator_methods import operator_call
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.types.tuples import coerce_tuple
 from modelcheck.frontend.lowering.expressions import strings
@@ -81,6 +82,8 @@ def _lower_node(node: ast.expr, scope: Scope, expected: Type | None) -> Expr:
             return Not(lower_condition(operand, scope), span=span)
         case ast.UnaryOp():
             return lower_negation(node, scope)
+        case ast.BinOp() if call := operator_call(node, scope):
+            return lower_call(call, scope, expected)
         case ast.BinOp():
             return lower_binary(node, scope, expected)
         case ast.Compare():

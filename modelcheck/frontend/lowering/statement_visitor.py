@@ -29,6 +29,7 @@ from modelcheck.frontend.lowering.core.assigned_names import assigned_names
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import NeedsStatement, has_effect
 from modelcheck.frontend.lowering.core.narrowing import narrowing_maps
+from modelcheck.frontend.lowering.core.operator_methods import operator_assignment
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.core.types.type_error_messages import type_mismatch_error
 from modelcheck.frontend.lowering.core.types.type_merging import merge_types
@@ -44,7 +45,11 @@ from modelcheck.frontend.lowering.statements.assignments import (
     lower_assignment,
     lower_augmented_assignment,
 )
-from modelcheck.frontend.lowering.statements.collection_updates import lower_slice_update
+from modelcheck.frontend.lowering.statements.collection_updates import (
+    lower_slice_update,
+    record_update_as_assignment,
+)
+from modelcheck.frontend.lowering.statements.conditional_aliases import split_conditional_alias
 from modelcheck.frontend.lowering.statements.control_flow import lower_if
 from modelcheck.frontend.lowering.statements.loop_exits import lower_for_statement
 from modelcheck.frontend.lowering.statements.messages import (
@@ -135,11 +140,16 @@ def _lower_without_hoisting(node: ast.stmt, scope: Scope) -> Block:
     observe_stores(node, scope)
     match node:
         case ast.Assign():
+            split_conditional_alias(node, scope)
             return tuple(lower_assignment(node, scope)), True
         case ast.AnnAssign():
             return tuple(lower_annotated_assignment(node, scope)), True
+        case ast.AugAssign() if plain := operator_assignment(node, scope):
+            return lower_statement(plain, scope)
         case ast.AugAssign():
             return tuple(lower_augmented_assignment(node, scope)), True
+        case ast.Expr(ast.Call() as call) if stores := record_update_as_assignment(call, scope):
+            return lower_statement(stores, scope)
         case ast.Expr(value=value):
             return _lower_expression_statement(value, scope)
         case ast.If():

@@ -43,6 +43,9 @@ _EXPRESSIONS: Final = (
     "len(list(itertools.takewhile(lambda x: x > 0, [{a}, {b}])))",
     "bisect.bisect_left([{a}, 1, {b}], 1)",
     "sum(heapq.nsmallest({a} % 3, copy.copy([{b}, 1])))",
+    "sum(x - y for x, y in zip(*[[{a}, 1], [{b}]]))",
+    "sum(x - sum(y) for x, *y in [[{a}], [1, {b}]])",
+    "Counter({{0: 2, 1: 1}})[{a} % 3]",
     "Counter([{a} % 2, {b} % 2]).most_common(1)[0][1]",
 )
 _BLOCKS: Final = (
@@ -61,6 +64,7 @@ _BLOCKS: Final = (
     ("_, *{t} = ('a', {a}) if {c} else ('b', 1, {b})", "{v} = sum({t})"),
     ("{v} = {a}", "{t} = [{b}]", "try:", "    {v} = {t}[{v}]", "except IndexError:", "    pass"),
     ("{t} = Counter([{a} % 2])", "{t}.update([{b} % 2])", "{v} = {t}[0]"),
+    ("{t} = zip([{a}, 1], [{b}])", "{v} = sum(x - y for x, y in {t})"),
     ("{t}, {v} = map(abs, [{a}, {b}])", "{v} += {t}"),
     ("{t} = list({{{a} % 3, {b} % 3}})", "{v} = len({t}) + sum({t})"),
     ("{t} = {{{a} % 2, {b} % 2}}", "{v} = 2", "if len({t}) == 1:", "    {v} = {t}.pop()"),

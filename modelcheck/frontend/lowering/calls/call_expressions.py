@@ -17,6 +17,7 @@ from modelcheck.frontend.errors.typing import UnsupportedType, VoidResultUsed
 from modelcheck.frontend.lowering.calls import helper_calls
 from modelcheck.frontend.lowering.calls.closures import lower_closure_call
 from modelcheck.frontend.lowering.calls.constructors import lower_plain_constructor
+from modelcheck.frontend.lowering.calls.function_arguments import lower_specialised_call
 from modelcheck.frontend.lowering.calls.library.calls import lower_library_call
 from modelcheck.frontend.lowering.calls.method_calls import lower_method_call
 from modelcheck.frontend.lowering.calls.starred_arguments import (
@@ -120,8 +121,11 @@ def lower_call_allowing_effects(node: ast.Call, scope: Scope, expected: Type | N
         return lower_closure_call(scope.closures[node.func.id], node, scope)
     helper = helper_calls.resolve_helper(node, scope)
     if helper is not None:
-        generator = helper_calls.lower_generator_call(helper, node, scope)
-        return generator or helper_calls.lower_helper_call(helper, node, scope)
+        return (
+            lower_specialised_call(helper, node, scope)
+            or helper_calls.lower_generator_call(helper, node, scope)
+            or helper_calls.lower_helper_call(helper, node, scope)
+        )
     callee = lookup_qualified(node.func, scope)
     return (
         _lower_call_on_value(node, scope, expected)

@@ -15,7 +15,7 @@ from modelcheck.frontend.lowering.calls import functions
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.assigned_names import assigned_names, function_locals
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.effects import may_mutate
+from modelcheck.frontend.lowering.core.effects import is_mutable_inside, may_mutate
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.resolution.source_lookup import named_lambda
 from modelcheck.frontend.syntax.leading_guards import names_in
@@ -48,7 +48,7 @@ def define_closure(statement: ast.stmt, scope: Scope) -> bool:
 def lower_closure_call(definition: ast.FunctionDef, node: ast.Call, scope: Scope) -> Call:
     """Lower a call of a nested function, specialised for its arguments.
 
-    Raises: `LoweringError` unless it leaves the state alone and takes its arguments by position.
+    Raises: `LoweringError` for keyword arguments, or if it has both effects and mutable inputs.
     """
     span = scope.span(node)
     unsupported = LoweringError(NestedDefinition(definition.name, span=span))
@@ -84,7 +84,8 @@ def lower_closure_call(definition: ast.FunctionDef, node: ast.Call, scope: Scope
     parameters = tuple(zip((*names, *captured), types, strict=True))
     result = functions.unannotated_result(definition)
     function = functions.lower_function(lifted, parameters, result, callee_scope)
-    if may_mutate(function) or scope.init_arguments:
+    shares_objects = any(is_mutable_inside(each.type) for each in arguments)
+    if (may_mutate(function) and shares_objects) or scope.init_arguments:
         raise unsupported
     functions.check_result_is_known(function)
     return Call(function, arguments, scope.reads_pre_state, function.result or NONE, span=span)

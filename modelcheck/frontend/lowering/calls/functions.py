@@ -11,6 +11,7 @@ from modelcheck.frontend.lowering.core.assigned_names import function_locals
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.inference import LocalFacts
 from modelcheck.frontend.lowering.core.iterable_properties import reject_iterator
+from modelcheck.frontend.lowering.core.iterator_locals import inline_iterators
 from modelcheck.frontend.lowering.core.library_methods import with_method_syntax
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.types.type_merging import merge_types
@@ -90,7 +91,8 @@ def lower_function(
     )
     known = scope.context.inference.functions
     if key not in known:
-        known[key] = LocalFacts(with_method_syntax(definition, scope.unit.namespace))
+        inlined = inline_iterators(definition, scope.unit.namespace)
+        known[key] = LocalFacts(with_method_syntax(inlined, scope.unit.namespace))
     scope.facts = known[key]
     definition = scope.facts.definition or definition
     scope.infers_result = result == NEVER

@@ -1,6 +1,7 @@
 """Lower calls with a `*` argument.
 
 Ballot(*pair)            Ballot(pair[0], pair[1])
+zip(*rows)               (tuple(row[i] for row in rows) for i in range(min(map(len, rows))))
 chain(*rows)             (x for row in rows for x in row)
 s.union(*sets)           s | {x for each in sets for x in each}
 set.intersection(*sets)  {x for each in sets for x in each if all(x in other for other in sets)}
@@ -20,12 +21,16 @@ from modelcheck.frontend.lowering.core.builders import (
     checked,
     compare,
     eager_clauses,
+    indexes,
     integer,
+    item_at,
+    iterator,
     size,
 )
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.effects import is_nondeterministic
+from modelcheck.frontend.lowering.core.effects import is_mutable_inside, is_nondeterministic
 from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.core.types.tuples import as_variadic
 from modelcheck.frontend.lowering.expressions.collection_literals import check_hashable
 from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterable
 from modelcheck.frontend.lowering.primitives.higher_order import located
@@ -33,9 +38,12 @@ from modelcheck.frontend.lowering.primitives.itertools_functions import flatten
 from modelcheck.frontend.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.ir.expr import (
     Expr,
+    Extremum,
     Generator,
+    ListComprehension,
     ListLiteral,
     Membership,
+    MinMax,
     Quantified,
     Quantifier,
     SetBinary,
@@ -44,7 +52,7 @@ from modelcheck.ir.expr import (
 )
 from modelcheck.ir.type_relations.accessors import element_type, item_types
 from modelcheck.ir.type_relations.joins import assignable_join
-from modelcheck.ir.types import INT, ListType, SetType
+from modelcheck.ir.types import INT, ListKind, ListType, SetType
 
 
 def expand_starred_arguments(node: ast.Call, scope: Scope) -> ast.Call:
@@ -85,8 +93,37 @@ def lower_variadic_call(node: ast.Call, scope: Scope) -> Expr | None:
             [],
         ):
             return _lower_set_fold(owner, name, rows, node, scope)
+        case ast.Call(function, rows) if (
+            any(isinstance(each, ast.Starred) for each in rows)
+            and lookup_qualified(function, scope) is zip
+        ):
+            return _lower_transposition(node, scope)
         case _:
             return None
+
+
+def _lower_transposition(node: ast.Call, scope: Scope) -> Expr | None:
+    """Lower `zip(*rows)`; with `strict=True`, a short row gives an index error."""
+    flags = [ast.unparse(each) for each in node.keywords]
+    starred = (each.value for each in node.args if isinstance(each, ast.Starred))
+    if flags not in ([], ["strict=False"], ["strict=True"]) or any(
+        item_types(dispatch.lower_expr(each, scope).type) for each in starred
+    ):
+        return None
+    span, display = scope.span(node), located(ast.List(node.args, ast.Load()), node)
+    rows = require_deterministic(dispatch.lower_expr(display, scope), node, scope)
+    row, each_row = bind("the row", rows)
+    items = as_variadic(row)
+    if not isinstance(items.type, ListType) or is_mutable_inside(items.type.element):
+        return None
+    sizes = ListComprehension(size(items), (each_row,), ListType(INT), span=span)
+    rule = Extremum.MAX if flags == ["strict=True"] else Extremum.MIN
+    index, each_index = bind(
+        "the column", indexes(MinMax(rule, sizes, integer(0, span), INT, span=span))
+    )
+    type_ = ListType(items.type.element, kind=ListKind.TUPLE)
+    column = ListComprehension(item_at(items, index), (each_row,), type_, span=span)
+    return iterator(column, [each_index], span)
 
 
 def _lower_set_fold(

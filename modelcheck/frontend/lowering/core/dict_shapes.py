@@ -7,7 +7,7 @@ from inference.  Dicts of several shapes in one place are a union.
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import combinations
 from typing import Any, Final, TypeAlias, is_typeddict
@@ -103,7 +103,21 @@ def find_dict_shapes(loaded: LoadedFile) -> DictShapes:
             declared.setdefault(shape, []).append(cls)
     uses = [each for file in files for node in walk(file.tree) for each in _literal_keys(node)]
     stored = frozenset(key for key, is_store in uses if is_store)
+    stored = stored.union(*(updated_entries(node) for file in files for node in walk(file.tree)))
     return DictShapes(declared, frozenset(key for key, _ in uses), stored)
+
+
+def updated_entries(node: ast.AST) -> dict[str, ast.expr]:
+    """Return the entries of `d.update(key=value)` or `d.update({"key": value})`, if it is one."""
+    keys: Sequence[object]
+    match node:
+        case ast.Call(ast.Attribute(attr="update"), [], keywords):
+            keys, values = [each.arg for each in keywords], [each.value for each in keywords]
+        case ast.Call(ast.Attribute(attr="update"), [ast.Dict(written, values)], []):
+            keys = [each.value if isinstance(each, ast.Constant) else None for each in written]
+        case _:
+            return {}
+    return dict(zip(map(str, keys), values, strict=True)) if as_shape(keys) else {}
 
 
 def _literal_keys(node: ast.AST) -> Iterator[tuple[str, bool]]:

@@ -35,6 +35,7 @@ from modelcheck.frontend.lowering.expressions.tuple_unions import (
     narrow_unpacked,
     star_index,
     unpacked_items,
+    unpacked_list,
 )
 from modelcheck.ir.expr import (
     Expr,
@@ -57,6 +58,7 @@ from modelcheck.ir.types import (
     TupleType,
     Type,
     UnionType,
+    is_text,
 )
 
 _T = TypeVar("_T")
@@ -173,9 +175,13 @@ def _nested_target_bindings(target: ast.expr, value: Expr, scope: Scope) -> Iter
     """Yield generators that unpack a nested target by iterating over `[value]`."""
     if isinstance(target, ast.Tuple | ast.List) and _needs_assignment(target.elts, value.type):
         value = narrow_unpacked(value, target.elts, scope)
-        if not can_unpack(value.type, target.elts):
+        if can_unpack(value.type, target.elts):
+            items = unpacked_items(value, target.elts)
+        elif isinstance(value.type, ListType) and target.elts and not is_text(value.type):
+            items = unpacked_list(value, target.elts)
+        else:
             raise _unpack_error(target, value.type, scope)
-        for each, item in zip(target.elts, unpacked_items(value, target.elts), strict=True):
+        for each, item in zip(target.elts, items, strict=True):
             inner = each.value if isinstance(each, ast.Starred) else each
             yield from _nested_target_bindings(inner, item, scope)
         return

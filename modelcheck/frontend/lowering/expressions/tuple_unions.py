@@ -6,7 +6,15 @@ import ast
 from collections.abc import Callable, Sequence
 from typing import cast
 
-from modelcheck.frontend.lowering.core.builders import bind, integer
+from modelcheck.frontend.lowering.core.builders import (
+    bind,
+    checked,
+    compare,
+    integer,
+    item_at,
+    size,
+    sublist,
+)
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.types.tuples import (
     as_variadic,
@@ -108,6 +116,25 @@ def unpacked_items(value: Expr, targets: Sequence[ast.AST]) -> list[Expr]:
         value, lambda each: ListLiteral(_items(each)[middle], type_, span=value.span)
     )
     return [rest if n == star else _item(value, n if n < star else n - count) for n in range(count)]
+
+
+def unpacked_list(items: Expr, targets: Sequence[ast.AST]) -> list[Expr]:
+    """Return the value of each target; each raises unless the length of `items` fits."""
+    count, star, span = len(targets), star_index(targets), items.span
+    fit = (
+        compare(size(items), "==", count) if star is None else compare(size(items), ">=", count - 1)
+    )
+
+    def part(index: int) -> Expr:
+        position = index if star is None or index <= star else index - count
+        start = checked(integer(position, span), fit)
+        if index != star:
+            return item_at(items, start)
+        return sublist(
+            items, start, integer(index + 1 - count, span) if index + 1 < count else None
+        )
+
+    return [part(index) for index in range(count)]
 
 
 def pairs_as_dict(pairs: Expr, scope: Scope) -> Expr:

@@ -65,6 +65,7 @@ from modelcheck.frontend.lowering.resolution.name_resolution import (
     lookup_qualified,
     resolve_class_type,
 )
+from modelcheck.frontend.lowering.resolution.type_analysis import MAX_COUNT
 from modelcheck.ir.expr import (
     Conditional,
     Convert,
@@ -283,7 +284,32 @@ def _lower_ordered_dict_call(node: ast.Call, scope: Scope, expected: Type | None
     return Convert(table, type_, span=table.span)
 
 
+def _counts_as_elements(node: ast.Call) -> ast.Call:
+    """Rewrite `Counter({"a": 2})` and `Counter(a=2)` to `Counter(["a", "a"])`, for literals."""
+    pairs: list[tuple[ast.expr | None, ast.expr]]
+    match node.args, node.keywords:
+        case [ast.Dict(keys, values)], []:
+            pairs = list(zip(keys, values, strict=True))
+        case [], keywords:
+            pairs = [(ast.Constant(k.arg) if k.arg else None, k.value) for k in keywords]
+        case _:
+            return node
+    counts = {
+        key.value: count.value
+        for key, count in pairs
+        if isinstance(key, ast.Constant) and isinstance(count, ast.Constant)
+        if type(count.value) is int and 0 < count.value <= MAX_COUNT
+    }
+    if not pairs or len(counts) < len(pairs):
+        return node
+    items: list[ast.expr] = [
+        ast.Constant(key) for key, count in counts.items() for _ in range(count)
+    ]
+    return located(ast.Call(node.func, [ast.List(items, ast.Load())], []), node)
+
+
 def _lower_counter_call(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
+    node = _counts_as_elements(node)
     operands, _ = match_arguments(node, scope, "Counter(xs)", min_args=0, max_args=1)
     span = scope.span(node)
     if not operands:

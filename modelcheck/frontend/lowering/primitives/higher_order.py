@@ -88,6 +88,12 @@ def _application(function: ast.expr, arguments: list[ast.expr], scope: Scope) ->
     return ast.Call(function, arguments, [])
 
 
+def as_operation(node: ast.Call, scope: Scope) -> ast.expr | None:
+    """Rewrite `operator.add(a, b)` to `a + b`; return `None` for another call."""
+    result = _application(node.func, node.args, scope)
+    return None if node.keywords or isinstance(result, ast.Call) else located(result, node)
+
+
 def as_generator_expression(node: ast.expr, scope: Scope) -> ast.expr:
     """Rewrite a call of `map`, `filter` or `filterfalse`; return any other node unchanged."""
     if not isinstance(node, ast.Call):

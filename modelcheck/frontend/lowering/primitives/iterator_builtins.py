@@ -6,6 +6,7 @@ import ast
 from collections.abc import Mapping
 from dataclasses import replace
 from itertools import dropwhile
+from types import FunctionType
 
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import (
@@ -153,6 +154,8 @@ def lower_next(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
             dropwhile,
         ):
             pass
+        case ast.Call() as source if _calls_generator_helper(source, scope):
+            pass
         case _:
             raise signature_error(node, scope, usage)
     iterable = lower_iterable(source, scope)
@@ -167,6 +170,14 @@ def lower_next(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     type_ = assignable_join(element, default.type)
     fallback = ListLiteral((default,), ListType(type_), span=span)
     return Index(Concat(items, fallback, ListType(type_), span=span), zero, type_, span=span)
+
+
+def _calls_generator_helper(node: ast.Call, scope: Scope) -> bool:
+    is_method = isinstance(node.func, ast.Attribute) and scope.resolve_instance(node.func.value)
+    if not (is_method or isinstance(lookup_qualified(node.func, scope), FunctionType)):
+        return False
+    value = dispatch.lower_expr(node, scope)
+    return isinstance(value, ListComprehension) and isinstance(value.type, IterableType)
 
 
 def lower_fromkeys(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:

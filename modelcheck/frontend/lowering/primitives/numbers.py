@@ -17,7 +17,9 @@ from modelcheck.frontend.lowering.core.builders import (
     make_tuple,
 )
 from modelcheck.frontend.lowering.core.context import LoweringError
+from modelcheck.frontend.lowering.core.operator_methods import has_method
 from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.core.special_methods import method_call
 from modelcheck.frontend.lowering.core.types.type_error_messages import type_mismatch_error
 from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterable
 from modelcheck.frontend.lowering.expressions.integers import once, once_each
@@ -54,6 +56,8 @@ def lower_int_call(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     operands, _ = match_arguments(node, scope, "int(condition)", min_args=0, max_args=1)
     if not operands:
         return integer(0, scope.span(node))
+    if has_method(operands[0], "__int__", scope):
+        return dispatch.lower_as(method_call(node, operands[0], "__int__"), scope, INT)
     return dispatch.lower_int(operands[0], scope)
 
 

@@ -225,7 +225,9 @@ def lookup_qualified(node: ast.expr, scope: Scope) -> object:
             return instance.arguments.get(attr, MISSING)
         case ast.Attribute(value=value, attr=attr):
             owner = lookup_qualified(value, scope)
-            return getattr(owner, attr, MISSING) if isinstance(owner, ModuleType) else MISSING
+            is_range_part = isinstance(owner, range) and attr in {"start", "stop", "step"}
+            has_constants = is_range_part or isinstance(owner, ModuleType)
+            return getattr(owner, attr, MISSING) if has_constants else MISSING
         case _:
             return MISSING
 

@@ -1,8 +1,9 @@
-"""Desugar slice assignment, slice deletion and `Counter.subtract`."""
+"""Desugar slice assignment, slice deletion, `Counter.subtract` and `update` of a record dict."""
 
 from __future__ import annotations
 
 import ast
+from typing import TypeGuard
 
 from modelcheck.frontend.errors.statements import InvalidAssignmentTarget
 from modelcheck.frontend.lowering.core import dispatch
@@ -13,7 +14,8 @@ from modelcheck.frontend.lowering.core.arguments import (
 )
 from modelcheck.frontend.lowering.core.builders import arith, integer, size
 from modelcheck.frontend.lowering.core.context import LoweringError
-from modelcheck.frontend.lowering.core.effects import is_nondeterministic
+from modelcheck.frontend.lowering.core.dict_shapes import updated_entries
+from modelcheck.frontend.lowering.core.effects import is_mutable_inside, is_nondeterministic
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.expressions.lvalues import (
     fresh_local_name,
@@ -24,8 +26,10 @@ from modelcheck.frontend.lowering.expressions.lvalues import (
 from modelcheck.frontend.lowering.primitives.higher_order import located
 from modelcheck.frontend.lowering.primitives.lists import lower_elements
 from modelcheck.ir.expr import Concat, Expr, Slice
-from modelcheck.ir.stmt import Assign, Stmt
+from modelcheck.ir.stmt import Assign, Place, Stmt
+from modelcheck.ir.type_relations.accessors import dict_shapes
 from modelcheck.ir.types import BagType, ListKind, ListType, MapType
+from modelcheck.source.span import Span
 
 
 def lower_slice_update(
@@ -48,14 +52,54 @@ def lower_slice_update(
     ):
         hint = "assign a new value, built with slices and `+`"
         raise LoweringError(InvalidAssignmentTarget("changed by this slice", hint, span=span))
+    if (
+        start is None
+        and stop is None
+        and _is_filter_of(value, owner)
+        and is_mutable_inside(type_.element)
+    ):
+        # Without empty slices around it, the alias analysis sees that no element is duplicated.
+        kept = dispatch.lower_as(value, scope, type_)
+        return _assign_in_place(place, kept, span, scope)
     head: Expr = Slice(items, None, start or integer(0, span), type_, span=span)
     end = arith(size(head), "+", size(Slice(items, start, stop, type_, span=span)))
     if value is not None:
         head = Concat(head, lower_elements(value, type_, scope), type_, span=span)
     updated = Concat(head, Slice(items, end, None, type_, span=span), type_, span=span)
-    result: list[Stmt] = [Assign(place, updated, in_place=True, span=span)]
+    return _assign_in_place(place, updated, span, scope)
+
+
+def _is_filter_of(value: ast.expr | None, owner: ast.expr) -> TypeGuard[ast.ListComp]:
+    is_list = isinstance(value, ast.ListComp)
+    return is_list and ast.unparse(value.generators[0].iter) == ast.unparse(owner)
+
+
+def _assign_in_place(place: Place, value: Expr, span: Span, scope: Scope) -> list[Stmt]:
+    result: list[Stmt] = [Assign(place, value, in_place=True, span=span)]
     invalidate_mutated(result, scope)
     return result
+
+
+def record_update_as_assignment(node: ast.Call, scope: Scope) -> ast.Assign | None:
+    """Rewrite `d.update(a=x, b=y)` on a record to `d["a"], d["b"] = x, y`; else return `None`."""
+    entries = updated_entries(node)
+    if not entries or not isinstance(node.func, ast.Attribute):
+        return None
+    owner = node.func.value
+    is_repeatable = not any(isinstance(each, ast.Call | ast.NamedExpr) for each in ast.walk(owner))
+    if (
+        not is_repeatable
+        or scope.resolve_instance(owner)
+        or not scope.context.inference.shapes.classes
+    ):
+        return None
+    if not dict_shapes(dispatch.lower_expr(owner, scope).type):
+        return None
+    for each in entries.values():
+        dispatch.lower_expr(each, scope)  # a side effect must be hoisted out of the call itself
+    targets: list[ast.expr] = [ast.Subscript(owner, ast.Constant(k), ast.Store()) for k in entries]
+    values = ast.Tuple([*entries.values()], ast.Load())
+    return located(ast.Assign([ast.Tuple(targets, ast.Store())], values), node)
 
 
 def lower_subtract(bag: ast.expr, node: ast.Call, scope: Scope) -> tuple[Stmt, ...]:

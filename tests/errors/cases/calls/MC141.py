@@ -43,7 +43,7 @@ class Worker(Spec):
         self.count = len(bytes(3))  # error: MC141
         table = dict.fromkeys(Job, 1)
         self.count = table[j]
-        self.count = functools.reduce(max, [1, 2])  # error: MC141
+        self.count = functools.cache(max)(1, 2)  # error: MC141
         ok = require(j in self.done)  # error: MC141
         if require(ok):  # error: MC141
             self.count = 0

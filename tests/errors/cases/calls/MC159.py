@@ -48,7 +48,7 @@ class Worker(Spec):
         self.done = the(self.done, self.done)  # error: MC159
         self.waiting = list(reversed(self.done))  # error: MC159
         self.count = len(subsets(self.done, 2))  # error: MC159
-        bag = Counter(a=1)  # error: MC159
+        bag = Counter(a=0)  # error: MC159
         self.done = self.done.difference()  # error: MC159
 
     @invariant

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 
+from modelcheck.frontend.lowering.calls.function_arguments import lower_reduce
 from modelcheck.frontend.lowering.calls.library.copies import lower_copy
 from modelcheck.frontend.lowering.calls.library.inlining import call_definition
 from modelcheck.frontend.lowering.calls.library.ordered_lists import lower_bisect
@@ -18,7 +19,7 @@ from modelcheck.frontend.lowering.core.library_methods import library_name
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterable
 from modelcheck.frontend.lowering.primitives.builtin_functions import BUILTINS
-from modelcheck.frontend.lowering.primitives.higher_order import located
+from modelcheck.frontend.lowering.primitives.higher_order import as_operation, located
 from modelcheck.ir.expr import Conditional, Expr, Sorted
 from modelcheck.ir.types import INT, ListType
 
@@ -32,6 +33,10 @@ def lower_library_call(callee: object, node: ast.Call, scope: Scope) -> Expr | N
             return _lower_extremes(node, scope, is_largest=name == "heapq.nlargest")
         case "copy.copy" | "copy.deepcopy":
             return lower_copy(node, scope, is_deep=name == "copy.deepcopy")
+        case "_functools.reduce":
+            return lower_reduce(node, scope)
+        case _ if name.startswith("_operator.") and (operation := as_operation(node, scope)):
+            return dispatch.lower_expr(operation, scope)
         case "math.gcd":
             operands, _ = match_arguments(node, scope, "gcd(a, b)", min_args=2)
             numbers = [(dispatch.lower_int(each, scope), INT) for each in operands]

@@ -8,7 +8,7 @@ from modelcheck.frontend.lowering.core.types.union_splitting import (
     join_all,
     split_union,
 )
-from modelcheck.ir.expr import Attribute, Expr, ListLiteral, MakeRecord
+from modelcheck.ir.expr import Attribute, Expr, Let, ListLiteral, Local, MakeRecord
 from modelcheck.ir.type_relations.accessors import item_types, union_members
 from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.type_relations.joins import assignable_join
@@ -65,6 +65,9 @@ def coerce_tuple(expr: Expr, expected: Type | None) -> Expr:
         return expr
     for member in filter(is_variadic_tuple, union_members(expected)):
         converted = as_variadic(expr)
+        if converted is expr:  # it makes a choice, which must not be repeated for each item
+            items = as_variadic(Local("the tuple", expr.type, span=expr.span))
+            converted = Let("the tuple", expr, items, items.type, span=expr.span)
         if is_assignable(converted.type, member) or is_assignable(member, converted.type):
             return converted
     return expr
