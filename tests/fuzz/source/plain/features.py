@@ -36,7 +36,7 @@ class Append:
     expressions={
         "tuple": (
             *("self.path", "self.path", "tuple(self.log)", "(*self.path, <key>)"),
-            *("self.path[<key> :]", "self.path[::-1]", "(<tuple> + (<key>,))", "self.path * k"),
+            *("self.path[<key> :]", "self.path[::-1]", "(<tuple> + (<key>,))", "(self.path * k)"),
             "max(self.appends).entries",
         ),
         "int": ("len(<tuple>)", "self.path.count(<key>)", "sum(len(x) for x in self.paths)"),

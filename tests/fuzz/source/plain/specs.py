@@ -23,7 +23,10 @@ from modelcheck import Spec, Symmetric, action, invariant, require
 '''
 
 _GUARDS: Final = ("require(0 <= k < N)", "require(k in range(N))", "require(k in [0, *STEPS])")
-_BLOCKS: Final = ("if <bool>:", "if <value> > 1:", "for _ in range(k):")
+_BLOCKS: Final = (
+    *("if <bool>:", "if <int> + <effect> > <value>:", "if <bool> and <effect> or <effect>:"),
+    *("for _ in range(k):", "if [<int>, <effect>] < [<value>, <int>]:"),
+)
 _PARENTHESISED: Final = ("int", "bool", "effect")
 _READS_PER_ACTION: Final = 3
 
