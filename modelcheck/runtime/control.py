@@ -17,7 +17,7 @@ from typing import Final, TypeAlias
 
 from modelcheck.lang import Map
 from modelcheck.lang.order import Place, class_of, in_order, is_a
-from modelcheck.lang.sorts import Sort
+from modelcheck.lang.sorts import Sort, SortMeta
 from modelcheck.runtime.structure import PyObject, sort_key
 
 _ALL, _FIRST, _SECOND, _REST = slice(None), slice(1), slice(1, 2), slice(1, None)
@@ -43,7 +43,10 @@ _CONSUMERS: Final[dict[PyObject, dict[str, slice]]] = {
 }
 """The functions that iterate over arguments, with the positions of those."""
 _METHODS: Final = ("extend", "extendleft", "join", "fromkeys", "update", "from_iterable", "pop")
-_ORDERED: Final = frozenset[object]({list, tuple, dict, range, int, str, GeneratorType})
+_DICTS: Final[PyObject] = (dict, type({}.keys()), type({}.values()), type({}.items()))
+_ORDERED: Final = frozenset[object](
+    {list, tuple, range, int, str, GeneratorType, enumerate, zip, SortMeta, *_DICTS}
+)
 _COMPARING: Final = (sorted, min, max)
 _ENDLESS: Final = (itertools.count, itertools.cycle, itertools.repeat)
 
@@ -99,9 +102,7 @@ class StepControl:
         """Order a set for code whose errors, but not whose results, may depend on the order."""
         if isinstance(iterable, (set, frozenset)):
             return sorted(iterable, key=self.key) if len(iterable) > 1 else iterable
-        if class_of(iterable) in _MAP_CLASSES and is_a(
-            getattr(iterable, "_mapping", iterable), Map
-        ):
+        if type(iterable) in _MAP_CLASSES and is_a(getattr(iterable, "_mapping", iterable), Map):
             return in_order(iterable)
         return iterable
 
@@ -118,6 +119,8 @@ class StepControl:
 
     def loop(self, iterable: PyObject) -> PyObject:
         """Order a set for a `for` statement, which fails as in CPython if the set changes size."""
+        if type(iterable) in _ORDERED:
+            return iterable
         ordered = self.in_order(iterable)
         if ordered is not iterable and is_a(iterable, set):
             return _while_unchanged(ordered, iterable)
@@ -214,7 +217,6 @@ class StepControl:
         return (each for each in iterator if self.tick())
 
 
-_DICTS: Final[PyObject] = (dict, type({}.keys()), type({}.values()), type({}.items()))
 _MAP_CLASSES: Final = frozenset({Map, KeysView, ItemsView, ValuesView})
 
 

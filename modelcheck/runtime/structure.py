@@ -136,6 +136,9 @@ def decompose(obj: PyObject, *, keeps_order: bool = False) -> tuple[Shape, list[
     base, slots = _class_layout(cls)
     if base is None:
         raise UnsupportedObject(obj)
+    if base is object and not slots and not keeps_order and cls.__dictoffset__:  # the usual case
+        shape = _shape(cls, tuple(obj.__dict__), None)
+        return shape, [*map(obj.__dict__.__getitem__, shape.names)]
     children, detail = _contents(obj, base)
     attributes: dict[str, PyObject] = {}
     if base is not MethodType and cls.__dictoffset__:

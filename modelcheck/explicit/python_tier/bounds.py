@@ -6,6 +6,8 @@ import operator
 from collections import Counter, deque
 from collections.abc import Callable, Container, Iterator, Mapping, Sized
 from dataclasses import dataclass
+from functools import cache
+from itertools import repeat
 from numbers import Real
 from typing import Final
 
@@ -13,6 +15,7 @@ from modelcheck.lang.order import is_a
 from modelcheck.runtime.description import TypeHint
 from modelcheck.runtime.structure import PyObject
 
+_ANY: Final = TypeHint()
 _COMPARISONS: Final = {"ge": operator.ge, "gt": operator.gt, "le": operator.le, "lt": operator.lt}
 
 
@@ -39,9 +42,25 @@ class BoundsChecker:
         if (id(obj), id(hint)) in self.valid:
             return
         found = [*self._violations(obj, hint, place)]
-        if not found and id(obj) in self.interned and (hint.attributes or hint.arguments):
+        if not found and id(obj) in self.interned:
             self.valid.add((id(obj), id(hint)))
         yield from found
+
+    def is_known_valid(self, obj: PyObject, hint: TypeHint) -> bool:
+        """Return whether a plain collection holds only objects that are known to be valid."""
+        valid, cls = self.valid, type(obj)
+        if (id(obj), id(hint)) in valid:
+            return True
+        if hint.limits or hint.cls is not cls:
+            return False
+        if cls in (list, set) and len(hint.arguments) == 1:
+            return all(map(self.is_known_valid, obj, repeat(hint.arguments[0])))
+        return (
+            cls is dict
+            and len(hint.arguments) == 2  # noqa: PLR2004  # keys and values
+            and all(map(self.is_known_valid, obj, repeat(hint.arguments[0])))
+            and all(map(self.is_known_valid, obj.values(), repeat(hint.arguments[1])))
+        )
 
     def _violations(self, obj: PyObject, hint: TypeHint, place: str) -> Iterator[str]:
         show = self.show
@@ -67,10 +86,10 @@ def _parts(
             yield obj[int(name)], inner, f"{place}[{name}]"
         elif hasattr(obj, name):
             yield getattr(obj, name), inner, f"{place}.{name}"
-    first, second, *_ = (*hint.arguments, TypeHint(), TypeHint())
+    first, second, *_ = (*hint.arguments, _ANY, _ANY)
     if is_a(obj, Counter):
         highest = [each for each in hint.limits if each[0] in {"le", "lt"}]
-        second = TypeHint(int, limits=(("ge", 0), *highest))
+        second = _count_hint(tuple(highest))
     if is_a(obj, Mapping):
         for key, item in obj.items():
             yield key, first, f"a key of {place}"
@@ -79,6 +98,11 @@ def _parts(
         yield from ((each, first, f"a member of {place}") for each in obj)
     elif is_a(obj, (list, tuple, deque)) and hint.arguments:
         yield from ((each, first, f"{place}[{n}]") for n, each in enumerate(obj))
+
+
+@cache  # `valid` needs the hint to stay alive
+def _count_hint(highest: tuple[tuple[str, PyObject], ...]) -> TypeHint:
+    return TypeHint(int, limits=(("ge", 0), *highest))
 
 
 def _limit_violations(

@@ -27,7 +27,16 @@ class Binding:
     The objects can be used in another run only if `is_reusable`.
     """
 
-    __slots__ = ("effects", "error", "extensions", "is_reusable", "labels", "objects")
+    __slots__ = (
+        "_last_extensions",
+        "_last_offer",
+        "effects",
+        "error",
+        "extensions",
+        "is_reusable",
+        "labels",
+        "objects",
+    )
 
     def __init__(
         self,
@@ -42,6 +51,8 @@ class Binding:
         self.effects: ReadCache[list[Effect]] = ReadCache()
         self.extensions: dict[int, Binding] = {}
         """The bindings with one more argument, by the `id` of that interned object."""
+        self._last_offer: Offer | None = None
+        self._last_extensions: list[Binding] = []
 
     def extended(self, offer: Offer) -> list[Binding]:
         """Return a binding for each option of the next parameter."""
@@ -50,6 +61,8 @@ class Binding:
                 Binding((*self.labels, label), (*self.objects, obj), is_reusable=False)
                 for label, obj in zip(offer.labels, offer.objects, strict=True)
             ]
+        if offer is self._last_offer:
+            return self._last_extensions
         extensions = self.extensions
         if len(extensions) > _MAX_KEPT_BINDINGS:
             extensions.clear()
@@ -57,7 +70,9 @@ class Binding:
             if id(obj) not in extensions:
                 labels, objects = (*self.labels, label), (*self.objects, obj)
                 extensions[id(obj)] = Binding(labels, objects, is_reusable=True)
-        return [*map(extensions.__getitem__, map(id, offer.objects))]
+        self._last_offer = offer
+        self._last_extensions = [*map(extensions.__getitem__, map(id, offer.objects))]
+        return self._last_extensions
 
 
 class Callee:
@@ -80,9 +95,10 @@ class Callee:
         """Return the bindings in the state of `instance`, in lexicographic order."""
         bindings = [self._empty]
         for position in range(len(self._offers)):
-            bindings = [
-                longer for each in bindings for longer in self._extend(each, position, instance)
-            ]
+            longer: list[Binding] = []
+            for each in bindings:
+                longer += self._extend(each, position, instance)
+            bindings = longer
         return bindings
 
     def _extend(self, binding: Binding, position: int, instance: PyObject) -> list[Binding]:

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple, NoReturn
 
 from modelcheck.explicit.cpython.value_conversion import Labelled, to_value
 from modelcheck.explicit.python_tier.heap import Heap, Node
-from modelcheck.explicit.python_tier.instances import freeze_or_refuse
+from modelcheck.explicit.python_tier.unfreezable import freeze_or_refuse
 from modelcheck.ir.values import Atom, Value, format_value
 from modelcheck.lang.intrinsics import OutsideRunError
 from modelcheck.runtime.description import TypeHint
@@ -67,8 +67,9 @@ class Options:
     def ordered(self, members: Iterable[PyObject], hint: TypeHint | None = None) -> Offer:
         """Return the members that `hint` admits.  Raises: `Unfreezable`."""
         heap, objects = self._heap, list(members)
-        known = heap.by_id.get
-        nodes = [known(id(e)) or freeze_or_refuse(heap, e, 0, "a choice") for e in objects]
+        nodes: list[PyObject] = [*map(heap.by_id.get, map(id, objects))]
+        if None in nodes:
+            nodes = [freeze_or_refuse(heap, each, 0, "a choice") for each in objects]
         key = (hint, *nodes)
         cached = self._cache.get(key)
         if cached is not None:

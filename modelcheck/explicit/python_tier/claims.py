@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial, wraps
+from itertools import count
 from types import CoroutineType
 from typing import Final, NoReturn
 
@@ -21,14 +22,15 @@ from modelcheck.explicit.python_tier.errors import (
     StateDependentFormula,
     UnsupportedValue,
 )
-from modelcheck.explicit.python_tier.heap import ABSENT, Heap, Node
-from modelcheck.explicit.python_tier.instances import StateWasRead, Unfreezable
+from modelcheck.explicit.python_tier.heap import ABSENT, Node
+from modelcheck.explicit.python_tier.instances import StateWasRead
 from modelcheck.explicit.python_tier.monitor import (
     CHECKER_EXCEPTIONS,
     REJECTING_EXCEPTIONS,
 )
 from modelcheck.explicit.python_tier.read_cache import ReadCache
 from modelcheck.explicit.python_tier.steps import SAMPLE_PERIOD, THOROUGH_RUNS, StepRunner
+from modelcheck.explicit.python_tier.unfreezable import Unfreezable
 from modelcheck.host.watchdog import LimitExceeded
 from modelcheck.ir.module import Claim
 from modelcheck.lang import Disabled
@@ -50,6 +52,7 @@ class ClaimGuard:
         self._runner, self._method = runner, method
         self._instances, self._control = runner.instances, runner.control
         self._count = 0
+        self._normal_forms: dict[Node, object] = {}
 
     def run(self, view: PyObject, evaluate: Callable[[], PyObject]) -> PyObject:
         """Return `evaluate()`, which reads `view` and the context's previous state.
@@ -102,17 +105,36 @@ class ClaimGuard:
 
     def _mutated_field(self, views: list[PyObject]) -> str | None:
         """Return a changed field.  Reading a missing key of a `defaultdict` does not count."""
-        heap = self._instances.heap
         for index, before, after in (each for view in views for each in self._changed_fields(view)):
             if index < 0:
                 return "..."
             if before == ABSENT:  # a `cached_property`
                 continue
-            if _without_defaults(heap, before) != _without_defaults(heap, after):
+            if self._without_defaults(before) != self._without_defaults(after):
                 return self._instances.field_name(index)
         return None
 
+    def _without_defaults(self, node: Node) -> object:
+        """Return a node as nested tuples, without the default entries of `defaultdict`s."""
+        heap = self._instances.heap
+        if node in heap.immutable or node not in heap.parts:
+            return node
+        if node not in self._normal_forms:
+            shape, children = heap.parts[node]
+            parts = [*map(self._without_defaults, children)]
+            if shape.base is defaultdict:
+                half = (len(children) - len(shape.names)) // 2
+                factory = heap.thawers[node]().default_factory
+                default = factory and self._without_defaults(heap.freeze(factory(), 0))
+                pairs = zip(parts[:half], parts[half:], strict=False)
+                parts[: 2 * half] = [frozenset(pair for pair in pairs if pair[1] != default)]
+            self._normal_forms[node] = shape, *parts
+        return self._normal_forms[node]
+
     def _check_purity(self, view: PyObject, evaluate: Callable[[], PyObject]) -> None:
+        instances, previous = self._instances, getattr(current_run.get(), "previous", None)
+        if instances.is_unchanged(view) and (previous is None or instances.is_unchanged(previous)):
+            return
         views = [each for each in self._views(view) if self._changed_fields(each)]
         if not views:
             return
@@ -182,21 +204,6 @@ def _verdict(result: PyObject) -> object:
     return _RAISED if any(each.raised for each in result) else [each.arguments for each in result]
 
 
-def _without_defaults(heap: Heap, node: Node) -> object:
-    """Return a node as nested tuples, without the default entries of `defaultdict`s."""
-    if node in heap.immutable or node not in heap.parts:
-        return node
-    shape, children = heap.parts[node]
-    parts = [_without_defaults(heap, each) for each in children]
-    if shape.base is not defaultdict:
-        return shape, *parts
-    half = (len(children) - len(shape.names)) // 2
-    factory = heap.thawers[node]().default_factory
-    default = factory and _without_defaults(heap, heap.freeze(factory(), 0))
-    pairs = zip(parts[:half], parts[half:], strict=False)
-    return shape, frozenset(pair for pair in pairs if pair[1] != default), *parts[2 * half :]
-
-
 class GenericClaim(BoundClaim):
     """A claim whose bindings may depend on the state.  A disabled binding does not count."""
 
@@ -231,7 +238,7 @@ class GenericClaim(BoundClaim):
             control.fuel, labels, arguments = MAX_ITERATIONS, binding.labels, binding.objects
             try:
                 if binding.error is not None:
-                    raise binding.error  # noqa: TRY301
+                    raise binding.error  # noqa: TRY301  # reported like an error of the body
                 if not binding.is_reusable:
                     arguments = callee.arguments(view, labels)
                 if _truth(callee.function(owner, *arguments)) is truth:
@@ -302,7 +309,9 @@ def guarded_mapping(runner: StepRunner, method: MethodDescription) -> Callable[.
 def guarded_formula(runner: StepRunner, method: MethodDescription) -> Callable[..., PyObject]:
     """Return a `@temporal` method as a function whose formula has guarded conditions."""
     callee, guard = Callee(method, 0, runner.options), ClaimGuard(runner, method)
-    checked: set[tuple[PyObject, ...]] = set()
+    # By the `id`s of the labels: the labels, kept alive, and a cache for each condition.
+    bindings: dict[tuple[int, ...], tuple[object, defaultdict[int, ReadCache[bool]]]] = {}
+    instances = runner.instances
 
     def build(view: PyObject, labels: tuple[PyObject, ...]) -> PyObject:
         runner.control.fuel = MAX_ITERATIONS
@@ -312,10 +321,24 @@ def guarded_formula(runner: StepRunner, method: MethodDescription) -> Callable[.
         except Disabled:
             return Formula("all_of", ())
 
-    def with_guards(claim: PyObject, view: PyObject) -> PyObject:
+    def holds(condition: Callable[[], PyObject], view: PyObject, cache: ReadCache[bool]) -> bool:
+        state, context = getattr(view, STATE_ATTRIBUTE, None), current_run.get()
+        queries = getattr(context, "queries", None)
+        if state is None or queries is None or view.__dict__ or not instances.tracks_reads(state):
+            return guard.run(view, lambda: _truth(condition()))
+        result = cache.get(state)
+        if result is None:
+            instances.reads.clear()
+            result = guard.run(view, lambda: _truth(condition()))
+            if queries == getattr(context, "queries", None):
+                cache.put(state, instances.reads, result)
+            view.__dict__.clear()  # so that the next condition's reads are recorded
+        return result
+
+    def with_guards(claim: PyObject, view: PyObject, caches: Iterator[ReadCache[bool]]) -> PyObject:
         if isinstance(claim, Formula):
-            return Formula(claim.word, tuple(with_guards(each, view) for each in claim.claims))
-        return lambda: guard.run(view, lambda: _truth(claim()))
+            return Formula(claim.word, tuple([with_guards(e, view, caches) for e in claim.claims]))
+        return partial(holds, claim, view, next(caches))
 
     def reject(error: BaseException) -> NoReturn:
         span = runner.locator.raised_at(error) or method.span
@@ -329,15 +352,16 @@ def guarded_formula(runner: StepRunner, method: MethodDescription) -> Callable[.
 
     @wraps(method.function)
     def formula(view: PyObject, *labels: PyObject) -> PyObject:
-        if labels not in checked:
+        key = tuple(map(id, labels))
+        if key not in bindings:
             try:
                 build(runner.instances.stateless_instance(), labels)
             except (KeyboardInterrupt, LimitExceeded):
                 raise
             except BaseException as error:  # noqa: BLE001  # user code may raise anything
                 reject(error)
-            checked.add(labels)
-        return with_guards(build(view, labels), view)
+            bindings[key] = labels, defaultdict(ReadCache)
+        return with_guards(build(view, labels), view, map(bindings[key][1].__getitem__, count()))
 
     return formula
 

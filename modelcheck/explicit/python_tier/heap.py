@@ -6,12 +6,12 @@ says which dicts keep their insertion order; the others, and all sets, are put i
 
 from __future__ import annotations
 
-from collections import Counter, OrderedDict, deque
+from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Hashable, Sequence, Sized
 from enum import Enum
 from functools import partial
 from operator import attrgetter, call
-from types import FunctionType, MethodType
+from types import CodeType, FunctionType, MethodType
 from typing import Final, TypeAlias
 
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value, make_tuple_value
@@ -62,8 +62,14 @@ class Heap:
         self.with_identity: set[Node] = set()
         """The nodes that contain an object that `==` compares by identity."""
         self.by_id: dict[int, Node] = {}
+        self._known = self.by_id.get
         self._by_content: dict[Hashable, Node] = {}
         self._shapes: dict[object, Shape] = {type(e): decompose(e)[0] for e in _EMPTY}
+        self._value_collections: set[object] = {frozenset}
+        """The immutable classes whose instances have only items, and no identity."""
+        if not self._compares_identities:
+            self._value_collections.add(tuple)
+        self._factories: dict[CodeType, FunctionType] = {}
         self._attribute_masks: dict[Shape, list[int]] = {}
         self._compound_classes: set[object] = set()
         self._keys: dict[Node, Place] = {}
@@ -81,18 +87,16 @@ class Heap:
 
         Raises: `UnsupportedObject`; `RecursionError` if the object is cyclic.
         """
-        known = self.by_id.get
-        node = known(id(obj))
-        if node:
-            return node
-        cls = type(obj)
-        if cls is dict:
-            items = [*obj, *obj.values()]
-            self.visited.append(id(obj))
-        elif cls is set or cls is list:
+        known, cls = self._known, type(obj)
+        if cls is list or cls is set:
             items = obj
             self.visited.append(id(obj))
-        elif cls is frozenset or (cls is tuple and not self._compares_identities):
+        elif cls is dict:
+            items = (*obj, *obj.values())
+            self.visited.append(id(obj))
+        elif node := known(id(obj)):
+            return node
+        elif cls in self._value_collections:
             items = obj
         elif cls is int or cls is str:
             return self._by_content.get((cls, obj)) or self._freeze_other(obj, mask)
@@ -120,9 +124,14 @@ class Heap:
             self._compound_classes.add(shape.cls)
         if not self.is_value(shape, children):
             self.visited.append(id(obj))
-        known, freeze = self.by_id.get, self.freeze
-        pairs = zip(children, self.child_masks(shape, len(children), mask), strict=True)
-        nodes = [known(id(each)) or freeze(each, inner) for each, inner in pairs]
+        elif shape.base is tuple and children and not any(self.child_masks(shape, 0, 0)):
+            self._shapes[shape.cls] = shape
+            self._value_collections.add(shape.cls)
+        nodes: list[PyObject] = [*map(self._known, map(id, children))]
+        if None in nodes:
+            masks = self.child_masks(shape, len(children), mask)
+            for index, each in enumerate(children):
+                nodes[index] = nodes[index] or self.freeze(each, masks[index])
         key = (shape, mask & 1, *nodes)
         node = self._by_content.get(key)
         if node is None:
@@ -131,13 +140,27 @@ class Heap:
 
     def decompose(self, obj: PyObject) -> tuple[Shape, list[PyObject]]:
         """Return the shape and children of an object as the heap stores them."""
-        return decompose(obj, keeps_order=self._keeps_attribute_order)
+        shape, children = decompose(obj, keeps_order=self._keeps_attribute_order)
+        if shape.cls is defaultdict and not self._compares_identities:
+            children[-1] = self._shared_factory(children[-1])
+        return shape, children
+
+    def _shared_factory(self, factory: PyObject) -> PyObject:
+        """Return one function for all `default_factory`s that have the same code and no state."""
+        if type(factory) is not FunctionType or id(factory) in self.by_id:
+            return factory
+        if factory.__closure__ or factory.__defaults__ or factory.__kwdefaults__ or vars(factory):
+            return factory
+        if factory.__code__ not in self._factories:
+            self._factories[factory.__code__] = factory
+            self._add_immutable(factory, self._control.key(factory))
+        return self._factories[factory.__code__]
 
     def is_value(self, shape: Shape, children: Sized) -> bool:
         """Return whether the spec cannot tell an object from a shallow copy of it."""
         if shape.base is object and self._writes_frozen_objects:
             return False
-        is_record = shape.base in {tuple, object} and len(children) > 0
+        is_record = (shape.base is object or shape.base is tuple) and len(children) > 0
         return shape.is_frozen and not (is_record and self._compares_identities)
 
     def child_masks(self, shape: Shape, count: int, mask: int) -> list[int]:
@@ -159,21 +182,24 @@ class Heap:
         if not shape.is_set and (is_ordered or not shape.is_mapping):
             return range(len(nodes))
         size = count if shape.is_set else count // 2
-        order = sorted(range(size), key=lambda n: (self._keys[nodes[n]], nodes[n :: size or 1][:2]))
+        values = nodes[size:count] if shape.is_mapping else nodes
+        ranks = [*zip(map(self.key, nodes[:size]), nodes, values, strict=False)]
+        order = sorted(range(size), key=ranks.__getitem__)
         values = [n + size for n in order] if shape.is_mapping else []
         return [*order, *values, *range(count, len(nodes))]
 
     def _intern(self, shape: Shape, nodes: list[Node], mask: int) -> Node:
-        children = tuple([nodes[n] for n in self.child_order(shape, nodes, mask)])
+        children = tuple(map(nodes.__getitem__, self.child_order(shape, nodes, mask)))
         node = self._by_content.get((shape, children))
         if node is not None:
             return node
-        key = shape_key(shape, [self._keys[each] for each in children])
-        is_flat = all(each in self.immutable for each in children)
+        is_flat = all(map(self.immutable.__contains__, children))
         if is_flat and self.is_value(shape, children):
-            node = self._add_immutable(compose(shape, [self.immutable[c] for c in children]), key)
+            obj = compose(shape, [*map(self.immutable.__getitem__, children)])
+            node = self._add_immutable(obj, shape_key(shape, [*map(self.key, children)]))
         else:
-            node = self._add(self._thawer(shape, children, is_flat=is_flat), key)
+            node = len(self.thawers)
+            self.thawers.append(self._thawer(shape, children, is_flat=is_flat))
         if shape.has_identity or not self.with_identity.isdisjoint(children):
             self.with_identity.add(node)
         self.parts[node] = shape, children
@@ -183,15 +209,17 @@ class Heap:
     def _thawer(
         self, shape: Shape, children: tuple[Node, ...], *, is_flat: bool
     ) -> Callable[[], PyObject]:
-        cls, thawers = shape.cls, [self.thawers[each] for each in children]
-        if is_flat and cls in (set, list, dict, deque):
-            return compose(shape, [*map(call, thawers)]).copy
+        cls, thawers = shape.cls, [*map(self.thawers.__getitem__, children)]
+        if is_flat and cls in (set, list):
+            return cls(map(self.immutable.__getitem__, children)).copy
+        if is_flat and cls in (dict, defaultdict, deque):
+            return compose(shape, [*map(self.immutable.__getitem__, children)]).copy
         if cls is list:
             return lambda: [*map(call, thawers)]
         half = len(children) // 2
-        if cls is dict and all(each in self.immutable for each in children[:half]):
-            pairs = [*zip(map(call, thawers[:half]), thawers[half:], strict=True)]
-            return lambda: {key: thaw() for key, thaw in pairs}
+        if cls is dict and all(map(self.immutable.__contains__, children[:half])):
+            keys = map(self.immutable.__getitem__, children[:half])
+            return partial(_thaw_dict, [*zip(keys, thawers[half:], strict=True)])
         return lambda: compose(shape, [*map(call, thawers)])
 
     def _owner_node(self, obj: PyObject) -> Node | None:
@@ -228,6 +256,9 @@ class Heap:
 
     def key(self, node: Node) -> Place:
         """Return the key of a node in the canonical order."""
+        if node not in self._keys:
+            shape, children = self.parts[node]
+            self._keys[node] = shape_key(shape, [*map(self.key, children)])
         return self._keys[node]
 
     def unordered(self, node: Node) -> Hashable:
@@ -253,6 +284,13 @@ class Heap:
                 else _compound_value(parts[0], tuple(map(self.value, parts[1])))
             )
         return self._values[node]
+
+
+def _thaw_dict(pairs: list[tuple[PyObject, Callable[[], PyObject]]]) -> dict[PyObject, PyObject]:
+    result: dict[PyObject, PyObject] = {}
+    for key, thaw in pairs:  # a comprehension would cost a frame
+        result[key] = thaw()
+    return result
 
 
 def _leaf_value(obj: PyObject) -> Value:

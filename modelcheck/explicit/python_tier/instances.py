@@ -33,15 +33,14 @@ from modelcheck.explicit.python_tier.sharing import (
     describe_place,
     find_pattern,
 )
+from modelcheck.explicit.python_tier.unfreezable import Unfreezable, freeze_or_refuse
 from modelcheck.ir.values import Value, format_value
-from modelcheck.lang import Component, Spec
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.runtime.description import ObjectDescription, SpecDescription, TypeHint
 from modelcheck.runtime.structure import (
     PyObject,
     UnsupportedObject,
     attributes_of,
-    decompose,
     leaf_key,
 )
 from modelcheck.semantics.trace import State
@@ -50,10 +49,6 @@ _ROOT_ATTRIBUTE: Final = "modelcheck_root"
 _MAX_READS: Final = 1 << 16
 
 _Suffix: TypeAlias = tuple[Pattern, InternedState | None]
-
-
-class Unfreezable(BaseException):
-    """The state cannot be stored.  `args` holds the problem and the fix."""
 
 
 class StateWasRead(BaseException):
@@ -137,12 +132,14 @@ class GenericInstances(InstanceFactory):
         """The index of each field that a lazy instance has read.  Whoever uses it clears it."""
         self.writes: list[tuple[int, Node]] = []
         """The fields that the last lazy instance to be frozen may have changed."""
-        self._valid_parts: set[tuple[int, int]] = set()
+        self._bounds = BoundsChecker(self._show, self.heap.by_id, set())
         self.has_mirrors = False
         self._suffix_ids: dict[_Suffix, int] = {}
         self._suffixes: list[_Suffix] = []
         for layout in self._layouts:
             self._make_classes(layout)
+        slot_descriptor: PyObject = getattr(self._root.lazy, STATE_ATTRIBUTE)
+        self._set_state: PyObject = slot_descriptor.__set__
 
     def _make_classes(self, layout: _Layout) -> None:
         path, names = layout.description.path, [*layout.description.fields, *layout.components]
@@ -177,8 +174,8 @@ class GenericInstances(InstanceFactory):
             return self.instance_with_aliases(state)[0]
         if len(self.reads) > _MAX_READS:
             self.reads[:] = set(self.reads)
-        instance: PyObject = object.__new__(self._root.lazy)
-        _set_attribute(instance, STATE_ATTRIBUTE, state)
+        instance: PyObject = _new(self._root.lazy)
+        self._set_state(instance, state)
         return instance
 
     def instance_with_aliases(
@@ -245,8 +242,7 @@ class GenericInstances(InstanceFactory):
         """
         nodes = self.frozen_fields(state, instance)
         visited = self.heap.visited
-        distinct = set(visited)
-        is_shared = len(distinct) < len(visited) or not distinct.isdisjoint(self._constant_ids)
+        is_shared = len({*visited}) < len(visited) or not self._constant_ids.isdisjoint(visited)
         for slot in self._bounded:
             if nodes[slot.index] not in slot.within_bounds:
                 self._check_bounds(slot, nodes[slot.index])
@@ -276,6 +272,22 @@ class GenericInstances(InstanceFactory):
             too_deep = "the state is nested too deeply", "use a list instead of nested objects"
             raise Unfreezable(*self.refusal(instance) or too_deep) from None
         return nodes
+
+    def is_unchanged(self, instance: PyObject) -> bool:
+        """Return whether a lazy instance still has its state; `False` if that is not evident."""
+        if type(instance) is not self._root.lazy:
+            return False
+        state, slots, heap = instance.modelcheck_state, self._root.slots, self.heap
+        heap.root = instance
+        heap.visited.clear()
+        try:
+            for name, value in instance.__dict__.items():
+                slot = slots.get(name)
+                if slot is None or heap.freeze(value, slot.mask) != state[slot.index]:
+                    return False
+        except (UnsupportedObject, RecursionError):
+            return False
+        return True
 
     def _freeze_object(self, layout: _Layout, obj: PyObject, nodes: list[Node]) -> None:
         slots, freeze = layout.slots, self.heap.freeze
@@ -334,16 +346,15 @@ class GenericInstances(InstanceFactory):
         return None
 
     def _check_bounds(self, slot: _Slot, node: Node) -> None:
-        heap = self.heap
-
-        def show(obj: PyObject) -> str:
-            return format_value(heap.value(heap.freeze(obj, 0)))
-
-        checker = BoundsChecker(show, heap.by_id, self._valid_parts)
-        found = [*checker.violations(heap.thawers[node](), slot.hint or TypeHint(), slot.name)]
-        if found:
-            raise OutOfBounds(min(found))  # the order of a set's members varies
+        obj, hint = self.heap.thawers[node](), slot.hint or TypeHint()
+        if not self._bounds.is_known_valid(obj, hint):
+            found = [*self._bounds.violations(obj, hint, slot.name)]
+            if found:
+                raise OutOfBounds(min(found))  # the order of a set's members varies
         slot.within_bounds.add(node)
+
+    def _show(self, obj: PyObject) -> str:
+        return format_value(self.heap.value(self.heap.freeze(obj, 0)))
 
     # Sharing
 
@@ -433,46 +444,6 @@ class GenericInstances(InstanceFactory):
             return None
 
 
-def freeze_or_refuse(heap: Heap, obj: PyObject, mask: int, place: str) -> Node:
-    """Return the node of the object at `place`.  Raises: `Unfreezable`."""
-    try:
-        return heap.freeze(obj, mask)
-    except UnsupportedObject as error:
-        (part,) = error.args
-        problem = f"{place} holds a `{class_of(part).__name__}`, which cannot be part of a state"
-        hint = "store plain data instead: numbers, strings, collections and instances of classes"
-        if is_a(part, (Spec, Component)):
-            hint = "make each component a field of its own"
-        elif hasattr(part, "__iter__"):
-            hint = "store its elements instead: `list(...)`"
-        raise Unfreezable(problem, hint) from None
-    except RecursionError:
-        if not _is_cyclic(obj):
-            problem = f"{place} is nested too deeply"
-            raise Unfreezable(problem, "use a list instead of nested objects") from None
-        problem = f"{place} holds a cyclic structure"
-        raise Unfreezable(problem, "refer to objects by a key or an index instead") from None
-
-
-def _is_cyclic(root: PyObject) -> bool:
-    """Search depth first, without recursion, for an object that contains itself."""
-    stack: list[tuple[PyObject, Iterator[PyObject]]] = [(None, iter([root]))]
-    active: set[int] = set()
-    while stack:
-        obj = next(stack[-1][1], stack)
-        if obj is stack:
-            active.discard(id(stack.pop()[0]))
-        elif id(obj) in active:
-            return True
-        elif leaf_key(obj) is None and not is_a(obj, (Spec, Component)):
-            active.add(id(obj))
-            try:
-                stack.append((obj, iter(decompose(obj)[1])))
-            except UnsupportedObject:
-                return False
-    return False
-
-
 def _component(layout: _Layout, name: str) -> _Layout:
     if name not in layout.components:
         problem = f"`{name}` is set on `{layout.description.cls.__name__}`, but is not a field"
@@ -480,6 +451,7 @@ def _component(layout: _Layout, name: str) -> _Layout:
     return layout.components[name]
 
 
+_new: Final = object.__new__
 _set_attribute: Final = object.__setattr__
 
 
@@ -502,8 +474,9 @@ class _LazyField:
     def __get__(self, instance: PyObject, owner: type) -> PyObject:
         if instance is None:
             return self
-        node = instance.modelcheck_state[self._index]
-        self._reads.append(self._index)
+        index = self._index
+        node = instance.modelcheck_state[index]
+        self._reads.append(index)
         if node in self._immutable:
             return self._immutable[node]
         if node == ABSENT:

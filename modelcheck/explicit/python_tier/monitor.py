@@ -11,7 +11,8 @@ from typing import Final, TextIO
 from modelcheck.explicit.cpython.error_messages import format_exception
 from modelcheck.explicit.python_tier.choices import MAX_CHOICES, ChoiceLimit
 from modelcheck.explicit.python_tier.errors import DictOrderDependence, EndlessStep
-from modelcheck.explicit.python_tier.instances import StateWasRead, Unfreezable
+from modelcheck.explicit.python_tier.instances import StateWasRead
+from modelcheck.explicit.python_tier.unfreezable import Unfreezable
 from modelcheck.host.watchdog import LimitExceeded
 from modelcheck.lang.order import is_a
 from modelcheck.runtime.control import IterationLimit, SkippedError

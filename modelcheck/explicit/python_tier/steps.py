@@ -26,7 +26,7 @@ from modelcheck.explicit.python_tier.errors import (
     UnsupportedValue,
 )
 from modelcheck.explicit.python_tier.heap import ABSENT
-from modelcheck.explicit.python_tier.instances import GenericInstances, Unfreezable
+from modelcheck.explicit.python_tier.instances import GenericInstances
 from modelcheck.explicit.python_tier.monitor import (
     REJECTING_EXCEPTIONS,
     STOPPING_EXCEPTIONS,
@@ -34,6 +34,7 @@ from modelcheck.explicit.python_tier.monitor import (
     OutputLimiter,
 )
 from modelcheck.explicit.python_tier.reversal import order_dependent, with_mirrors
+from modelcheck.explicit.python_tier.unfreezable import Unfreezable
 from modelcheck.lang import Disabled
 from modelcheck.lang.intrinsics import current_run
 from modelcheck.runtime.control import IterationLimit
@@ -97,8 +98,9 @@ class StepRunner:
     def _mirrored_transitions(
         self, state: InternedState | None, *, is_replay: bool
     ) -> list[Transition]:
-        instances, self._needs_mirrors = self.instances, False
-        state, mirror = (None, None) if state is None else instances.split_mirror(state)
+        instances, mirror, self._needs_mirrors = self.instances, None, False
+        if instances.has_mirrors and state is not None:
+            state, mirror = instances.split_mirror(state)
         forward = self._checked_transitions(state, is_replay=is_replay)
         if mirror is None and not (self._needs_mirrors and self._keeps_mirrors):
             return forward
@@ -266,13 +268,12 @@ class StepRunner:
         else:
             instance, is_mutated = self._instance_with_aliases(state)
         try:
-            try:
+            if is_mutated is None:
                 self._call(callee, binding, instance)
-            finally:
-                if is_mutated is not None and (places := is_mutated()):
-                    self._reject_shared_mutation(callee, binding, state or (), places)
+            else:
+                self._call_with_aliases(callee, binding, state or (), instance, is_mutated)
             if self.control.fuel < 0:  # a bare `except` has caught it
-                raise IterationLimit  # noqa: TRY301
+                raise IterationLimit  # noqa: TRY301  # handled below, like the original
             after = instances.state_after_action(state or self._blank, instance)
         except Disabled:
             return None
@@ -295,6 +296,20 @@ class StepRunner:
         return after
 
     # Sharing
+
+    def _call_with_aliases(
+        self,
+        callee: Callee,
+        binding: Binding,
+        state: InternedState,
+        instance: PyObject,
+        mutated_places: Callable[[], tuple[str, str] | None],
+    ) -> None:
+        try:
+            self._call(callee, binding, instance)
+        finally:
+            if places := mutated_places():
+                self._reject_shared_mutation(callee, binding, state, places)
 
     def _without_shadow(self, concrete: InternedState) -> InternedState:
         state, is_shadow = self.instances.split(concrete)
@@ -427,4 +442,5 @@ def _differing(
 
 
 def _fingerprint(transitions: list[Transition]) -> int:
-    return hash(frozenset(map(_comparable, transitions)))
+    keys = [(i, labels, () if type(to) is StepError else to) for i, labels, _, to in transitions]
+    return hash(frozenset(keys))  # of `_comparable`, inlined

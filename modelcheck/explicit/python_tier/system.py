@@ -107,7 +107,15 @@ def _are_same(labels: Sequence[PyObject], values: Sequence[Value]) -> bool:
 
 class _ClaimContext(ChoiceEnumerator):
     queries = 0
-    """The number of calls of `possible`, whose result depends on fields that it does not read."""
+    """The number of calls whose result depends on more than the fields that the claim reads."""
+
+    def before(self, state: PyObject) -> PyObject:
+        self.queries += 1
+        return super().before(state)
+
+    def happened(self, action: PyObject, first: tuple[PyObject, ...]) -> bool:
+        self.queries += 1
+        return super().happened(action, first)
 
     def possible(self, action: PyObject, first: tuple[PyObject, ...]) -> bool:
         self.queries += 1

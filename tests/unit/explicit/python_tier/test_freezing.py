@@ -187,3 +187,20 @@ def test_declared_bounds_remain_claims(declaration: str, step: str, message: str
     job = "@dataclass;;class Job:;;     load: Annotated[float, Interval(le=0.25)]"
     result = check(spec_with("pass", step, f"x: {declaration}", top=job))
     assert (violations(result)["evaluation"].message or "").startswith(message)
+
+
+@pytest.mark.parametrize(
+    "condition", ["self.y[0] < 2", "old(self).x[0] < 1", "not (self.x[0] and happened(self.up))"]
+)
+def test_a_memoised_condition_sees_all_that_it_depends_on(condition: str) -> None:
+    extra = (
+        "@action;;def up(self): self.y = [min(self.y[0] + 1, 2)];;@temporal;;def c(self):;;"
+        f"     return always(all_of(lambda: self.x and self.y, lambda: {condition}))"
+    )
+    assert "c" in depths(check(spec_with("self.x, self.y = [0], [0]", "self.x = [1]", extra)))
+
+
+def test_a_declared_bound_is_checked_beside_values_that_are_known_to_be_valid() -> None:
+    step = "self.x['a'].append('ab'[len(self.x['a']) // 2])"
+    text = spec_with("self.x = {'a': []}", step, "x: dict[str, list[Literal['a']]]")
+    assert depths(check(text)) == {"evaluation": 3}
