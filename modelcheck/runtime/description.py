@@ -112,6 +112,8 @@ class Observations:
     """The classes whose special methods use `vars` or `__dict__`, and "" if other code does."""
     writes_frozen_objects: bool
     has_default_dicts: bool
+    lookup_tables: frozenset[str]
+    """The global `defaultdict`s that only gain defaults, which nothing can observe."""
 
 
 @dataclass(frozen=True, eq=False)

@@ -27,6 +27,7 @@ from modelcheck.frontend.loader.abstract_spec import check_parameters_match, loa
 from modelcheck.frontend.loader.loader import LoadedFile, find_spec_classes
 from modelcheck.frontend.lowering.core.component_instances import Instance
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, Visitors
+from modelcheck.frontend.lowering.core.iterator_locals import inline_iterators
 from modelcheck.frontend.lowering.declarations.parameter_usage import analyse_parameter_usage
 from modelcheck.frontend.lowering.expression_visitor import lower_expression
 from modelcheck.frontend.lowering.resolution.constants import (
@@ -144,7 +145,9 @@ class _Declarer:
             self.descriptions[init.name],
             tuple(self.descriptions[each.name] for each in actions),
             self.descriptions,
-            find_observations([each.tree for each in self.modules]),
+            find_observations(
+                [inline_iterators(each.tree, each.namespace) for each in self.modules]
+            ),
             self.control,
             (*(each.namespace for each in self.modules), *self.loaded.executed.external.values()),
             {str(each.namespace.get("__file__")): each.source for each in self.modules},

@@ -20,7 +20,7 @@ IGNORE_ORDER: Final = frozenset(
 COPIES: Final = frozenset({"old", "deepcopy", "dict", "Counter", "replace"})
 PURE_FUNCTIONS: Final = frozenset(
     {"list", "tuple", "zip", "enumerate", "reversed", "str", "divmod", "round", "float"}
-    | {*IGNORE_ARGUMENTS, *IGNORE_ORDER, *COPIES}
+    | {"chain", "from_iterable", *IGNORE_ARGUMENTS, *IGNORE_ORDER, *COPIES}
 )
 _TRANSPARENT_DECORATORS: Final = frozenset(
     {"property", "staticmethod", "classmethod", "action", "init", "invariant", "step_invariant"}

@@ -21,6 +21,7 @@ from modelcheck.frontend.python_tier.effects import (
     last_name,
 )
 from modelcheck.frontend.python_tier.identities import compares_identities
+from modelcheck.frontend.python_tier.lookup_tables import find_lookup_tables
 from modelcheck.frontend.python_tier.reflection import inspecting_classes, writes_frozen_objects
 from modelcheck.frontend.python_tier.searches import find_searches, has_default_dicts
 from modelcheck.frontend.syntax.leading_guards import MUTATING_METHODS
@@ -53,6 +54,7 @@ def find_observations(trees: Sequence[ast.Module]) -> Observations:
         inspecting_classes=inspecting,
         writes_frozen_objects=bool(inspecting) or writes_frozen_objects(analysis.nodes),
         has_default_dicts=analysis.has_default_dicts,
+        lookup_tables=find_lookup_tables(trees, analysis),
     )
 
 
@@ -262,6 +264,7 @@ class _OrderAnalysis(EffectAnalysis):
         mask: int,
         *,
         is_ordered: bool,
+        is_exhausted: bool = False,
     ) -> None:
         if isinstance(node, ast.DictComp):
             is_ordered = bool(mask & 1) or not _has_distinct_keys(node)
@@ -270,8 +273,31 @@ class _OrderAnalysis(EffectAnalysis):
             self.use(node.elt, mask >> 1)
         is_ordered = is_ordered or self.has_effect(node, set())
         for each in node.generators:
-            self.use(each.iter, self.target_mask(each.target) << 1 | is_ordered)
+            items = self.target_mask(each.target) << 1
+            if is_exhausted and not is_ordered:
+                self.use_stream(each.iter, items)
+            else:
+                self.use(each.iter, items | is_ordered)
             self.use_all(each.ifs, 0)
+
+    def is_stream(self, node: ast.expr) -> bool:
+        """Return whether `node` is a comprehension or a call of `itertools.chain`."""
+        is_chain = isinstance(node, ast.Call) and ast.unparse(node.func).removeprefix(
+            "itertools."
+        ) in {"chain", "chain.from_iterable"}
+        is_shadowed = "chain" in self.rebound | self.classes or "chain" in self.functions
+        return isinstance(node, ast.GeneratorExp | ast.ListComp) or (is_chain and not is_shadowed)
+
+    def use_stream(self, node: ast.expr, mask: int) -> None:
+        """Record that `node` is iterated to its end, and that the order of its items is ignored."""
+        match node:
+            case ast.GeneratorExp() | ast.ListComp():
+                self.use_comprehension(node, mask, is_ordered=False, is_exhausted=True)
+            case ast.Call(args=sources) if self.is_stream(node):
+                for each in sources:
+                    self.use_stream(each, mask if last_name(node) == "chain" else mask << 1)
+            case _:
+                self.use(node, mask)
 
     def use_call(self, call: ast.Call, mask: int) -> None:
         name, function = last_name(call), call.func
@@ -300,7 +326,9 @@ class _OrderAnalysis(EffectAnalysis):
         elif self.ignores_order(call):
             first, inner = call.args[0], mask << 1 if name in {"oneof", "the"} else mask & ~1
             inner |= mask << 1 if name in {"min", "max"} else 0
-            if isinstance(first, ast.GeneratorExp | ast.ListComp):
+            if name not in {"all", "any"} and self.is_stream(first):
+                self.use_stream(first, inner)
+            elif isinstance(first, ast.GeneratorExp | ast.ListComp):
                 stops_early = name in {"all", "any"} and isinstance(first, ast.GeneratorExp)
                 is_ordered = stops_early and call not in self.searches
                 self.use_comprehension(first, inner, is_ordered=is_ordered)
@@ -328,7 +356,7 @@ class _OrderAnalysis(EffectAnalysis):
         if isinstance(iterable, ast.GeneratorExp | ast.ListComp):
             if isinstance(iterable.elt, ast.Compare) or last_name(iterable.elt) in {"len", "sum"}:
                 return False
-        elif last_name(iterable) != "values":
+        elif last_name(iterable) not in {"values", "chain", "from_iterable"}:
             return False
         names = set(map(last_name, ast.walk(iterable)))
         return _mentions_set(iterable) or not names.isdisjoint(self.set_holders)

@@ -11,16 +11,16 @@ import builtins
 import itertools
 from collections.abc import Iterator, Mapping
 from copy import deepcopy
-from typing import Final, cast
+from typing import Final, TypeVar, cast
 
 from modelcheck.frontend.syntax.traversal import walk
+
+_Code = TypeVar("_Code", ast.FunctionDef, ast.Module)
 
 _ITERATOR_BUILTINS: Final = (zip, map, filter, enumerate, reversed)
 
 
-def inline_iterators(
-    definition: ast.FunctionDef, namespace: Mapping[str, object]
-) -> ast.FunctionDef:
+def inline_iterators(definition: _Code, namespace: Mapping[str, object]) -> _Code:
     """Return a rewritten copy of `definition`, or itself if it has no such local."""
     if not any(_candidates(definition, namespace)):
         return definition
@@ -33,8 +33,13 @@ def inline_iterators(
 
 
 def _candidates(
-    definition: ast.FunctionDef, namespace: Mapping[str, object]
+    definition: ast.AST, namespace: Mapping[str, object]
 ) -> Iterator[tuple[list[ast.stmt], ast.Assign, ast.Name]]:
+    if not isinstance(definition, ast.FunctionDef):  # other modules may read a global
+        for each in ast.iter_child_nodes(definition):
+            if isinstance(each, ast.ClassDef | ast.FunctionDef):
+                yield from _candidates(each, namespace)
+        return
     nodes = list(ast.walk(definition))
     blocks = (getattr(each, part, None) for each in nodes for part in ("body", "orelse"))
     for block in (cast("list[ast.stmt]", each) for each in blocks if isinstance(each, list)):
@@ -43,10 +48,15 @@ def _candidates(
                 case ast.Assign([ast.Name(name)], value) if _is_iterator(value, namespace):
                     uses = [each for each in nodes if getattr(each, "id", None) == name]
                     use = _first_evaluated(second, name)
-                    if use and {*uses} == {first.targets[0], use}:
+                    if use and {*uses} == {first.targets[0], use} and not _has_outer_names(nodes):
                         yield block, first, use
                 case _:
                     pass
+
+
+def _has_outer_names(nodes: list[ast.AST]) -> bool:
+    """Return whether an assignment among `nodes` may bind something other than a local."""
+    return any(isinstance(each, ast.Global | ast.Nonlocal | ast.ClassDef) for each in nodes)
 
 
 def _is_iterator(value: ast.expr, namespace: Mapping[str, object]) -> bool:

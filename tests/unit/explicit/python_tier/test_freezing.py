@@ -99,6 +99,8 @@ def dict_spec(use: str) -> str:
         "x = all(k > v for k, v in self.d.items()), sorted(self.d), {k for k in self.d}",
         "x = {k: v + 1 for k, v in self.d.items()} == self.d | {4: 0}",
         "for k, v in self.d.items():;;         if k < v: return False",
+        "x = sorted(itertools.chain.from_iterable(range(k) for k in itertools.chain(self.d)))",
+        "keys = itertools.chain(self.d, (v for v in self.d.values()));;     x = sum(keys)",
     ],
 )
 def test_dicts_that_differ_in_an_unobserved_order_are_one_state(use: str) -> None:
@@ -122,6 +124,9 @@ def test_dicts_that_differ_in_an_unobserved_order_are_one_state(use: str) -> Non
         "x = [];;     any(x.append(k) for k in self.d)",
         "x = sum(([k] for k in self.d), start=[])",
         "x = sorted({k} for k in self.d)",
+        "x = sorted(itertools.chain([{0}], ({k} for k in self.d)))",
+        "x = sorted(itertools.chain([tuple(self.d)]))",
+        "keys = itertools.chain(self.d);;     x = sum(keys) if next(keys, 0) else 0",
         "def f(d=self.d): return first(d)",
         "x = y = {};;     y |= self.d;;     first(x)",
     ],
