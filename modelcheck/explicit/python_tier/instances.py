@@ -7,6 +7,7 @@ the state has a mirror (see `reversal.py`), one id for the sharing pattern and t
 from __future__ import annotations
 
 import dataclasses
+import re
 from collections.abc import Iterator
 from copy import deepcopy
 from typing import Final, NoReturn, TypeAlias
@@ -123,7 +124,8 @@ class GenericInstances(InstanceFactory):
         self.heap = Heap(description, [each.description.path for each in self._layouts])
         self.globals = GlobalsSnapshot(description)
         for obj, name in self.globals.constants.values():
-            if class_of(obj).__eq__ is object.__eq__ and leaf_key(obj) is None:
+            is_unique = class_of(obj).__eq__ is object.__eq__ and leaf_key(obj) is None
+            if is_unique and not _is_copied_default(obj, name, description.root):
                 self.heap.pin(obj, name)
         self._constant_ids = frozenset(self.globals.constants)
         self._is_eager = description.observations.is_reflective
@@ -503,3 +505,10 @@ class _LazyComponent:
         component.modelcheck_root = instance if self._is_root else instance.modelcheck_root
         instance.__dict__[self._name] = component
         return component
+
+
+def _is_copied_default(obj: PyObject, name: str, root: ObjectDescription) -> bool:
+    """Return whether the constant `name` is an instance that only a field's default holds."""
+    owner, attribute, *_ = *re.split(r"[.\[]", name), ""
+    is_default = attribute in root.fields and any(owner == e.__name__ for e in root.cls.__mro__)
+    return is_default and class_of(obj) is not object and not callable(obj)

@@ -145,3 +145,25 @@ def test_an_analysis_of_missing_bodies_raises(analysis) -> None:
     module = declared_program(spec_with("self.x = 0", "pass", "x: Ghost[int]")).module
     with pytest.raises(InternalError):
         analysis(module)
+
+
+@pytest.mark.parametrize(
+    ("default", "place"),
+    [("= Switch()", ""), (": Switch = Switch()", ""), ("= (Switch(), 1)", "[0]")],
+)
+def test_a_default_that_is_a_plain_object_is_copied(default: str, place: str) -> None:
+    text = f"""
+        class Switch:
+            def __init__(self): self.level = 0
+        NOBODY = Switch()
+        class S(Spec):
+            switch {default}
+            owner: Switch = NOBODY
+            @action
+            def step(self): self.switch{place}.level = min(self.switch{place}.level + 1, 2)
+            @invariant
+            def low(self): return self.switch{place}.level < 2
+            @invariant
+            def unowned(self): return self.owner is NOBODY
+        """
+    assert depths(check(text)) == {"low": 2}
