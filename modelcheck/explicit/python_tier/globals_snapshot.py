@@ -26,6 +26,7 @@ class GlobalsSnapshot:
         self.constants: dict[int, tuple[PyObject, str]] = {}
         """The containers and instances by `id`, each with an expression that names it."""
         self._modules = {each.get("__name__") for each in namespaces}
+        self._lookup_tables = description.observations.lookup_tables
         self._seen: set[int] = set()
         self._owners: list[tuple[PyObject, str]] = []
         self._live: list[PyObject] = []
@@ -55,7 +56,7 @@ class GlobalsSnapshot:
                 yield from self._visit_function(obj, name)
         elif is_a(obj, (tuple, frozenset, Map, dict, list, set, deque, bytearray)):
             self.constants[id(obj)] = obj, name
-            if not is_a(obj, (tuple, frozenset, Map)):
+            if not is_a(obj, (tuple, frozenset, Map)) and name not in self._lookup_tables:
                 self._watch(obj, name, obj)
             items = obj.items() if is_a(obj, Mapping) else enumerate(obj)
             for key, item in items:
