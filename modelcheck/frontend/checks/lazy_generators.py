@@ -6,6 +6,7 @@ for x in (x for x in xs if x > self.low):          self.log.extend(
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 
 from modelcheck.frontend.checks.call_graph import CallGraph, format_root
@@ -36,6 +37,7 @@ from modelcheck.ir.expr import (
     Slice,
     Sorted,
 )
+from modelcheck.ir.free_variables import free_variables
 from modelcheck.ir.stmt import Assign, FieldPlace, For, KeyPlace, LocalPlace, Place
 from modelcheck.ir.traversal import Node, children, is_expr, walk
 from modelcheck.ir.types import IterableType
@@ -54,6 +56,10 @@ def check_lazy_loop(loop: For, call_graph: CallGraph) -> Iterator[ChangedWhileIt
     }
     read.update(map(format_root, _fields_read_by_callees(iterable, call_graph)))
     rebindable = _lists_captured_by(iterable)
+    free = Counter(each.name for each in free_variables(iterable))
+    free -= Counter(each.name for each in free_variables(iterable.generators[0].iterable))  # eager
+    for name in sorted(free.keys() & {*loop.targets} - rebindable):
+        yield ChangedWhileIterated(name, loop.span.line, "rename the loop variable", span=loop.span)
     for node in (each for statement in loop.body for each in walk(statement)):
         for name, span in _written_variables(node, rebindable, call_graph):
             if name in read:

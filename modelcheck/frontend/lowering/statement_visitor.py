@@ -46,8 +46,8 @@ from modelcheck.frontend.lowering.statements.assignments import (
     lower_augmented_assignment,
 )
 from modelcheck.frontend.lowering.statements.collection_updates import (
+    desugar_record_update,
     lower_slice_update,
-    record_update_as_assignment,
 )
 from modelcheck.frontend.lowering.statements.conditional_aliases import split_conditional_alias
 from modelcheck.frontend.lowering.statements.control_flow import lower_if
@@ -148,8 +148,8 @@ def _lower_without_hoisting(node: ast.stmt, scope: Scope) -> Block:
             return lower_statement(plain, scope)
         case ast.AugAssign():
             return tuple(lower_augmented_assignment(node, scope)), True
-        case ast.Expr(ast.Call() as call) if stores := record_update_as_assignment(call, scope):
-            return lower_statement(stores, scope)
+        case ast.Expr(ast.Call() as call) if stores := desugar_record_update(call, scope):
+            return lower_block(stores, scope)
         case ast.Expr(value=value):
             return _lower_expression_statement(value, scope)
         case ast.If():

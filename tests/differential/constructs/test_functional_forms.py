@@ -26,6 +26,7 @@ from modelcheck.symbolic.smt.integers import BitVectorEncoding
 
 HEADER: Final = """\
 import operator
+from abc import ABC, abstractmethod
 from collections import Counter
 from dataclasses import dataclass
 from functools import reduce
@@ -53,6 +54,22 @@ class Clock:
     def __int__(self):
         return self.time
 
+class Op(ABC):
+    @abstractmethod
+    def apply(self, n): ...
+
+@dataclass(frozen=True)
+class Add(Op):
+    amount: Int
+
+    def apply(self, n: int) -> int:
+        return n + self.amount
+
+@dataclass(frozen=True)
+class Double(Op):
+    def apply(self, n: int) -> int:
+        return 2 * n
+
 class Job(TypedDict):
     tries: Int
     delay: Int
@@ -71,6 +88,8 @@ class Forms(Spec):
     pair: Annotated[tuple[Int, ...], MaxLen(2)] = ()
     jobs: Annotated[list[Job], MaxLen(2)] = [{"tries": 0, "delay": 1}, {"tries": 2, "delay": 3}]
     clock: Clock = Clock(1)
+    op: Op = Double()
+    low = high = 1
     r: Int = 0
     done: bool = False
 
@@ -102,6 +121,8 @@ FORMS: Final = {
     "stores": [
         "self.pair = oneof(list(zip([0, *self.xs], [1, 2])))",
         "job = self.jobs[1]\njob.update(tries=job['delay'], delay=job['tries'])",
+        "self.jobs[self.jobs[0]['tries']].update({'tries': 1, 'delay': 7})",
+        "self.op = oneof([self.op, Add(self.low + self.high)])\nself.r = self.op.apply(3)",
         "self.jobs[:] = [each for each in self.jobs if each['tries'] < len(self.xs)]",
         "items = self.xs if oneof([False, True]) else self.flags\nrequire(items)\ndel items[0]",
         "self.r = Counter({'a': 2, 'b': 1})['a'] + Counter(a=1).total()",
@@ -152,6 +173,7 @@ def test_a_form_raises_where_cpython_does(form: str, tmp_path: Path) -> None:
         "ones = iter([1])\nself.r = sum(sum(ones) for _ in self.xs)",
         "ones = (1 for _ in self.xs)\nself.r = sum(sum(ones) for _ in self.xs)",
         "self.r = reduce(operator.sub, set(self.xs), 0) + reduce(operator.sub, set(self.xs))",
+        "x = 1\nsums = (x + y for y in self.xs)\nfor x in sums:\n    self.r += x",
         "BASE = 0\nself.xs = combine(max, self.xs, [BASE])",
         "self.r = Counter({'a': 0}).total()",
         "def clear(xs):\n    xs.clear()\nclear(self.xs)",

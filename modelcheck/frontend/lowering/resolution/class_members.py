@@ -292,6 +292,10 @@ class _MemberCollector:
             case ast.Assign(targets=[ast.Name(id=name) as target], value=value):
                 self._set_default(target, value, cls, unit)
                 self.attributes[name] = target, value, cls, unit
+            case ast.Assign([_, _, *_] as targets, ast.Constant() as value):
+                for each in targets:
+                    single = ast.copy_location(ast.Assign([each], value), statement)
+                    self._collect_statement(single, cls, unit, annotations)
             case ast.FunctionDef(name=name) if _is_plain_descriptor(statement, cls):
                 if name in self.methods and self.methods.pop(name).mark is not None:
                     raise _unknown_decorator_error(statement, unit)

@@ -17,6 +17,13 @@ def concrete_classes(cls: type, context: LoweringContext) -> list[type]:
     return [each for each in found if "__dataclass_fields__" in vars(each) and not isabstract(each)]
 
 
+def is_record_base(cls: type, context: LoweringContext) -> bool:
+    """Return whether `cls` is a user's class, such as an ABC, with only dataclasses below it."""
+    if context.loaded.local_module(cls.__module__) is None:
+        return False
+    return all("__dataclass_fields__" in vars(each) for each in _subclasses(cls, context))
+
+
 def _subclasses(cls: type, context: LoweringContext) -> Iterator[type]:
     for each in type.__subclasses__(cls):
         module = context.loaded.local_module(each.__module__)

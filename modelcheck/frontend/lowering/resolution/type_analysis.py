@@ -70,7 +70,11 @@ from modelcheck.frontend.lowering.resolution.plain_classes import (
     is_plain_class,
     unsupported_method,
 )
-from modelcheck.frontend.lowering.resolution.record_classes import concrete_classes, is_property
+from modelcheck.frontend.lowering.resolution.record_classes import (
+    concrete_classes,
+    is_property,
+    is_record_base,
+)
 from modelcheck.frontend.lowering.resolution.source_lookup import find_source_unit
 from modelcheck.frontend.syntax.traversal import module_classes
 from modelcheck.ir.type_relations.accessors import union_members
@@ -403,7 +407,8 @@ class _TypeAnalyser:
             return self._make_union([self.analyse_shape(each) for each in shapes])
         if is_plain_class(cls, self.context):
             return self.analyse_record(cls)
-        if is_record_class(cls) and (classes := concrete_classes(cls, self.context)):
+        is_base = not is_dataclass(cls) and is_record_base(cls, self.context)
+        if (is_record_class(cls) or is_base) and (classes := concrete_classes(cls, self.context)):
             return self._make_union([self.analyse_record(each) for each in classes])
         declaration = self.context.named_types.get(cls.__name__)
         if declaration is not None and self.context.classes[cls.__name__] is cls:

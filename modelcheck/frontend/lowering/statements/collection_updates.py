@@ -80,26 +80,23 @@ def _assign_in_place(place: Place, value: Expr, span: Span, scope: Scope) -> lis
     return result
 
 
-def record_update_as_assignment(node: ast.Call, scope: Scope) -> ast.Assign | None:
+def desugar_record_update(node: ast.Call, scope: Scope) -> list[ast.stmt] | None:
     """Rewrite `d.update(a=x, b=y)` on a record to `d["a"], d["b"] = x, y`; else return `None`."""
     entries = updated_entries(node)
-    if not entries or not isinstance(node.func, ast.Attribute):
+    if not (entries and scope.context.inference.shapes.classes):
         return None
-    owner = node.func.value
-    is_repeatable = not any(isinstance(each, ast.Call | ast.NamedExpr) for each in ast.walk(owner))
-    if (
-        not is_repeatable
-        or scope.resolve_instance(owner)
-        or not scope.context.inference.shapes.classes
-    ):
+    if not isinstance(node.func, ast.Attribute) or scope.resolve_instance(node.func.value):
         return None
+    owner, prelude = node.func.value, list[ast.stmt]()
     if not dict_shapes(dispatch.lower_expr(owner, scope).type):
         return None
-    for each in entries.values():
-        dispatch.lower_expr(each, scope)  # a side effect must be hoisted out of the call itself
+    if not isinstance(owner, ast.Name):  # the first store may change what it refers to
+        name = fresh_local_name("updated", scope)
+        prelude.append(located(ast.Assign([ast.Name(name, ast.Store())], owner), node))
+        owner = ast.Name(name, ast.Load())
     targets: list[ast.expr] = [ast.Subscript(owner, ast.Constant(k), ast.Store()) for k in entries]
     values = ast.Tuple([*entries.values()], ast.Load())
-    return located(ast.Assign([ast.Tuple(targets, ast.Store())], values), node)
+    return [*prelude, located(ast.Assign([ast.Tuple(targets, ast.Store())], values), node)]
 
 
 def lower_subtract(bag: ast.expr, node: ast.Call, scope: Scope) -> tuple[Stmt, ...]:

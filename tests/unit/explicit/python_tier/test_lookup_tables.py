@@ -26,5 +26,5 @@ def test_reading_a_missing_key_is_no_modification() -> None:
     ],
 )
 def test_an_observable_default_is_a_modification(step: str, top: str) -> None:
-    with pytest.raises(SpecError, match="EDGES|SAME"):
+    with pytest.raises(SpecError, match=r"EDGES|SAME"):
         check(spec_with("self.n = 0", step, top=f"{TABLE};;{top}"))
