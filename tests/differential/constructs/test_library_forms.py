@@ -141,6 +141,7 @@ def test_a_form_raises_where_cpython_does(form: str, tmp_path: Path) -> None:
     "form",
     [
         "self.xs.heappush(1)",
+        "self.xs = heapq.nsmallest(self.n, self.xs, key=lambda x: 6 // x)",
         "heappush = 1\nheappush(self.xs, 1)",
         "for x in self.xs:\n    heappush(self.xs, x)",
         "self.r = heapq.heappushpop(self.xs, oneof([0, 1]))",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+from typing import cast
 
 from modelcheck.frontend.lowering.calls.function_arguments import lower_reduce
 from modelcheck.frontend.lowering.calls.library.copies import lower_copy
@@ -20,8 +21,9 @@ from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterable
 from modelcheck.frontend.lowering.primitives.builtin_functions import BUILTINS
 from modelcheck.frontend.lowering.primitives.higher_order import as_operation, located
-from modelcheck.ir.expr import Conditional, Expr, Sorted
+from modelcheck.ir.expr import Conditional, Constant, Expr, Literal, Sorted
 from modelcheck.ir.types import INT, ListType
+from modelcheck.passes.expr_properties import is_total
 
 
 def lower_library_call(callee: object, node: ast.Call, scope: Scope) -> Expr | None:
@@ -62,6 +64,10 @@ def _lower_extremes(node: ast.Call, scope: Scope, *, is_largest: bool) -> Expr:
     )
     if not isinstance(ranking.type, ListType):
         raise signature_error(node, scope, usage)
+    is_positive = isinstance(count, Literal | Constant) and cast("int", count.value) > 0
+    is_lazy = node.keywords or isinstance(items, ast.GeneratorExp)
+    if is_lazy and not (is_positive or is_total(ranking)):  # CPython skips them if `n <= 0`
+        raise signature_error(node, scope, f"{usage}, with a positive constant `n`")
     zero = integer(0, count.span)
     stop = Conditional(compare(count, ">", 0), count, zero, INT, span=count.span)
     return sublist(ranking, None, stop)
