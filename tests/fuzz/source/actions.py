@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fuzz.source import expressions, scalars, statements
+from fuzz.source import expressions, statements
 from fuzz.source.declarations import Var, random_colliding_union, render_annotation
 from fuzz.source.draw import Lines, RandomSource, indented
-from fuzz.source.scalars import render_record
 from fuzz.source.scope import Scope
 from fuzz.source.updates import random_replacement, random_update
+from fuzz.source.values import scalars
+from fuzz.source.values.scalars import render_record
 from modelcheck.ir.types import (
     BOOL,
     NONE,

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
 from fuzz.source.draw import Lines, RandomSource, indented
-from fuzz.source.strings import random_mood_type
+from fuzz.source.values.strings import random_mood_type
 from modelcheck.ir.types import (
     BOOL,
     NONE,

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from fuzz.source import collections, comprehensions, conditions, integers, scalars, subsets
 from fuzz.source.access_paths import TextThunk, paths_to_type
 from fuzz.source.draw import RandomSource
 from fuzz.source.scope import Helper, Scope, is_assignable_within_bounds
+from fuzz.source.values import collections, comprehensions, conditions, integers, scalars, subsets
 from modelcheck.ir.types import (
     BOOL,
     INT,

@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fuzz.source import expressions, statements
-from fuzz.source.comprehensions import IterableSource, iterables_in_scope
 from fuzz.source.declarations import Var
 from fuzz.source.draw import Lines, RandomSource, indented
 from fuzz.source.scope import Scope
+from fuzz.source.values.comprehensions import IterableSource, iterables_in_scope
 from modelcheck.ir.types import (
     BOOL,
     BagType,

@@ -7,9 +7,9 @@ from dataclasses import replace
 from fuzz.source import expressions, statements
 from fuzz.source.declarations import Var
 from fuzz.source.draw import Lines, RandomSource, indented
-from fuzz.source.scalars import render_record
 from fuzz.source.scope import Scope
-from fuzz.source.strings import render_member
+from fuzz.source.values.scalars import render_record
+from fuzz.source.values.strings import render_member
 from modelcheck.ir.types import (
     BOOL,
     NONE,

@@ -7,13 +7,13 @@ from dataclasses import replace
 from typing import TypeAlias
 
 from fuzz.source import expressions, loops
-from fuzz.source.collections import deep_copy_expr
 from fuzz.source.declarations import Var, render_annotation
 from fuzz.source.desugared_forms import random_desugared_block
 from fuzz.source.draw import Lines, RandomSource, indented
 from fuzz.source.match_statements import random_match
 from fuzz.source.scope import Helper, Scope
 from fuzz.source.updates import random_replacement, random_update, render_guarded
+from fuzz.source.values.collections import deep_copy_expr
 from modelcheck.ir.types import (
     BOOL,
     INT,

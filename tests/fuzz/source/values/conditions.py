@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from fuzz.source import comprehensions, expressions
+from fuzz.source import expressions
 from fuzz.source.access_paths import TextThunk
 from fuzz.source.declarations import Var
 from fuzz.source.draw import RandomSource
 from fuzz.source.scope import Scope, is_ordered
-from fuzz.source.strings import random_member_condition
+from fuzz.source.values import comprehensions
+from fuzz.source.values.strings import random_member_condition
 from modelcheck.ir.types import (
     BOOL,
     INT,

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from fuzz.source import comprehensions, expressions, scalars
+from fuzz.source import expressions
 from fuzz.source.draw import RandomSource
 from fuzz.source.scope import Scope
+from fuzz.source.values import comprehensions, scalars
 from modelcheck.ir.types import INT, IntType, ListType, SetType, Type, is_mutable
 
 

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 
-from fuzz.source import expressions, subsets
+from fuzz.source import expressions
 from fuzz.source.declarations import Var
 from fuzz.source.draw import RandomSource
 from fuzz.source.scope import Scope, is_assignable_within_bounds, is_ordered
+from fuzz.source.values import subsets
 from modelcheck.ir.types import (
     BOOL,
     INT,

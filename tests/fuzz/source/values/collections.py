@@ -5,11 +5,12 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TypeAlias
 
-from fuzz.source import comprehensions, expressions, subsets
+from fuzz.source import expressions
 from fuzz.source.access_paths import TextThunk, paths_to_type
 from fuzz.source.declarations import Var
 from fuzz.source.draw import RandomSource
 from fuzz.source.scope import Scope, is_ordered
+from fuzz.source.values import comprehensions, subsets
 from modelcheck.ir.types import (
     BOOL,
     INT,

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from fuzz.source import comprehensions, expressions
+from fuzz.source import expressions
 from fuzz.source.access_paths import TextThunk, paths_to_type
 from fuzz.source.draw import RandomSource
 from fuzz.source.scope import Scope
-from fuzz.source.strings import random_round_trip, render_member
+from fuzz.source.values import comprehensions
+from fuzz.source.values.strings import random_round_trip, render_member
 from modelcheck.ir.types import (
     BOOL,
     EnumType,

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from fuzz.source import comprehensions, desugared_forms, expressions
+from fuzz.source import desugared_forms, expressions
 from fuzz.source.access_paths import TextThunk
 from fuzz.source.draw import RandomSource
 from fuzz.source.scope import Scope
+from fuzz.source.values import comprehensions
 from modelcheck.ir.types import (
     BOOL,
     INT,

@@ -1,0 +1,1 @@
+"""Generate the expressions of each kind of type; `expressions.py` dispatches to them."""
