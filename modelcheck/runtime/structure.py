@@ -11,7 +11,7 @@ from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass
 from enum import Enum
-from functools import cached_property, lru_cache, partial
+from functools import cache, cached_property, partial
 from types import (
     BuiltinFunctionType,
     CellType,
@@ -285,13 +285,13 @@ def _slot_values(obj: PyObject, slots: tuple[str, ...]) -> dict[str, PyObject]:
 
 
 # These caches are unbounded because equal shapes must stay identical.
-@lru_cache(maxsize=None)  # noqa: UP033
+@cache
 def _is_value_class(cls: type[PyObject]) -> bool:
     module = cls.__module__.partition(".")[0]
     return module == "pathlib" or f"{module}.{cls.__name__}" in _VALUE_CLASSES
 
 
-@lru_cache(maxsize=None)  # noqa: UP033
+@cache
 def _class_layout(cls: type[PyObject]) -> tuple[type[PyObject] | None, tuple[str, ...]]:
     """Return the built-in base of a class, or `None` if that is unsupported, and its slots."""
     base = next(each for each in cls.__mro__ if each in _BASES)
@@ -309,7 +309,7 @@ def _class_layout(cls: type[PyObject]) -> tuple[type[PyObject] | None, tuple[str
     return base, tuple(slots)
 
 
-@lru_cache(maxsize=None)  # noqa: UP033
+@cache
 def _shape(cls: type[PyObject], names: tuple[str, ...], detail: Hashable) -> Shape:
     """Return the shape, with a dataclass's fields first and the other attributes sorted."""
     declared = [each for each in getattr(cls, "__dataclass_fields__", ()) if each in names]
@@ -319,6 +319,6 @@ def _shape(cls: type[PyObject], names: tuple[str, ...], detail: Hashable) -> Sha
     return _exact_shape(cls, (*declared, *others), detail)
 
 
-@lru_cache(maxsize=None)  # noqa: UP033
+@cache
 def _exact_shape(cls: type[PyObject], names: tuple[str, ...], detail: Hashable) -> Shape:
     return Shape(cls, _class_layout(cls)[0] or object, names, detail)

@@ -63,7 +63,7 @@ class SetOrderDependence(Diagnostic):
     code: ClassVar[str] = "MC405"
     message_template: ClassVar[str] = "the result of `{step}` depends on the order of a set"
     help_template: ClassVar[str] = (
-        "use `oneof(s)` to try every element, or `sorted(s)` for a fixed order"
+        "use `oneof(s)` to try every element, or `sorted(s)` if the elements are ordered"
     )
 
     step: str

@@ -449,7 +449,7 @@ class GenericInstances(InstanceFactory):
 def _component(layout: _Layout, name: str) -> _Layout:
     if name not in layout.components:
         problem = f"`{name}` is set on `{layout.description.cls.__name__}`, but is not a field"
-        raise Unfreezable(problem, f"declare it in the class: `{name}: object`")
+        raise Unfreezable(problem, f"declare it in the class: `{name}: object = None`")
     return layout.components[name]
 
 

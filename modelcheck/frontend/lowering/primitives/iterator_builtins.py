@@ -190,7 +190,7 @@ def lower_fromkeys(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
         dispatch.lower_expr(value_node, scope, hint.value if hint else None), node, scope
     )
     if is_mutable(value.type):
-        usage = "{key: value for key in keys}, which makes a value for each key"
+        usage = "{key: value for key in keys}, with a new value for each key"
         raise signature_error(node, scope, usage)
     key_type = try_element_type(keys.type) or NEVER
     check_hashable(key_type, "a key", keys)

@@ -152,7 +152,7 @@ class OptionReader:
                 return _UNKNOWN
         code = compile(ast.Expression(node), self.unit.source.path, "eval")
         try:
-            return eval(code, dict(self.unit.namespace))  # noqa: S307
+            return eval(code, dict(self.unit.namespace))  # noqa: S307  # a constant expression
         except (ArithmeticError, AttributeError, TypeError, ValueError):
             return _UNKNOWN
 
