@@ -13,7 +13,7 @@ from modelcheck.explicit.cpython.choice_enumeration import InternedState, OutOfB
 from modelcheck.explicit.cpython.claims import BoundClaim, ClaimOutcome
 from modelcheck.explicit.cpython.error_messages import format_exception
 from modelcheck.explicit.cpython.state_proxies import STATE_ATTRIBUTE
-from modelcheck.explicit.python_tier.callee import Callee
+from modelcheck.explicit.python_tier.bindings import Callee
 from modelcheck.explicit.python_tier.errors import (
     ClaimMutation,
     GlobalMutation,

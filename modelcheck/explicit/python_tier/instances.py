@@ -22,10 +22,7 @@ from modelcheck.explicit.cpython.state_proxies import (
     STATE_ATTRIBUTE,
     lookalike_subclass,
 )
-from modelcheck.explicit.python_tier.bounds import BoundsChecker, has_bounds
-from modelcheck.explicit.python_tier.globals_snapshot import GlobalsSnapshot
-from modelcheck.explicit.python_tier.heap import ABSENT, Heap, Node
-from modelcheck.explicit.python_tier.sharing import (
+from modelcheck.explicit.python_tier.aliasing import (
     Alias,
     AmbiguousOrder,
     Path,
@@ -34,6 +31,9 @@ from modelcheck.explicit.python_tier.sharing import (
     describe_place,
     find_pattern,
 )
+from modelcheck.explicit.python_tier.bounds import BoundsChecker, has_bounds
+from modelcheck.explicit.python_tier.globals_snapshot import GlobalsSnapshot
+from modelcheck.explicit.python_tier.heap import ABSENT, Heap, Node
 from modelcheck.explicit.python_tier.unfreezable import Unfreezable, freeze_or_refuse
 from modelcheck.ir.values import Value, format_value
 from modelcheck.lang.order import class_of, is_a

@@ -16,7 +16,7 @@ from typing import Final, NoReturn
 from modelcheck.explicit.cpython.choice_enumeration import InternedState, OutOfBounds
 from modelcheck.explicit.cpython.transition_system import Transition
 from modelcheck.explicit.model import INIT_ACTION, StepError
-from modelcheck.explicit.python_tier.callee import Binding, Callee, Effect
+from modelcheck.explicit.python_tier.bindings import Binding, Callee, Effect
 from modelcheck.explicit.python_tier.choices import Options, StepChooser
 from modelcheck.explicit.python_tier.errors import (
     GlobalMutation,

@@ -20,7 +20,7 @@ from modelcheck.explicit.cpython.transition_system import (
     TransitionSystem,
 )
 from modelcheck.explicit.cpython.value_conversion import to_value
-from modelcheck.explicit.python_tier.callee import Callee
+from modelcheck.explicit.python_tier.bindings import Callee
 from modelcheck.explicit.python_tier.claims import (
     GenericClaim,
     guarded_formula,
