@@ -19,8 +19,8 @@ from typing import Final, TypeAlias, cast
 from modelcheck.frontend.loader.execution import UserModule
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.loader.user_modules import is_component_module
+from modelcheck.frontend.syntax.guards.leading_guards import names_in
 from modelcheck.frontend.syntax.language_imports import ApiImports, find_api_imports
-from modelcheck.frontend.syntax.leading_guards import names_in
 from modelcheck.frontend.syntax.traversal import names_in_functions, scope_statements
 from modelcheck.lang import Spec
 

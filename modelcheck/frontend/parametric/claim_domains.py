@@ -11,8 +11,8 @@ from collections.abc import Iterator
 from modelcheck.frontend.errors.parametric import SymbolicDomainSize
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.parametric.dependency_analysis import Dependencies, format_names
-from modelcheck.frontend.syntax.guard_domains import find_domains
-from modelcheck.frontend.syntax.leading_guards import MethodSite
+from modelcheck.frontend.syntax.guards.guard_domains import find_domains
+from modelcheck.frontend.syntax.guards.leading_guards import MethodSite
 from modelcheck.frontend.syntax.traversal import module_classes
 from modelcheck.lang.marks import MARK, Mark, Role
 from modelcheck.lang.sorts import Sort

@@ -41,7 +41,11 @@ from modelcheck.frontend.python_tier.instrumentation import instrument, instrume
 from modelcheck.frontend.python_tier.members import MemberCollector, Method
 from modelcheck.frontend.python_tier.observations import find_observations
 from modelcheck.frontend.python_tier.type_hints import HintAnalyser, finite_values, is_compound
-from modelcheck.frontend.syntax.guard_domains import domain_hint, find_domains, without_hashing
+from modelcheck.frontend.syntax.guards.guard_domains import (
+    domain_hint,
+    find_domains,
+    without_hashing,
+)
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.ir.expr import Quantifier
 from modelcheck.ir.module import Action, Claim, Module, Refinement, Typed

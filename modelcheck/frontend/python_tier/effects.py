@@ -7,7 +7,7 @@ from collections import Counter, defaultdict
 from collections.abc import Sequence
 from typing import Final
 
-from modelcheck.frontend.syntax.leading_guards import MUTATING_METHODS
+from modelcheck.frontend.syntax.guards.leading_guards import MUTATING_METHODS
 
 IGNORE_ARGUMENTS: Final = frozenset(
     {"len", "bool", "int", "abs", "range", "isinstance", "type", "hash", "require", "super"}

@@ -27,8 +27,8 @@ from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
 from modelcheck.frontend.lowering.resolution.self_attributes import changed_attributes
 from modelcheck.frontend.lowering.resolution.type_analysis import is_ghost
 from modelcheck.frontend.python_tier.type_hints import HintAnalyser, Variables
+from modelcheck.frontend.syntax.guards.leading_guards import MethodSite
 from modelcheck.frontend.syntax.language_imports import find_api_imports
-from modelcheck.frontend.syntax.leading_guards import MethodSite
 from modelcheck.ir.module import Field
 from modelcheck.ir.opaque import OPAQUE
 from modelcheck.lang import Component, Spec

@@ -24,7 +24,7 @@ from modelcheck.frontend.python_tier.identities import compares_identities
 from modelcheck.frontend.python_tier.lookup_tables import find_lookup_tables
 from modelcheck.frontend.python_tier.reflection import inspecting_classes, writes_frozen_objects
 from modelcheck.frontend.python_tier.searches import find_searches, has_default_dicts
-from modelcheck.frontend.syntax.leading_guards import MUTATING_METHODS
+from modelcheck.frontend.syntax.guards.leading_guards import MUTATING_METHODS
 from modelcheck.runtime.description import Observations
 
 _ALL: Final = -1

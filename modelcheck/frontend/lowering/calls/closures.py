@@ -18,7 +18,7 @@ from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_mutable_inside, may_mutate
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.resolution.source_lookup import named_lambda
-from modelcheck.frontend.syntax.leading_guards import names_in
+from modelcheck.frontend.syntax.guards.leading_guards import names_in
 from modelcheck.frontend.syntax.traversal import walk
 from modelcheck.ir.expr import Call
 from modelcheck.ir.types import NONE

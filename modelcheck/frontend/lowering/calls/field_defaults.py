@@ -11,7 +11,7 @@ from modelcheck.frontend.lowering.core.component_instances import Instance
 from modelcheck.frontend.lowering.core.context import LoweringContext
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.resolution.source_lookup import find_source_unit
-from modelcheck.frontend.syntax.leading_guards import names_in
+from modelcheck.frontend.syntax.guards.leading_guards import names_in
 from modelcheck.frontend.syntax.traversal import scope_statements, walk
 from modelcheck.ir.stmt import Stmt
 from modelcheck.source.span import NO_SPAN

@@ -15,7 +15,7 @@ from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.primitives.higher_order import inline_function, located
 from modelcheck.frontend.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.frontend.lowering.resolution.source_lookup import find_definition
-from modelcheck.frontend.syntax.leading_guards import names_in
+from modelcheck.frontend.syntax.guards.leading_guards import names_in
 from modelcheck.ir.expr import Expr
 
 _REDUCE: Final = """\

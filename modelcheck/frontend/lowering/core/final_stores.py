@@ -7,7 +7,7 @@ import builtins
 from collections.abc import Iterator
 
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
-from modelcheck.frontend.syntax.leading_guards import MUTATING_METHODS
+from modelcheck.frontend.syntax.guards.leading_guards import MUTATING_METHODS
 from modelcheck.frontend.syntax.traversal import walk
 
 

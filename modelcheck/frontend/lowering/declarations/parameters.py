@@ -29,14 +29,14 @@ from modelcheck.frontend.lowering.resolution.annotation_evaluation import evalua
 from modelcheck.frontend.lowering.resolution.class_members import Method
 from modelcheck.frontend.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
-from modelcheck.frontend.syntax.guard_domains import (
+from modelcheck.frontend.syntax.guards.guard_domains import (
     ELEMENT,
     GuardDomain,
     compile_domain,
     domain_hint,
     find_domains,
 )
-from modelcheck.frontend.syntax.leading_guards import Guard, MethodSite, conjuncts, names_in
+from modelcheck.frontend.syntax.guards.leading_guards import Guard, MethodSite, conjuncts, names_in
 from modelcheck.ir.bit_width import cardinality, is_bounded
 from modelcheck.ir.expr import Call, Domain, Expr, FieldRead, Generator, Local
 from modelcheck.ir.traversal import walk

@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterator, Mapping
 
-from modelcheck.frontend.syntax.leading_guards import MUTATING_METHODS, mutated_argument
+from modelcheck.frontend.syntax.guards.leading_guards import MUTATING_METHODS, mutated_argument
 from modelcheck.frontend.syntax.traversal import walk
 
 

@@ -64,7 +64,7 @@ from modelcheck.frontend.lowering.statements.mutating_calls import (
     lower_mutation,
     lower_pop,
 )
-from modelcheck.frontend.syntax.leading_guards import names_in
+from modelcheck.frontend.syntax.guards.leading_guards import names_in
 from modelcheck.ir.expr import (
     Call,
     Compare,

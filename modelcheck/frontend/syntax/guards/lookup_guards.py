@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping
 from enum import Enum
 from typing import Any, Final
 
-from modelcheck.frontend.syntax.leading_guards import MethodSite, names_in
+from modelcheck.frontend.syntax.guards.leading_guards import MethodSite, names_in
 from modelcheck.frontend.syntax.traversal import walk
 
 _COMPARISONS: Final[Mapping[type[ast.cmpop], Callable[[Any, Any], bool]]] = {

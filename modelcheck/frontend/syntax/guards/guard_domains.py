@@ -19,8 +19,13 @@ from enum import Enum
 from typing import Final, TypeAlias, TypeVar, cast
 
 from modelcheck.frontend.syntax.canonical_iteration import canonicalise_iteration
-from modelcheck.frontend.syntax.leading_guards import Guard, MethodSite, leading_guards, names_in
-from modelcheck.frontend.syntax.lookup_guards import table_containing
+from modelcheck.frontend.syntax.guards.leading_guards import (
+    Guard,
+    MethodSite,
+    leading_guards,
+    names_in,
+)
+from modelcheck.frontend.syntax.guards.lookup_guards import table_containing
 from modelcheck.frontend.syntax.traversal import module_classes
 from modelcheck.lang.marks import Role
 from modelcheck.lang.sorts import Sort

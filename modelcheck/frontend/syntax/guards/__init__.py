@@ -1,0 +1,1 @@
+"""Analyses of the guards at the start of a method, which give its parameters their domains."""
