@@ -16,7 +16,7 @@ _E_co = TypeVar("_E_co", covariant=True)
 
 
 class Component:
-    """Base class of components: annotated fields, request methods, actions and invariants.
+    """Base class of components: annotated fields, request methods, actions and claims.
 
     Declare one as `links: PerfectLinks[Process, Message]` and create it in `@init` with `self.links
     = PerfectLinks(Process, deliver=self.delivered)`. `__init__` must store each argument under its
@@ -29,6 +29,13 @@ class Component:
         names = (name for each in cls.__mro__ for name in vars(each) if not name.startswith("__"))
         assign_defaults(component, (name for name in names if _is_data(getattr(cls, name))))
         return component
+
+    def has_claim(self, name: str) -> bool:  # for overriding
+        """Return whether the claim or cover `name` is checked; by default, all are.
+
+        An override may read constant constructor arguments, but no fields.
+        """
+        return True
 
 
 def _is_data(attribute: object) -> bool:

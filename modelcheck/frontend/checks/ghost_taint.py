@@ -111,6 +111,8 @@ class _TaintAnalysis:
                 return taint
             case Fail(is_limit=True):
                 return taint
+            case Fail() if control and "." in control.name:  # a component's precondition
+                return taint
             case Fail():
                 self._report(control, "it decides whether the step fails")
                 return taint

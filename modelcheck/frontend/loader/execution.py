@@ -24,7 +24,11 @@ from modelcheck.frontend.loader.import_hooks import ParameterOverrides, Replaced
 from modelcheck.frontend.loader.name_collisions import qualify_colliding_names
 from modelcheck.frontend.loader.parameter_overrides import format_int, wrong_length_diagnostic
 from modelcheck.frontend.loader.tracebacks import diagnose_exception, innermost_line, top_level_span
-from modelcheck.frontend.loader.user_modules import COMPONENTS_FOLDER, is_component_module
+from modelcheck.frontend.loader.user_modules import (
+    PACKAGE_FOLDER,
+    is_component_file,
+    is_component_module,
+)
 from modelcheck.frontend.syntax.canonical_iteration import CANONICAL_ITERATION, Instrumentation
 from modelcheck.frontend.syntax.parameters import (
     ComputedDeclaration,
@@ -214,8 +218,8 @@ class ModuleRunner:
             return self.source
         if not isinstance(filename, str) or not filename.endswith(".py"):
             return None
-        if Path(filename).is_relative_to(COMPONENTS_FOLDER):
-            shown = Path(filename).relative_to(COMPONENTS_FOLDER.parents[1])
+        if is_component_file(Path(filename)):
+            shown = Path(filename).relative_to(PACKAGE_FOLDER.parent)
             return read_source(Path(filename), shown.as_posix())
         if not Path(filename).is_relative_to(self.path.parent) or "site-packages" in filename:
             return None

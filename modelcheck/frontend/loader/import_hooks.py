@@ -25,8 +25,7 @@ from typing import Final, TypeAlias
 
 import modelcheck
 from modelcheck.frontend.loader.user_modules import (
-    COMPONENTS_FOLDER,
-    COMPONENTS_PACKAGE,
+    COMPONENT_PACKAGES,
     is_component_module,
     is_in_folder,
     is_user_module,
@@ -172,9 +171,10 @@ def _import_scope(module: ModuleType, folder: Path, finder: MetaPathFinder) -> G
                 del sys.modules[name]
         finally:  # Ctrl-C during the scan must not lose the caller's modules.
             sys.modules.update(hidden)
-            vars(modelcheck).pop(COMPONENTS_FOLDER.name, None)
-            if COMPONENTS_PACKAGE in hidden:
-                setattr(modelcheck, COMPONENTS_FOLDER.name, hidden[COMPONENTS_PACKAGE])
+            for name in COMPONENT_PACKAGES:
+                vars(modelcheck).pop(name, None)
+                if f"modelcheck.{name}" in hidden:
+                    setattr(modelcheck, name, hidden[f"modelcheck.{name}"])
 
 
 class _UserModuleFinder(MetaPathFinder):

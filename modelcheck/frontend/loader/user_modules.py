@@ -12,9 +12,9 @@ from typing import Final
 
 from modelcheck import lang
 
-COMPONENTS_PACKAGE: Final = "modelcheck.components"
-COMPONENTS_FOLDER: Final = Path(lang.__file__).parents[1] / "components"
-"""The folder of the bundled components, which are parsed and executed like user modules."""
+PACKAGE_FOLDER: Final = Path(lang.__file__).parents[1]
+COMPONENT_PACKAGES: Final = ("components", "guarantees")
+"""The subpackages with bundled components, which are parsed and executed like user modules."""
 
 _STDLIB: Final = f"{Path(os.__file__).parent}{os.sep}"
 _SITE_PACKAGES: Final = ("site-packages", "dist-packages")
@@ -48,7 +48,13 @@ def reimported_modules(folder: Path) -> dict[str, ModuleType]:
 
 def is_component_module(name: str) -> bool:
     """Return whether `name` is a module of the bundled components."""
-    return name == COMPONENTS_PACKAGE or name.startswith(f"{COMPONENTS_PACKAGE}.")
+    package, _, rest = name.partition(".")
+    return package == "modelcheck" and rest.partition(".")[0] in COMPONENT_PACKAGES
+
+
+def is_component_file(path: Path) -> bool:
+    """Return whether `path` is the source of a module of the bundled components."""
+    return any(path.is_relative_to(PACKAGE_FOLDER / each) for each in COMPONENT_PACKAGES)
 
 
 def is_in_folder(folder: Path, path: str) -> bool:

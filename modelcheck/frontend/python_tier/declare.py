@@ -106,7 +106,7 @@ class _Declarer:
             )
         )
         self.members = MemberCollector(loaded, self.hints)
-        self.root = self.members.collect(self.spec.cls, "", None, {}, self.spec.span)
+        self.root = self.members.collect(self.spec.cls, "", None, {}, self.spec.span, {})
         self.diagnostics = self.members.diagnostics
         self.descriptions: dict[str, MethodDescription] = {}
         self.abstract: dict[str, LoadedSpec] = {}

@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 import inspect
 from collections import Counter
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 from types import FunctionType
@@ -26,7 +26,9 @@ from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
 )
 from modelcheck.frontend.lowering.resolution.self_attributes import changed_attributes
 from modelcheck.frontend.lowering.resolution.type_analysis import is_ghost
+from modelcheck.frontend.python_tier.constructor_calls import constant_arguments, element_hints
 from modelcheck.frontend.python_tier.type_hints import HintAnalyser, Variables
+from modelcheck.frontend.syntax.component_arguments import CLAIM_ROLES, has_claim
 from modelcheck.frontend.syntax.guards.leading_guards import MethodSite
 from modelcheck.frontend.syntax.language_imports import find_api_imports
 from modelcheck.ir.module import Field
@@ -88,11 +90,21 @@ class MemberCollector:
     diagnostics: list[Diagnostic] = field(default_factory=list[Diagnostic])
 
     def collect(
-        self, cls: type[PyObject], path: str, annotation: object, given: Variables, span: Span
+        self,
+        cls: type[PyObject],
+        path: str,
+        annotation: object,
+        given: Variables,
+        span: Span,
+        constants: Mapping[str, object],
     ) -> ObjectDescription:
-        """Describe an instance of `cls`, declared at `span`, whose owner binds `given`."""
+        """Describe an instance of `cls`, declared at `span`, whose owner binds `given`.
+
+        `constants` are the arguments of its constructor that are known before `@init` runs.
+        """
         classes = [*self._classes_with_source(cls, span)]
         variables = self._type_variables(cls, annotation, given, classes)
+        variables = {**variables, **element_hints(cls, constants)}
         attributes = _annotated_attributes(classes)
         for name, where in _changing_class_attributes(cls, classes):
             attributes.setdefault(name, where)
@@ -130,7 +142,8 @@ class MemberCollector:
             hint = self.hints.analyse(declared, owner.module.namespace, variables)
             fields[name] = TypeHint() if declared is None else hint
             self.fields.append(Field(_join(path, name), OPAQUE, is_ghost(declared), span=where))
-        self._collect_methods(cls, path, classes, variables)
+        methods = self._collect_methods(cls, path, classes, variables)
+        self.methods += (each for each in methods if self._is_selected(each, constants, span))
         components: dict[str, ObjectDescription] = {}
         for name, (component, declared, where) in nested.items():
             if path.split(".").count(name) > len(nested):
@@ -139,8 +152,19 @@ class MemberCollector:
                 self._report(UnsupportedComponent(problem, hint, span=where))
             else:
                 inner = _join(path, name)
-                components[name] = self.collect(component, inner, declared, variables, where)
+                sites = [(each.node, each.module) for each in classes]
+                known = constant_arguments(component, name, sites, constants, self._report)
+                components[name] = self.collect(component, inner, declared, variables, where, known)
         return ObjectDescription(path, cls, fields, tuple(hidden), components)
+
+    def _is_selected(self, method: Method, constants: Mapping[str, object], span: Span) -> bool:
+        """Return whether a method is anything but a claim that its component switches off."""
+        if not method.path or method.mark.role not in CLAIM_ROLES:
+            return True
+        answer = has_claim(method.site.cls, constants, method.name, span)
+        if not isinstance(answer, bool):
+            self._report(answer)
+        return answer is True
 
     def _report(self, diagnostic: Diagnostic) -> None:
         self.diagnostics.append(diagnostic)
@@ -175,7 +199,7 @@ class MemberCollector:
 
     def _collect_methods(
         self, cls: type[PyObject], path: str, classes: list[_Class], variables: Variables
-    ) -> None:
+    ) -> list[Method]:
         methods: dict[str, Method | None] = {}
         for each in classes:
             definitions = {
@@ -200,7 +224,7 @@ class MemberCollector:
                     methods[name] = Method(
                         path, name, function, mark, node, each.module, site, variables
                     )
-        self.methods += filter(None, methods.values())
+        return [*filter(None, methods.values())]
 
     def _is_marked(
         self, node: ast.FunctionDef, mark: object, overridden: Method | None, module: UserModule

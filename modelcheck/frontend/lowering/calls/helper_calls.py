@@ -113,6 +113,8 @@ def _resolve_method(
 ) -> Helper | None:  # unpacked from a tuple
     """Look up a method of an instance; a callback resolves to the method that was passed."""
     argument = instance.arguments.get(name)
+    if isinstance(argument, FunctionType):
+        return Helper(argument, None, scope.instance)
     if isinstance(argument, Callback):
         instance, name = argument.instance, argument.name
     owner = _defining_class(name, instance.cls.__mro__)

@@ -8,18 +8,22 @@ a claim's domain must be constant, and becomes a finite type.
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable
 from copy import copy
 from dataclasses import dataclass, field
-from functools import reduce, wraps
+from functools import wraps
 from operator import attrgetter
-from typing import Final, cast
 
 from modelcheck.frontend.errors.classes import UnboundedParameter
 from modelcheck.frontend.errors.typing import UnsupportedParameter
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.frontend.lowering.core.effects import is_mutable_inside, is_nondeterministic
 from modelcheck.frontend.lowering.core.scope import Scope
+from modelcheck.frontend.lowering.core.types.enumerable import (
+    enumerable_hull,
+    is_enumerable,
+    is_small,
+)
 from modelcheck.frontend.lowering.core.types.type_error_messages import (
     format_type,
     type_mismatch_error,
@@ -37,30 +41,20 @@ from modelcheck.frontend.syntax.guards.guard_domains import (
     find_domains,
 )
 from modelcheck.frontend.syntax.guards.leading_guards import Guard, MethodSite, conjuncts, names_in
-from modelcheck.ir.bit_width import cardinality, is_bounded
+from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.expr import Call, Domain, Expr, FieldRead, Generator, Local
 from modelcheck.ir.traversal import walk
 from modelcheck.ir.type_relations.accessors import dict_shapes, element_type, union_members
 from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.type_relations.compatibility import is_assignable
-from modelcheck.ir.type_relations.joins import interval_join
 from modelcheck.ir.types import (
-    BoolType,
-    EnumType,
-    IntType,
     ListKind,
     ListType,
-    NoneType,
     RecordType,
     SetType,
-    SortType,
-    StrType,
     Type,
     is_mutable,
-    literal_type,
-    tuple_type,
 )
-from modelcheck.ir.values import is_tuple
 from modelcheck.lang import require
 from modelcheck.lang.marks import Role
 from modelcheck.runtime.domains import CHECK
@@ -68,9 +62,6 @@ from modelcheck.source.span import Span
 
 PyDomain = Callable[..., Iterable[object]]
 """Computes a parameter's domain from the spec instance and the preceding arguments."""
-
-_MAX_POWERSET_BASE: Final = 12
-"""Maximum size of a set whose subsets are enumerated as the values of a parameter."""
 
 
 @dataclass
@@ -127,11 +118,11 @@ class _SignatureBuilder:
         method = self.method
         declared = declared_parameter_types(method, self.scope.context)
         domains: dict[str, GuardDomain] = {}
-        if not all(each is not None and _is_small(each) for each in declared.values()):
+        if not all(each is not None and is_small(each) for each in declared.values()):
             domains = find_domains(method.definition, self.site, self.role)
         for name, type_ in declared.items():
             bounded = None
-            if name in domains and (type_ is None or not _is_small(type_)):
+            if name in domains and (type_ is None or not is_small(type_)):
                 bounded = self._bound_by_guard(name, type_, domains[name])
             self.signature.types[name] = bounded or self._enumerable(name, type_)
         if domains and self.role is not Role.ACTION:
@@ -180,7 +171,7 @@ class _SignatureBuilder:
             values = [*{*function(method.instance.cls, *self.signature.types)}]
         except Exception:  # noqa: BLE001  # the Python engine reports it
             return None
-        hull = _hull(values, type_) if values else None
+        hull = enumerable_hull(values, type_) if values else None
         is_typed = all(is_assignable(each, type_) for each in union_members(element))
         if hull is not None and is_typed and domain.is_exact and cardinality(hull) == len(values):
             self.implied += domain.guards
@@ -195,10 +186,10 @@ class _SignatureBuilder:
 
     def _enumerable(self, name: str, type_: Type | None) -> Type:
         """Return `type_` if its values can be enumerated."""
-        if type_ is not None and _is_enumerable(type_):
+        if type_ is not None and is_enumerable(type_):
             return type_
         span = self._span(name)
-        if isinstance(type_, SetType) and _is_small(SetType(type_.element, frozen=True)):
+        if isinstance(type_, SetType) and is_small(SetType(type_.element, frozen=True)):
             hint = f"write `{name}: frozenset[{format_type(type_.element)}]`: every subset is tried"
             raise LoweringError(UnsupportedParameter(name, format_type(type_), hint, span=span))
         hint = domain_hint(self.method.definition, name, self.site, self.role)
@@ -265,46 +256,6 @@ def _iterates_over_text(domain: Expr, variables: set[str]) -> bool:
 
 def _attributes(node: ast.expr) -> set[str]:
     return {each.attr for each in ast.walk(node) if isinstance(each, ast.Attribute)}
-
-
-def _is_scalar(type_: Type) -> bool:
-    kinds = BoolType, EnumType, SortType, IntType, NoneType
-    return all(isinstance(each, kinds) for each in union_members(type_)) and is_bounded(type_)
-
-
-def _is_small(type_: Type) -> bool:
-    """Return whether a type consists of finite scalars and of the subsets of a few of them."""
-    return all(
-        _is_scalar(each.element) and each.frozen and cardinality(each.element) <= _MAX_POWERSET_BASE
-        if isinstance(each, SetType)
-        else _is_scalar(each)
-        for each in union_members(type_)
-    )
-
-
-def _is_enumerable(type_: Type) -> bool:
-    return all(
-        not is_mutable(each) and all(_is_enumerable(part) for _, part in each.fields)
-        if isinstance(each, RecordType)
-        else _is_small(each)
-        for each in union_members(type_)
-    )
-
-
-def _hull(values: Sequence[object], type_: Type) -> Type | None:
-    """Return an enumerable subtype of `type_` that contains the Python objects `values`."""
-    match type_:
-        case IntType() if all(type(each) is int for each in values):
-            numbers = cast("Sequence[int]", values)
-            return reduce(interval_join, (IntType(each, each) for each in numbers))
-        case StrType() if all(type(each) is str for each in values):
-            return literal_type(cast("Sequence[str]", values))
-        case RecordType(name, fields) if is_tuple(name):
-            columns = zip(*cast("Sequence[tuple[object, ...]]", values), strict=True)
-            parts = [_hull(column, part) for column, (_, part) in zip(columns, fields, strict=True)]
-            return None if None in parts else tuple_type(tuple(each for each in parts if each))
-        case _:
-            return type_ if _is_enumerable(type_) else None
 
 
 def _lift_to_spec_instance(path: str, function: PyDomain) -> PyDomain:

@@ -10,6 +10,7 @@ from typing import Final
 
 from modelcheck.frontend.errors.classes import NoActions, NoInit, SeveralInits
 from modelcheck.frontend.loader.loader import SpecClass
+from modelcheck.frontend.loader.user_modules import is_component_module
 from modelcheck.frontend.lowering.calls import helper_calls
 from modelcheck.frontend.lowering.calls.field_defaults import lower_defaults
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError
@@ -25,7 +26,7 @@ from modelcheck.frontend.lowering.declarations.temporal_claims import (
     lower_temporal,
 )
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import returns_formula
-from modelcheck.frontend.lowering.resolution.class_members import Members
+from modelcheck.frontend.lowering.resolution.class_members import Members, Method
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Action, Claim
 from modelcheck.ir.stmt import Function
@@ -111,11 +112,17 @@ def lower_temporal_claims(
     return tuple(claims), tuple(constraints)
 
 
+def _is_users(method: Method) -> bool:
+    """Return whether a helper is the user's, and can run in a step or a claim."""
+    is_selector = method.name == "has_claim" and method.instance.wiring is not None
+    return not is_selector and not is_component_module(method.owner.__module__)
+
+
 def check_unused_helpers(members: Members, context: LoweringContext) -> None:
     """Lower uncalled helpers too, so that their errors are reported."""
     called = {key[0] for key in context.functions}
     for method in members.methods:
-        if method.mark is None and method.function not in called:
+        if method.mark is None and method.function not in called and _is_users(method):
             try:
                 if returns_formula(method.function, context):
                     check_formula_helper(method, context)

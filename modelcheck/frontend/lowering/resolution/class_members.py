@@ -50,6 +50,7 @@ from modelcheck.frontend.lowering.resolution.self_attributes import (
 )
 from modelcheck.frontend.lowering.resolution.source_lookup import find_source_unit
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation, is_ghost
+from modelcheck.frontend.syntax.component_arguments import CLAIM_ROLES, has_claim
 from modelcheck.frontend.syntax.language_imports import find_api_imports
 from modelcheck.frontend.syntax.traversal import module_classes
 from modelcheck.ir.module import Field
@@ -64,7 +65,7 @@ _DECORATOR_HINTS: Final = {
     "cache": "remove the decorator",
     "lru_cache": "remove the decorator",
 }
-_COMPONENT_ROLES: Final = (Role.ACTION, Role.INVARIANT)
+_COMPONENT_ROLES: Final = (Role.ACTION, Role.FAIR, *CLAIM_ROLES)
 _COMPONENT_ROLE_HINTS: Final = {Role.INIT: "set its fields in `__init__`"}
 _ROLE_DESCRIPTIONS: Final = {Role.ACTION: "the action", Role.INIT: "the @init"}
 
@@ -243,10 +244,21 @@ class _MemberCollector:
                 self._collect_class(cls, unit, node)
         self._collect_undeclared_fields()
         nested = [self._collect_component(name, enclosing) for name in self.components]
+        methods = filter(self._is_selected, self.methods.values())
         return Members(
             (*self.fields.values(), *(each for component in nested for each in component.fields)),
-            (*self.methods.values(), *(each for component in nested for each in component.methods)),
+            (*methods, *(each for component in nested for each in component.methods)),
         )
+
+    def _is_selected(self, method: Method) -> bool:
+        """Return whether a method is anything but a claim that its component switches off."""
+        wiring = self.instance.wiring
+        if wiring is None or method.mark is None or method.mark.role not in CLAIM_ROLES:
+            return True
+        answer = has_claim(wiring.cls, wiring.things, method.name, self.span)
+        if not isinstance(answer, bool) and answer not in self.context.diagnostics:
+            self.context.report(answer)
+        return answer is True
 
     def _check_bases(self, cls: type, unit: SourceUnit, node: ast.ClassDef) -> None:
         """Report bases that are not specs, whose actions and claims would be ignored."""

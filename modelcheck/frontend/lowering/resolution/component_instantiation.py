@@ -10,9 +10,11 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
+from inspect import signature
 from types import FunctionType
 from typing import Final, TypeGuard, cast, get_args, get_origin
 
+from modelcheck.frontend.errors.calls import UnsupportedCall
 from modelcheck.frontend.errors.components import (
     ComponentNotInstantiated,
     InvalidComponentArgument,
@@ -22,6 +24,7 @@ from modelcheck.frontend.errors.typing import WrongArguments
 from modelcheck.frontend.lowering.core.component_instances import Callback, Instance
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, SourceUnit
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
+from modelcheck.frontend.lowering.core.types.enumerable import enumerable_hull
 from modelcheck.frontend.lowering.core.types.type_error_messages import format_type
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import evaluated_annotations
 from modelcheck.frontend.lowering.resolution.constants import to_ir_constant
@@ -35,6 +38,14 @@ from modelcheck.frontend.lowering.resolution.source_lookup import (
     find_definition,
 )
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
+from modelcheck.frontend.syntax.component_arguments import (
+    NOT_CONSTANT,
+    as_elements,
+    check_options,
+    evaluate_argument,
+)
+from modelcheck.frontend.syntax.guards.leading_guards import names_in
+from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.types import Type
 from modelcheck.lang import Component, Elements
@@ -60,7 +71,7 @@ class _InstantiationSite:
     """A statement that instantiates a component, with its enclosing body."""
 
     scope: Scope
-    body: list[ast.stmt]
+    definition: ast.FunctionDef
     statement: ast.Assign
     call: ast.Call
 
@@ -92,13 +103,13 @@ def instantiate_component(
 def _find_instantiation_site(
     name: str, owner: Instance, context: LoweringContext, span: Span
 ) -> _InstantiationSite:
-    for scope, body in _initialiser_bodies(owner, context, span):
-        for statement in body:
+    for scope, definition in _initialisers(owner, context, span):
+        for statement in definition.body:
             match statement:
                 case ast.Assign(
                     targets=[ast.Attribute(value=value, attr=attr)], value=ast.Call() as call
                 ) if attr == name and scope.is_self(value):
-                    return _InstantiationSite(scope, body, statement, call)
+                    return _InstantiationSite(scope, definition, statement, call)
                 case _:
                     pass
     initialiser = "@init" if owner.wiring is None else f"`{CONSTRUCTOR}`"
@@ -107,10 +118,10 @@ def _find_instantiation_site(
     raise LoweringError(ComponentNotInstantiated(name, problem, hint, span=span))
 
 
-def _initialiser_bodies(
+def _initialisers(
     owner: Instance, context: LoweringContext, span: Span
-) -> Iterator[tuple[Scope, list[ast.stmt]]]:
-    """Yield the `@init` or `__init__` bodies that may instantiate components, in MRO order."""
+) -> Iterator[tuple[Scope, ast.FunctionDef]]:
+    """Yield the `@init` or `__init__` methods that may instantiate components, in MRO order."""
     for cls in owner.cls.__mro__:
         for name, function in list(vars(cls).items()):
             mark = getattr(function, MARK, None)
@@ -129,7 +140,7 @@ def _initialiser_bodies(
                 self_name,
                 init_arguments=owner.arguments,
             )
-            yield scope, node.body
+            yield scope, node
 
 
 def is_implicit_init(constructor: object, spec: type) -> TypeGuard[FunctionType]:
@@ -210,7 +221,9 @@ def _bind_arguments(instance: Instance, site: _InstantiationSite, context: Lower
     names = [
         each.arg for each in check_positional_parameters(definition, unit, is_method=True).args[1:]
     ]
-    argument_nodes = _match_constructor_arguments(call, names, scope)
+    declared = signature(vars(owner)[CONSTRUCTOR]).parameters
+    defaults = {n: each.default for n, each in declared.items() if each.default is not each.empty}
+    argument_nodes = _match_constructor_arguments(call, names, defaults, scope)
     hints = evaluated_annotations(vars(owner)[CONSTRUCTOR], context)
     stored = {
         name for statement in definition.body if (name := _stored_parameter(statement, definition))
@@ -223,10 +236,9 @@ def _bind_arguments(instance: Instance, site: _InstantiationSite, context: Lower
             parameter = next(each for each in definition.args.args if each.arg == name)
             hint = f"write `self.{name} = {name}`"
             raise LoweringError(UnsupportedComponent(problem, hint, span=unit.span(parameter)))
-        value, source_name = _resolve_argument(argument_nodes[name], site)
-        _check_constructor_argument(
-            name, hints.get(name), value, instance, argument_nodes[name], scope
-        )
+        node = argument_nodes.get(name)
+        value, source_name = (defaults[name], "") if node is None else _resolve_argument(node, site)
+        _check_constructor_argument(name, hints.get(name), value, instance, node or call, scope)
         instance.arguments[name] = value
         instance.constant_names[name] = scope.instance.constant_names.get(source_name, source_name)
         instance.constant_files[name] = scope.instance.constant_files.get(
@@ -252,7 +264,7 @@ def _stored_parameter(statement: ast.stmt, definition: ast.FunctionDef) -> str |
 
 
 def _match_constructor_arguments(
-    call: ast.Call, names: list[str], scope: Scope
+    call: ast.Call, names: list[str], defaults: Mapping[str, object], scope: Scope
 ) -> Mapping[str, ast.expr]:
     text = ast.unparse(call.func)
     usage = ", ".join(names)
@@ -266,7 +278,7 @@ def _match_constructor_arguments(
             raise LoweringError(WrongArguments(problem, usage, span=scope.span(keyword)))
         arguments[keyword.arg] = keyword.value
     for name in names:
-        if name not in arguments:
+        if name not in arguments and name not in defaults:
             problem = f"`{text}` is missing the argument `{name}`"
             raise LoweringError(WrongArguments(problem, usage, span=scope.span(call)))
     return arguments
@@ -277,9 +289,13 @@ def _resolve_argument(node: ast.expr, site: _InstantiationSite) -> tuple[object,
 
     A method of another component is named like `links.send`.
     """
-    if isinstance(node, ast.Constant) and isinstance(node.value, bool | int):
-        return node.value, ""
-    value = lookup_qualified(node, site.scope)
+    scope = site.scope
+    if not isinstance(node, ast.Name | ast.Attribute):
+        known = scope.init_arguments
+        value = evaluate_argument(node, site.definition, scope.unit.namespace, known)
+        _record_folding(node, scope)
+        return MISSING if value is NOT_CONSTANT else value, ""
+    value = lookup_qualified(node, scope)
     if not isinstance(node, ast.Attribute):
         return value, ast.unparse(node)
     if isinstance(value, Callback):
@@ -294,10 +310,17 @@ def _resolve_argument(node: ast.expr, site: _InstantiationSite) -> tuple[object,
     return Callback(instance, node.attr), ast.unparse(node).partition(".")[2]
 
 
+def _record_folding(node: ast.expr, scope: Scope) -> None:
+    """Note that the constants in `node` are used at compile time, so they cannot be symbolic."""
+    for name in names_in(node):
+        source_name = scope.instance.constant_names.get(name, name)
+        scope.context.inference.folded.setdefault(source_name, scope.span(node))
+
+
 def _is_instantiated_before(instance: Instance, site: _InstantiationSite) -> bool:
     """Return whether a component is instantiated earlier in the same body than `site`."""
-    index = site.body.index(site.statement)
-    return any(each is instance.assignment for each in site.body[:index])
+    body = site.definition.body
+    return any(each is instance.assignment for each in body[: body.index(site.statement)])
 
 
 def _check_constructor_argument(
@@ -310,7 +333,10 @@ def _check_constructor_argument(
     span, component = scope.span(node), instance.cls.__name__
     origin = get_origin(annotation)
     if origin is Callable:
-        _check_callback_signature(name, get_args(annotation), value, instance, node, scope)
+        if not isinstance(value, FunctionType) or value.__name__ == "<lambda>":
+            _check_callback_signature(name, get_args(annotation), value, instance, node, scope)
+    elif origin is Elements and (elements := as_elements(value)) is not None:
+        _narrow_to_elements(get_args(annotation)[0], elements, instance, node, scope)
     elif origin is Elements:
         (argument,) = get_args(annotation)
         expected = instance.type_arguments.get(argument)
@@ -328,18 +354,36 @@ def _check_constructor_argument(
         problem = f"is given `{ast.unparse(node)}`, which is not a constant"
         hint = "pass a method as `self.method`, a sort, or a module-level constant"
         raise LoweringError(InvalidComponentArgument(name, component, problem, hint, span=span))
+    elif error := check_options(instance.cls, name, annotation, value, span):
+        raise LoweringError(error)
+
+
+def _narrow_to_elements(
+    variable: object, values: tuple[object, ...], instance: Instance, node: ast.expr, scope: Scope
+) -> None:
+    """Bind a type variable to exactly `values`, so that parameters of that type range over them.
+
+    Raises: `LoweringError` if no type has exactly these values.
+    """
+    declared = instance.type_arguments.get(variable)
+    narrowed = enumerable_hull(values, erase_bounds(declared)) if declared and values else None
+    if narrowed is None or cardinality(narrowed) != len({*values}):
+        hint = "give it the elements of a sort, consecutive integers, or strings"
+        raise LoweringError(UnsupportedCall(instance.cls.__name__, hint, span=scope.span(node)))
+    _record_folding(node, scope)
+    instance.type_arguments[variable] = narrowed
 
 
 def _check_callback_signature(
     name: str,
-    signature: tuple[object, ...],
+    declared: tuple[object, ...],
     callback: object,
     instance: Instance,
     node: ast.expr,
     scope: Scope,
 ) -> None:
     context, span, component = scope.context, scope.span(node), instance.cls.__name__
-    parameter_annotations, result = signature
+    parameter_annotations, result = declared
     expected_types = [
         erase_bounds(
             analyse_annotation(

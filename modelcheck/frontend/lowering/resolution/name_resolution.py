@@ -99,11 +99,11 @@ def lower_component_argument(node: ast.expr, name: str, instance: Instance, scop
     Raises: `LoweringError` if it is a callback, which is not a value.
     """
     obj, span = instance.arguments[name], scope.span(node)
-    if isinstance(obj, Callback):
+    if isinstance(obj, Callback | FunctionType):
         hint = f"call it: `self.{name}(...)`"
         raise LoweringError(NotAValue(ast.unparse(node), "a method", hint, span=span))
-    if is_sort_or_enum(obj):
-        return lower_domain(obj, scope, span)
+    if is_sort_or_enum(obj) or isinstance(obj, range):
+        return lower_global(node, name, obj, scope)
     constant = to_ir_constant(obj, scope.context, span)
     if constant is None:
         raise LoweringError(UnsupportedConstant(name, type(obj).__name__, span=span))

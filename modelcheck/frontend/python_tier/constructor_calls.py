@@ -1,0 +1,94 @@
+"""Find the constant arguments of a component's constructor in the source of its owner."""
+
+from __future__ import annotations
+
+import ast
+import inspect
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import get_args, get_origin
+
+from modelcheck.frontend.loader.execution import UserModule
+from modelcheck.frontend.lowering.resolution.annotation_evaluation import evaluate_annotation
+from modelcheck.frontend.syntax.component_arguments import (
+    NOT_CONSTANT,
+    as_elements,
+    check_options,
+    evaluate_argument,
+)
+from modelcheck.lang import Elements
+from modelcheck.runtime.description import TypeHint
+from modelcheck.runtime.structure import PyObject
+from modelcheck.source.diagnostic import Diagnostic
+
+
+def constant_arguments(
+    component: type[PyObject],
+    field: str,
+    owners: Sequence[tuple[ast.ClassDef, UserModule]],
+    known: Mapping[str, object],
+    report: Callable[[Diagnostic], None],
+) -> dict[str, object]:
+    """Return the constant arguments with which `self.field` is constructed, and the defaults.
+
+    `owners` are the classes of `self`, bases first, and `known` its own constant arguments. The
+    result is empty unless the last class that constructs the field does so in one statement.
+    """
+    found = ([*_constructor_calls(node, field, module)] for node, module in reversed(owners))
+    calls = next(filter(None, found), ())
+    if len(calls) != 1:
+        return {}
+    ((call, method, module),) = calls
+    keywords = {each.arg or "**": each.value for each in call.keywords}
+    if "**" in keywords or any(isinstance(each, ast.Starred) for each in call.args):
+        return {}
+    signature = inspect.signature(component.__init__)
+    try:
+        nodes = signature.bind(None, *call.args, **keywords).arguments
+    except TypeError:  # running `@init` reports it
+        return {}
+    values = {n: p.default for n, p in signature.parameters.items() if p.default is not p.empty}
+    known = known if method.name == "__init__" else {}
+    for name, node in nodes.items():
+        if isinstance(node, ast.expr):
+            value = values[name] = evaluate_argument(node, method, module.namespace, known)
+            annotation, span = _annotation(component, name), module.source.span(node)
+            if value is NOT_CONSTANT:
+                del values[name]
+            elif error := check_options(component, name, annotation, value, span):
+                report(error)
+    return values
+
+
+def element_hints(
+    component: type[PyObject], constants: Mapping[str, object]
+) -> dict[object, TypeHint]:
+    """Bind the `T` of each `Elements[T]` argument that is a collection to exactly its members."""
+    hints: dict[object, TypeHint] = {}
+    for name, value in constants.items():
+        annotation = _annotation(component, name)
+        if get_origin(annotation) is Elements and (elements := as_elements(value)) is not None:
+            hints[get_args(annotation)[0]] = TypeHint(literals=elements)
+    return hints
+
+
+def _annotation(component: type[PyObject], parameter: str) -> object:
+    constructor = inspect.unwrap(component.__init__)
+    declared = getattr(constructor, "__annotations__", {}).get(parameter)
+    return evaluate_annotation(declared, getattr(constructor, "__globals__", {}))
+
+
+def _constructor_calls(
+    owner: ast.ClassDef, field: str, module: UserModule
+) -> Iterator[tuple[ast.Call, ast.FunctionDef, UserModule]]:
+    for method in owner.body:
+        if isinstance(method, ast.FunctionDef) and method.args.args:
+            target = f"{method.args.args[0].arg}.{field}"
+            for node in ast.walk(method):
+                match node:
+                    case (
+                        ast.Assign(targets=[place], value=ast.Call() as call)
+                        | ast.AnnAssign(target=place, value=ast.Call() as call)
+                    ) if ast.unparse(place) == target:
+                        yield call, method, module
+                    case _:
+                        pass

@@ -1,0 +1,106 @@
+"""Evaluate the constant arguments of a component's constructor, and the claims that they select.
+
+Both tiers need these before `@init` runs.
+"""
+
+from __future__ import annotations
+
+import ast
+import builtins
+from collections.abc import Collection, Mapping
+from copy import deepcopy
+from typing import Final, Literal, cast, get_args, get_origin
+
+from modelcheck.frontend.errors.components import InvalidComponentArgument, UnsupportedComponent
+from modelcheck.frontend.syntax.guards.leading_guards import names_in
+from modelcheck.lang import Component
+from modelcheck.lang.marks import Role
+from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.span import Span
+from modelcheck.source.spelling import did_you_mean
+
+NOT_CONSTANT: Final = object()
+
+CLAIM_ROLES: Final = (Role.INVARIANT, Role.STEP_INVARIANT, Role.TEMPORAL, Role.COVER)
+"""The claims that a component can have, and that `Component.has_claim` selects."""
+
+
+def evaluate_argument(
+    node: ast.expr,
+    function: ast.FunctionDef,
+    namespace: Mapping[str, object],
+    known: Mapping[str, object],
+) -> object:
+    """Return the value of an expression in `function`, or `NOT_CONSTANT`.
+
+    It may read globals, and the `known` parameters of `function`.
+    """
+    local_names = {each.arg for each in ast.walk(function.args) if isinstance(each, ast.arg)}
+    local_names -= known.keys()
+    for statement in function.body:
+        local_names |= _assigned_names(statement)
+    scope = {**vars(builtins), **namespace, **known}
+    if any(each in local_names or each not in scope for each in names_in(node)):
+        return NOT_CONSTANT
+    code = compile(ast.Expression(deepcopy(node)), str(namespace.get("__file__")), "eval")
+    try:
+        return eval(code, scope)  # noqa: S307  # the user's own expression
+    except Exception:  # noqa: BLE001  # running `@init` reports it
+        return NOT_CONSTANT
+
+
+def _assigned_names(node: ast.AST) -> set[str]:
+    if isinstance(node, ast.Name):
+        return {node.id} if isinstance(node.ctx, ast.Store) else set()
+    children = (each for each in ast.iter_child_nodes(node) if type(each) is not ast.comprehension)
+    return set[str]().union(*map(_assigned_names, children))
+
+
+def as_elements(value: object) -> tuple[object, ...] | None:
+    """Return the members of an `Elements` argument that is a built-in collection, not a sort."""
+    is_builtin = type(value) in {range, list, tuple, set, frozenset, dict}
+    return tuple(cast("Collection[object]", value)) if is_builtin else None
+
+
+def check_options(
+    cls: type, name: str, annotation: object, value: object, span: Span
+) -> Diagnostic | None:
+    """Check an argument that is annotated as a `Literal`, or as a collection of one."""
+    is_collection = get_origin(annotation) is not Literal
+    literal = next(iter(get_args(annotation)), None) if is_collection else annotation
+    origin = get_origin(annotation)
+    if get_origin(literal) is not Literal or (
+        is_collection and not (isinstance(origin, type) and issubclass(origin, Collection))
+    ):
+        return None
+    options = get_args(literal)
+    if is_collection and (isinstance(value, str) or not isinstance(value, Collection)):
+        example = value if value in options else options[0]
+        problem, hint = "is not a collection", f'write a tuple: `{name}=("{example}",)`'
+        return InvalidComponentArgument(name, cls.__name__, problem, hint, span=span)
+    given = cast("Collection[object]", value) if is_collection else (value,)
+    for each in sorted(given, key=repr):
+        if each not in options:
+            names = [*map(str, options)]
+            listed = f"the options are {', '.join(f'`{option}`' for option in names)}"
+            hint = " ".join(filter(None, (did_you_mean(str(each), names), listed)))
+            problem = f"has no option `{each}`"
+            return InvalidComponentArgument(name, cls.__name__, problem, hint, span=span)
+    return None
+
+
+def has_claim(
+    cls: type[Component], arguments: Mapping[str, object], name: str, span: Span
+) -> bool | Diagnostic:
+    """Return whether a component with these constant arguments has a claim, or why that is open."""
+    component = object.__new__(cls)
+    vars(component).update(arguments)
+    try:
+        return bool(component.has_claim(name))
+    except AttributeError as error:
+        problem = f"`{cls.__name__}` selects its claims by `{error.name}`, which is not a constant"
+        hint = "pass a literal or a module-level constant for it to the constructor"
+    except Exception as error:  # noqa: BLE001  # user code can raise anything
+        problem = f"`{cls.__name__}.has_claim` raises {type(error).__name__}: {error}"
+        hint = "make it return `True` or `False` for the name of every claim"
+    return UnsupportedComponent(problem, hint, span=span)
