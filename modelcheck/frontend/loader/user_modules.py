@@ -77,7 +77,7 @@ def is_user_module(name: str, path: str) -> bool:
 def _candidate_path(name: str, module: ModuleType | None) -> str | None:
     """Return the module's path, or `None` if no spec imports it afresh."""
     if is_component_module(name):
-        return str(COMPONENTS_FOLDER)
+        return str(PACKAGE_FOLDER)
     if name.partition(".")[0] in {"modelcheck", "__main__"}:
         return None
     path = _module_path(module)

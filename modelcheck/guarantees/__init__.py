@@ -1,0 +1,26 @@
+"""Histories: components that record a protocol's interface events and claim its guarantees.
+
+    from modelcheck.guarantees import BroadcastHistory
+
+    history: BroadcastHistory[Process, Message]
+    ...
+    self.history = BroadcastHistory(Process, promises=("no_duplication", "causal_order"))
+    ...
+    self.history.broadcast(p, m)
+    self.history.deliver(p, m)
+
+The definitions follow C. Cachin, R. Guerraoui and L. Rodrigues, "Introduction to Reliable and
+Secure Distributed Programming", Springer 2011.
+"""
+
+from __future__ import annotations
+
+from modelcheck.guarantees.broadcast import BroadcastGuarantee, BroadcastHistory
+from modelcheck.guarantees.consensus import ConsensusGuarantee, ConsensusHistory
+
+__all__ = [
+    "BroadcastGuarantee",
+    "BroadcastHistory",
+    "ConsensusGuarantee",
+    "ConsensusHistory",
+]
