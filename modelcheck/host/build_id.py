@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import os
 import sys
 from collections.abc import Iterator
@@ -14,7 +15,7 @@ _PACKAGE: Final = str(Path(__file__).parents[1])
 
 @cache
 def build_id() -> str:
-    """Return a string that identifies the package's files and the Python version.
+    """Return a digest that identifies the package's files and the Python version.
 
     It is computed once per process.
     """
@@ -28,7 +29,8 @@ def has_package_changed() -> bool:
 
 def _compute_build_id() -> str:
     """Include each file's ctime, because container images give all files the same mtime."""
-    return "\n".join([sys.version, _PACKAGE, *sorted(_file_stamps(_PACKAGE))])
+    stamps = "\n".join([sys.version, _PACKAGE, *sorted(_file_stamps(_PACKAGE))])
+    return hashlib.sha256(os.fsencode(stamps)).hexdigest()
 
 
 def _file_stamps(folder: str) -> Iterator[str]:
