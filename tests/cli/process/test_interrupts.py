@@ -73,9 +73,10 @@ def count_calls(words: list[str], interrupted_at: int = 0) -> int:
 
 # An interrupt during a directory listing leaves its iterator unclosed.
 @pytest.mark.filterwarnings("ignore:unclosed scandir iterator:ResourceWarning")
-# An interrupt while a generator is finalised is swallowed, and only latched.
+# An interrupt while a generator or a z3 term is finalised is swallowed, and only latched.
 @pytest.mark.filterwarnings(
-    "ignore:Exception ignored in. <generator:pytest.PytestUnraisableExceptionWarning"
+    "ignore:Exception ignored in. <generator:pytest.PytestUnraisableExceptionWarning",
+    r"ignore:Exception ignored .*<function \w+\.__del__:pytest.PytestUnraisableExceptionWarning",
 )
 @pytest.mark.parametrize(
     "words",
