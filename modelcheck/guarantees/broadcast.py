@@ -214,3 +214,20 @@ class BroadcastHistory(History, Generic[P, M]):
     def some_delivery(self) -> bool:
         """Some process delivers a message."""
         return self.has_delivery
+
+    # No promise names these covers: they tell `mc classify` which guarantees hold trivially.
+
+    @cover
+    def two_broadcasts(self) -> bool:
+        """Some process broadcasts two messages."""
+        return any(len(self.sent[p]) > 1 for p in self.processes)
+
+    @cover
+    def two_deliveries(self) -> bool:
+        """Some process delivers two messages."""
+        return any(len(self.delivered[p]) > 1 for p in self.processes)
+
+    @cover
+    def some_failure(self) -> bool:
+        """Some process fails."""
+        return not all(self.is_correct(p) for p in self.processes)

@@ -118,3 +118,10 @@ class ConsensusHistory(History, Generic[P, V]):
     def some_decision(self) -> bool:
         """Some process decides."""
         return self.has_decision
+
+    # No promise names this cover: it tells `mc classify` which guarantees hold trivially.
+
+    @cover
+    def some_failure(self) -> bool:
+        """Some process fails."""
+        return not all(self.is_correct(p) for p in self.processes)

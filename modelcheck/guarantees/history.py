@@ -3,8 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Collection
+from typing import Final
 
 from modelcheck.lang import Component
+
+PROMISES_ALL: Final[bool] = False
+"""A parameter: the loader substitutes true for `mc classify` and `-p History.promises=all`."""
 
 
 def never_fails(_process: object) -> bool:
@@ -19,4 +23,4 @@ class History(Component):
 
     def is_promised(self, guarantee: str) -> bool:
         """Return whether a guarantee is claimed, so that the events it needs are recorded."""
-        return guarantee in self.promises
+        return PROMISES_ALL or guarantee in self.promises

@@ -20,6 +20,7 @@ from modelcheck.frontend.errors.loading import (
     InvalidSortSize,
     ReplacesBuiltin,
 )
+from modelcheck.frontend.loader.all_promises import ALL_PROMISES_OVERRIDES
 from modelcheck.frontend.loader.import_hooks import ParameterOverrides, ReplacedBuiltin, run_module
 from modelcheck.frontend.loader.name_collisions import qualify_colliding_names
 from modelcheck.frontend.loader.parameter_overrides import format_int, wrong_length_diagnostic
@@ -111,6 +112,7 @@ class ModuleRunner:
         default_factory=dict[str, Mapping[str, LiteralValue]]
     )
     instrumentation: Instrumentation = CANONICAL_ITERATION
+    promises_all: bool = False
 
     @property
     def name(self) -> str:
@@ -133,7 +135,7 @@ class ModuleRunner:
                 code,
                 module,
                 self.path.parent,
-                self.module_overrides,
+                {**self.module_overrides, **(ALL_PROMISES_OVERRIDES if self.promises_all else {})},
                 limit_s,
                 lambda frame: self._report_stuck_import_and_exit(frame, limit_s),
                 self.instrumentation,

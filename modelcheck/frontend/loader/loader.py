@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Final, TypeGuard
 
 from modelcheck.frontend.errors.loading import NoSpec, SeveralSpecs, UnknownClass
+from modelcheck.frontend.loader.all_promises import split_all_promises
 from modelcheck.frontend.loader.execution import ExecutedModule, ModuleRunner, UserModule
 from modelcheck.frontend.loader.import_hooks import ParameterOverrides
 from modelcheck.frontend.loader.imported_parameters import (
@@ -103,6 +104,8 @@ class LoadedFile:
     """The modules that take their parameter values from this file."""
     resolved_names: Mapping[str, str] = field(default_factory=dict[str, str])
     """For each overridden name, the parameter that it resolves to."""
+    promises_all: bool = False
+    """Whether every history claims all of its guarantees."""
 
     def main_spec(self) -> SpecClass:
         """Return the only spec that is neither a variant nor an abstract base of another.
@@ -179,7 +182,10 @@ def load_spec_file(
     source = read_source(path, name) if text is None else SourceFile(name, text)
     parsed = parse_module(source)
     tree, declarations, refined = parsed.tree, parsed.declarations, parsed.refined
-    runner = ModuleRunner(path.resolve(), source, declarations, has_overrides=bool(parameters))
+    parameters, promises_all = split_all_promises(parameters)
+    runner = ModuleRunner(
+        path.resolve(), source, declarations, bool(parameters), promises_all=promises_all
+    )
     all_declarations, names = declarations, {each: each for each in parameters}
     first: _InitialImport | None = None
     if _may_be_imported_parameter(declarations, parameters):
@@ -231,6 +237,7 @@ def load_spec_file(
         executed=executed,
         refined_modules=refined,
         resolved_names=names,
+        promises_all=promises_all,
     )
 
 
