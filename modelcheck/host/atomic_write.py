@@ -1,9 +1,10 @@
-"""Atomic file replacement: write a temporary file beside the target, then rename it."""
+"""All-or-nothing writes: file replacement by renaming, and file creation with rollback."""
 
 from __future__ import annotations
 
 import os
-from contextlib import suppress
+from collections.abc import Callable, Mapping
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from stat import S_IMODE
 from typing import Final
@@ -44,6 +45,39 @@ def write_atomically(path: Path, data: bytes) -> None:
             _overwrite(target, data)
     finally:
         temporary.unlink(missing_ok=True)
+
+
+def create_files(contents: Mapping[Path, bytes]) -> None:
+    """Create new files in order, with their folders; on any exception, remove them all again.
+
+    Raises: `OSError` with the path as its `filename`; `FileExistsError` if a file exists.
+    """
+    with ExitStack() as rollback:
+        for path, data in contents.items():
+            for folder in reversed(path.parents):
+                if not folder.is_dir():
+                    _create_folder(folder)
+                    rollback.callback(_try_remove, folder.rmdir)
+            try:
+                with path.open("xb") as file:
+                    rollback.callback(_try_remove, path.unlink)
+                    file.write(data)
+            except OSError as error:
+                error.filename = str(path)  # a failed write has none
+                raise
+        rollback.pop_all()
+
+
+def _create_folder(folder: Path) -> None:
+    try:
+        folder.mkdir()
+    except FileExistsError as error:
+        raise NotADirectoryError(error.errno, "it is not a folder", str(folder)) from error
+
+
+def _try_remove(remove: Callable[[], None]) -> None:
+    with suppress(OSError):  # the error that caused the rollback is the one to report
+        remove()
 
 
 def _copy_permissions(old: os.stat_result, path: Path) -> None:

@@ -1,1 +1,1 @@
-"""The template for `mc init`: `once.py` and its manifest, copied with the class renamed."""
+"""What `mc init` copies: the template `once.py` with its manifest, and the protocol library."""
