@@ -11,7 +11,10 @@ from modelcheck.frontend.loader.execution import UserModule
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import evaluate_annotation
 from modelcheck.frontend.syntax.component_arguments import (
     NOT_CONSTANT,
+    Factory,
     as_elements,
+    as_factory,
+    check_factory,
     check_options,
     evaluate_argument,
 )
@@ -21,8 +24,19 @@ from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import Diagnostic
 
 
+def constructed_by_argument(
+    field: str, owners: Sequence[tuple[ast.ClassDef, UserModule]], known: Mapping[str, object]
+) -> Factory | None:
+    """Return the constant argument that `__init__` calls to construct `self.field`, if any."""
+    match _last_constructor_calls(field, owners):
+        case [(ast.Call(func=ast.Name(id=name)), ast.FunctionDef(name="__init__"), _)]:
+            return as_factory(known.get(name))
+        case _:
+            return None
+
+
 def constant_arguments(
-    component: type[PyObject],
+    factory: Factory,
     field: str,
     owners: Sequence[tuple[ast.ClassDef, UserModule]],
     known: Mapping[str, object],
@@ -33,8 +47,7 @@ def constant_arguments(
     `owners` are the classes of `self`, bases first, and `known` its own constant arguments. The
     result is empty unless the last class that constructs the field does so in one statement.
     """
-    found = ([*_constructor_calls(node, field, module)] for node, module in reversed(owners))
-    calls = next(filter(None, found), ())
+    component, calls = factory.cls, _last_constructor_calls(field, owners)
     if len(calls) != 1:
         return {}
     ((call, method, module),) = calls
@@ -43,15 +56,20 @@ def constant_arguments(
         return {}
     signature = inspect.signature(component.__init__)
     try:
-        nodes = signature.bind(None, *call.args, **keywords).arguments
+        nodes = signature.bind(
+            None, *call.args, **dict.fromkeys(factory.keywords) | keywords
+        ).arguments
     except TypeError:  # running `@init` reports it
         return {}
     values = {n: p.default for n, p in signature.parameters.items() if p.default is not p.empty}
+    values.update(factory.keywords)
     known = known if method.name == "__init__" else {}
     for name, node in nodes.items():
         if isinstance(node, ast.expr):
             value = values[name] = evaluate_argument(node, method, module.namespace, known)
             annotation, span = _annotation(component, name), module.source.span(node)
+            if error := check_factory(component, name, annotation, value, span):
+                report(error)
             if value is NOT_CONSTANT:
                 del values[name]
             elif error := check_options(component, name, annotation, value, span):
@@ -75,6 +93,13 @@ def _annotation(component: type[PyObject], parameter: str) -> object:
     constructor = inspect.unwrap(component.__init__)
     declared = getattr(constructor, "__annotations__", {}).get(parameter)
     return evaluate_annotation(declared, getattr(constructor, "__globals__", {}))
+
+
+def _last_constructor_calls(
+    field: str, owners: Sequence[tuple[ast.ClassDef, UserModule]]
+) -> list[tuple[ast.Call, ast.FunctionDef, UserModule]]:
+    found = ([*_constructor_calls(node, field, module)] for node, module in reversed(owners))
+    return next(filter(None, found), [])
 
 
 def _constructor_calls(

@@ -26,9 +26,20 @@ from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
 )
 from modelcheck.frontend.lowering.resolution.self_attributes import changed_attributes
 from modelcheck.frontend.lowering.resolution.type_analysis import is_ghost
-from modelcheck.frontend.python_tier.constructor_calls import constant_arguments, element_hints
+from modelcheck.frontend.python_tier.constructor_calls import (
+    constant_arguments,
+    constructed_by_argument,
+    element_hints,
+)
 from modelcheck.frontend.python_tier.type_hints import HintAnalyser, Variables
-from modelcheck.frontend.syntax.component_arguments import CLAIM_ROLES, has_claim
+from modelcheck.frontend.syntax.component_arguments import (
+    CLAIM_ROLES,
+    MAX_NESTING,
+    Factory,
+    as_factory,
+    has_claim,
+)
+from modelcheck.frontend.syntax.generic_bases import inherited_variables
 from modelcheck.frontend.syntax.guards.leading_guards import MethodSite
 from modelcheck.frontend.syntax.language_imports import find_api_imports
 from modelcheck.ir.module import Field
@@ -97,6 +108,7 @@ class MemberCollector:
         given: Variables,
         span: Span,
         constants: Mapping[str, object],
+        enclosing: tuple[type, ...] = (),
     ) -> ObjectDescription:
         """Describe an instance of `cls`, declared at `span`, whose owner binds `given`.
 
@@ -108,12 +120,13 @@ class MemberCollector:
         attributes = _annotated_attributes(classes)
         for name, where in _changing_class_attributes(cls, classes):
             attributes.setdefault(name, where)
-        constructed: dict[str, type[PyObject]] = {}
+        constructed: dict[str, Factory] = {}
+        sites = [(each.node, each.module) for each in classes]
         for name, where, value in _assigned_attributes(classes):
             if not hasattr(inspect.getattr_static(cls, name, None), "__set__"):
                 attributes.setdefault(name, where)
-            if isinstance(value, type) and issubclass(value, Component):
-                constructed[name] = value
+            if factory := constructed_by_argument(name, sites, constants) or as_factory(value):
+                constructed[name] = factory
         arguments = inspect.signature(cls.__init__).parameters if path else ()
         stores = Counter(name for name, _, _ in _assigned_attributes(classes))
         # A constructor's argument that is assigned again is an ordinary field.
@@ -131,12 +144,12 @@ class MemberCollector:
             else ()
         )
         fields: dict[str, TypeHint] = {}
-        nested: dict[str, tuple[type[PyObject], object, Span]] = {}
+        nested: dict[str, tuple[Factory, object, Span]] = {}
         for name, (owner, declared, where) in attributes.items():
-            component = constructed.get(name) or get_origin(declared) or declared
+            component = constructed.get(name) or as_factory(get_origin(declared) or declared)
             if name in hidden:
                 continue
-            if isinstance(component, type) and issubclass(component, Component):
+            if component is not None:
                 nested[name] = component, declared, where
                 continue
             hint = self.hints.analyse(declared, owner.module.namespace, variables)
@@ -146,15 +159,22 @@ class MemberCollector:
         self.methods += (each for each in methods if self._is_selected(each, constants, span))
         components: dict[str, ObjectDescription] = {}
         for name, (component, declared, where) in nested.items():
-            if path.split(".").count(name) > len(nested):
-                problem = f"the component `{component.__name__}` contains itself"
+            if enclosing.count(component.cls) == MAX_NESTING:
+                problem = f"the component `{component.cls.__name__}` contains itself"
                 hint = "remove the field"
                 self._report(UnsupportedComponent(problem, hint, span=where))
             else:
                 inner = _join(path, name)
-                sites = [(each.node, each.module) for each in classes]
                 known = constant_arguments(component, name, sites, constants, self._report)
-                components[name] = self.collect(component, inner, declared, variables, where, known)
+                components[name] = self.collect(
+                    component.cls,
+                    inner,
+                    declared,
+                    variables,
+                    where,
+                    known,
+                    (*enclosing, component.cls),
+                )
         return ObjectDescription(path, cls, fields, tuple(hidden), components)
 
     def _is_selected(self, method: Method, constants: Mapping[str, object], span: Span) -> bool:
@@ -195,6 +215,9 @@ class MemberCollector:
             parameters = getattr(get_origin(alias), "__parameters__", ())
             hints = [self.hints.analyse(each, namespace, scope) for each in get_args(alias)]
             variables |= zip(parameters, hints, strict=False)
+            if alias is annotation:
+                inherited = inherited_variables(cls, get_origin(alias)).items()
+                variables |= {own: variables[name] for own, name in inherited if name in variables}
         return variables
 
     def _collect_methods(

@@ -7,9 +7,10 @@ from __future__ import annotations
 
 import ast
 import builtins
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from copy import deepcopy
-from typing import Final, Literal, cast, get_args, get_origin
+from functools import partial
+from typing import Final, Literal, NamedTuple, cast, get_args, get_origin
 
 from modelcheck.frontend.errors.components import InvalidComponentArgument, UnsupportedComponent
 from modelcheck.frontend.syntax.guards.leading_guards import names_in
@@ -23,6 +24,47 @@ NOT_CONSTANT: Final = object()
 
 CLAIM_ROLES: Final = (Role.INVARIANT, Role.STEP_INVARIANT, Role.TEMPORAL, Role.COVER)
 """The claims that a component can have, and that `Component.has_claim` selects."""
+
+MAX_NESTING: Final = 4
+"""How many components of one class may enclose each other before that counts as a cycle."""
+
+
+class Factory(NamedTuple):
+    """A component class, with the arguments that a `functools.partial` gives it."""
+
+    cls: type[Component]
+    keywords: Mapping[str, object]
+
+
+def as_factory(value: object) -> Factory | None:
+    """Recognise a component class, or a `partial` of one without positional arguments."""
+    keywords: Mapping[str, object] = {}
+    if type(value) is partial and not value.args:
+        value, keywords = cast("object", value.func), value.keywords
+    if isinstance(value, type) and issubclass(value, Component):
+        return Factory(value, keywords)
+    return None
+
+
+def factory_product(annotation: object) -> type[Component] | None:
+    """Return the component class `C` of an annotation `type[C]` or `Callable[..., C]`."""
+    if get_origin(annotation) not in {type, Callable} or not get_args(annotation):
+        return None
+    product: object = get_args(annotation)[-1]
+    factory = as_factory(get_origin(product)) or as_factory(product)
+    return None if factory is None else factory.cls
+
+
+def check_factory(
+    cls: type, name: str, annotation: object, value: object, span: Span
+) -> Diagnostic | None:
+    """Check an argument that is annotated as a component's class."""
+    product, factory = factory_product(annotation), as_factory(value)
+    if product is None or (factory and issubclass(factory.cls, product)):
+        return None
+    problem = f"is not given a subclass of `{product.__name__}`"
+    hint = "pass the class without calling it, or `functools.partial(Class, name=constant)`"
+    return InvalidComponentArgument(name, cls.__name__, problem, hint, span=span)
 
 
 def evaluate_argument(

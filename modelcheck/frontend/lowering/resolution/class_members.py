@@ -50,7 +50,7 @@ from modelcheck.frontend.lowering.resolution.self_attributes import (
 )
 from modelcheck.frontend.lowering.resolution.source_lookup import find_source_unit
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation, is_ghost
-from modelcheck.frontend.syntax.component_arguments import CLAIM_ROLES, has_claim
+from modelcheck.frontend.syntax.component_arguments import CLAIM_ROLES, MAX_NESTING, has_claim
 from modelcheck.frontend.syntax.language_imports import find_api_imports
 from modelcheck.frontend.syntax.traversal import module_classes
 from modelcheck.ir.module import Field
@@ -432,7 +432,8 @@ class _MemberCollector:
             self.instance.poisoned.add(name)
             self.context.report_error(error)
             return Members((), ())
-        if instance.cls in enclosing:
+        if enclosing.count(instance.cls) == MAX_NESTING:
+            self.instance.poisoned.add(name)
             problem = f"the component `{instance.cls.__name__}` contains itself"
             hint = "remove the field, or use another component type"
             self.context.report(UnsupportedComponent(problem, hint, span=span))

@@ -41,8 +41,16 @@ from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annota
 from modelcheck.frontend.syntax.component_arguments import (
     NOT_CONSTANT,
     as_elements,
+    as_factory,
+    check_factory,
     check_options,
     evaluate_argument,
+    factory_product,
+)
+from modelcheck.frontend.syntax.generic_bases import (
+    generic_bases,
+    inherited_variables,
+    type_variables,
 )
 from modelcheck.frontend.syntax.guards.leading_guards import names_in
 from modelcheck.ir.bit_width import cardinality
@@ -86,17 +94,18 @@ def instantiate_component(
     """
     declared = annotated_component_class(annotation) or Component
     site = _find_instantiation_site(name, owner, context, span)
-    cls = lookup_qualified(site.call.func, site.scope)
-    if not _is_component(cls) or not issubclass(cls, declared):
+    factory = as_factory(lookup_qualified(site.call.func, site.scope))
+    if factory is None or not issubclass(factory.cls, declared):
         problem = f"`{ast.unparse(site.call.func)}` is not a `{declared.__name__}`"
         hint = f"write `self.{name} = {declared.__name__}(...)`"
         raise LoweringError(
             ComponentNotInstantiated(name, problem, hint, span=site.scope.span(site.call))
         )
+    cls = factory.cls
     wiring = Wiring(owner.qualified_name(name), cls)
     instance = Instance(cls, wiring, assignment=site.statement, declaring_class=site.scope.owner)
     instance.type_arguments = _bind_type_arguments(cls, annotation, owner, context, span)
-    _bind_arguments(instance, site, context)
+    _bind_arguments(instance, site, factory.keywords, context)
     return instance
 
 
@@ -171,7 +180,7 @@ def _bind_type_arguments(
 ) -> dict[object, Type]:
     """Bind the type variables of a component's class and of its bases."""
     declared = annotated_component_class(annotation)
-    names = _type_variables(declared)
+    names = type_variables(declared)
     type_arguments = get_args(annotation)
     if len(names) != len(type_arguments):
         listed = ", ".join(str(getattr(each, "__name__", each)) for each in names)
@@ -184,9 +193,8 @@ def _bind_type_arguments(
         for each in type_arguments
     ]
     bindings = dict(zip(names, types, strict=True))
-    for base, arguments in _generic_bases(cls):
-        if base is declared:
-            bindings |= {each: bindings[name] for name, each in zip(names, arguments, strict=True)}
+    for variable, name in inherited_variables(cls, declared).items():
+        bindings[variable] = types[names.index(name)]
     _bind_base_type_arguments(cls, bindings, context, span)
     return bindings
 
@@ -194,28 +202,21 @@ def _bind_type_arguments(
 def _bind_base_type_arguments(
     cls: type, bindings: dict[object, Type], context: LoweringContext, span: Span
 ) -> None:
-    for base, arguments in _generic_bases(cls):
-        for name, argument in zip(_type_variables(base), arguments, strict=False):
+    for base, arguments in generic_bases(cls):
+        for name, argument in zip(type_variables(base), arguments, strict=False):
             bindings[name] = analyse_annotation(
                 argument, context, span, bounded=True, variables=bindings
             )
         _bind_base_type_arguments(base, bindings, context, span)
 
 
-def _generic_bases(cls: type) -> Iterator[tuple[type[Component], tuple[object, ...]]]:
-    bases: tuple[object, ...] = vars(cls).get("__orig_bases__", cls.__bases__)
-    for base in bases:
-        origin = get_origin(base) or base
-        if _is_component(origin):
-            yield origin, get_args(base)
-
-
-def _type_variables(cls: type | None) -> tuple[object, ...]:
-    return tuple(getattr(cls, "__parameters__", ()))
-
-
-def _bind_arguments(instance: Instance, site: _InstantiationSite, context: LoweringContext) -> None:
-    """Resolve the constructor arguments and store them in `instance`."""
+def _bind_arguments(
+    instance: Instance,
+    site: _InstantiationSite,
+    preset: Mapping[str, object],
+    context: LoweringContext,
+) -> None:
+    """Resolve the constructor arguments, and those of a `partial`, and store them in `instance`."""
     scope, call = site.scope, site.call
     owner, unit, definition = find_constructor(instance, context, scope.span(call.func))
     names = [
@@ -223,6 +224,11 @@ def _bind_arguments(instance: Instance, site: _InstantiationSite, context: Lower
     ]
     declared = signature(vars(owner)[CONSTRUCTOR]).parameters
     defaults = {n: each.default for n, each in declared.items() if each.default is not each.empty}
+    for name in preset:
+        if name not in names[len(call.args) :]:
+            problem = f"`{instance.cls.__name__}` cannot be given `{name}` by `partial`"
+            raise LoweringError(WrongArguments(problem, ", ".join(names), span=scope.span(call)))
+    defaults.update(preset)
     argument_nodes = _match_constructor_arguments(call, names, defaults, scope)
     hints = evaluated_annotations(vars(owner)[CONSTRUCTOR], context)
     stored = {
@@ -332,7 +338,10 @@ def _check_constructor_argument(
     """
     span, component = scope.span(node), instance.cls.__name__
     origin = get_origin(annotation)
-    if origin is Callable:
+    if factory_product(annotation) is not None:
+        if error := check_factory(instance.cls, name, annotation, value, span):
+            raise LoweringError(error)
+    elif origin is Callable:
         if not isinstance(value, FunctionType) or value.__name__ == "<lambda>":
             _check_callback_signature(name, get_args(annotation), value, instance, node, scope)
     elif origin is Elements and (elements := as_elements(value)) is not None:
