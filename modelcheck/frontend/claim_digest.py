@@ -4,7 +4,8 @@
     return len(self.holders) <= 5      a07b33e8
 
 The digest covers the fields, all decorated methods except actions and `@init`, and whatever they
-refer to: helpers, constants, types, their modules, and an abstract spec including its actions.  A
+refer to: helpers, constants, types, their modules, and an abstract spec including its actions.  It
+also covers the constructor calls that select a component's claims, such as a history's promises.  A
 change to the spec's own actions shows in the search results instead.  Comments, docstrings, layout
 and the order of definitions do not matter.
 """
@@ -14,6 +15,7 @@ from __future__ import annotations
 import ast
 import hashlib
 from collections.abc import Iterator, Mapping, MutableMapping, MutableSequence, MutableSet
+from types import FunctionType, ModuleType
 from typing import Final, TypeAlias, cast
 
 from modelcheck.frontend.loader.execution import UserModule
@@ -21,8 +23,8 @@ from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.loader.user_modules import is_component_module
 from modelcheck.frontend.syntax.guards.leading_guards import names_in
 from modelcheck.frontend.syntax.language_imports import ApiImports, find_api_imports
-from modelcheck.frontend.syntax.traversal import names_in_functions, scope_statements
-from modelcheck.lang import Spec
+from modelcheck.frontend.syntax.traversal import names_in_functions, scope_statements, walk
+from modelcheck.lang import Component, Spec
 
 _DIGEST_LENGTH: Final = 8
 
@@ -55,6 +57,7 @@ def claim_digest(file: LoadedFile, spec: type) -> str:
                 _record_definition(each, api, definitions, with_steps=_defines_spec(each, module))
             else:
                 _collect_class(each, api, roots, definitions)
+                roots += (tuple(_serialise(x, api)) for x in _claim_selections(each, module))
     serialised = {"\0".join(each) for each in _dependency_closure(roots, definitions)}
     return hashlib.sha256("\n".join(sorted(serialised)).encode()).hexdigest()[:_DIGEST_LENGTH]
 
@@ -83,6 +86,32 @@ def _collect_class(
             roots.append(tuple(_serialise(member, api)))
         else:
             _record_definition(member, api, definitions)
+
+
+def _claim_selections(node: ast.ClassDef, module: UserModule) -> Iterator[ast.stmt]:
+    """Yield the assignments in a class that construct a component with selectable claims."""
+    for each in walk(node):
+        if isinstance(each, ast.Assign | ast.AnnAssign) and isinstance(each.value, ast.Call):
+            first, *rest = ast.unparse(each.value.func).partition("[")[0].split(".")
+            callee = module.namespace.get(first)
+            for name in rest:
+                callee = vars(callee).get(name) if isinstance(callee, ModuleType) else None
+            if _selects_claims(callee, set()):
+                yield each
+
+
+def _selects_claims(cls: object, seen: set[type]) -> bool:
+    """Return whether `cls` is a component that overrides `has_claim`, or constructs one."""
+    if not isinstance(cls, type) or not issubclass(cls, Component) or cls in seen:
+        return False
+    seen.add(cls)
+    constructors = (vars(each).get("__init__") for each in cls.__mro__)
+    return cls.has_claim is not Component.has_claim or any(
+        _selects_claims(each.__globals__.get(name), seen)
+        for each in constructors
+        if isinstance(each, FunctionType)
+        for name in each.__code__.co_names
+    )
 
 
 def _dependency_closure(roots: list[_Tokens], definitions: _Definitions) -> Iterator[_Tokens]:

@@ -168,6 +168,8 @@ class ChoiceEnumerator:
         """An instance over the source of the step that is being checked."""
         self.is_stuttering = False
         """Whether the position has a previous state but no step: it is initial or stuttering."""
+        self.has_read_step = False
+        """Set by `old` and `happened`.  Whoever reads it clears it."""
 
     def reset(self) -> None:
         """Clear the script, before running another method."""
@@ -239,6 +241,7 @@ class ChoiceEnumerator:
         if self.previous is None:
             message = "old(...) speaks of the step that is being checked: there is none"
             raise OutsideRunError(message)
+        self.has_read_step = True
         return self.previous
 
     def happened(self, action: PyObject, first: tuple[PyObject, ...]) -> bool:
@@ -246,6 +249,7 @@ class ChoiceEnumerator:
         if self.previous is None:
             message = "happened(...) speaks of the step that is being checked: there is none"
             raise OutsideRunError(message)
+        self.has_read_step = True
         if action is None or self.is_stuttering:
             return not self.is_stuttering
         return self._predicates.happened(self.previous, action, first)

@@ -65,18 +65,23 @@ class TemporalInstance:
         self._method: PyObject = system.program.method(claim.name)
         expression = self._method(system.instances.instance_over(start), *arguments)
         self.formula = _number_propositions(expression, [])
+        self._state_labels: dict[InternedState, int] = {}
+        """The results that depend only on the state after the step."""
 
     def evaluate_propositions(self, before: InternedState, after: InternedState) -> int:
         """Return a bit for each proposition that is true after a step; equal states mean none.
 
         Raises: `PropositionError`.
         """
+        if (label := self._state_labels.get(after)) is not None:
+            return label
         over, context = self._system.instances.instance_over, self._system.context
+        context.has_read_step = False
         context.previous, context.is_stuttering = over(before), before == after
         conditions: list[PyObject] = []
         try:
             _number_propositions(self._method(over(after), *self.arguments), conditions)
-            return sum(1 << bit for bit, each in enumerate(conditions) if each())
+            label = sum(1 << bit for bit, each in enumerate(conditions) if each())
         except (MemoryError, SpecError):
             raise
         except Exception as error:  # noqa: BLE001  # any exception is an evaluation error
@@ -84,6 +89,9 @@ class TemporalInstance:
             raise PropositionError(self.name, before, after, message) from None
         finally:
             context.previous, context.is_stuttering = None, False
+        if not context.has_read_step:
+            self._state_labels[after] = label
+        return label
 
 
 class WitnessQuery(TemporalInstance):

@@ -324,15 +324,17 @@ def guarded_formula(runner: StepRunner, method: MethodDescription) -> Callable[.
     def holds(condition: Callable[[], PyObject], view: PyObject, cache: ReadCache[bool]) -> bool:
         state, context = getattr(view, STATE_ATTRIBUTE, None), current_run.get()
         queries = getattr(context, "queries", None)
-        if state is None or queries is None or view.__dict__ or not instances.tracks_reads(state):
+        if state is None or queries is None or not instances.tracks_reads(state):
             return guard.run(view, lambda: _truth(condition()))
         result = cache.get(state)
         if result is None:
+            if not instances.is_unchanged(view):  # building the formula has assigned a field
+                return guard.run(view, lambda: _truth(condition()))
+            instances.forget_fields(view)
             instances.reads.clear()
             result = guard.run(view, lambda: _truth(condition()))
             if queries == getattr(context, "queries", None):
                 cache.put(state, instances.reads, result)
-            view.__dict__.clear()  # so that the next condition's reads are recorded
         return result
 
     def with_guards(claim: PyObject, view: PyObject, caches: Iterator[ReadCache[bool]]) -> PyObject:

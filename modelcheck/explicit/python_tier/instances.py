@@ -106,6 +106,18 @@ class _Layout:
         for each in self.components.values():
             yield from each.descendants()
 
+    def lazy_component(self, name: str, obj: PyObject) -> _Layout | None:
+        """Return the layout of the component `name`, if `obj` is its lazy proxy."""
+        inner = self.components.get(name)
+        return inner if inner is not None and type(obj) is inner.lazy else None
+
+    def forget_fields(self, obj: PyObject) -> None:
+        for name, value in [*obj.__dict__.items()]:
+            if inner := self.lazy_component(name, value):
+                inner.forget_fields(value)
+            else:
+                del obj.__dict__[name]
+
 
 class GenericInstances(InstanceFactory):
     """An `InstanceFactory` that needs no types."""
@@ -279,17 +291,30 @@ class GenericInstances(InstanceFactory):
         """Return whether a lazy instance still has its state; `False` if that is not evident."""
         if type(instance) is not self._root.lazy:
             return False
-        state, slots, heap = instance.modelcheck_state, self._root.slots, self.heap
-        heap.root = instance
-        heap.visited.clear()
+        self.heap.root = instance
+        self.heap.visited.clear()
         try:
-            for name, value in instance.__dict__.items():
-                slot = slots.get(name)
-                if slot is None or heap.freeze(value, slot.mask) != state[slot.index]:
-                    return False
+            return self._has_state(self._root, instance, instance.modelcheck_state)
         except (UnsupportedObject, RecursionError):
             return False
+
+    def _has_state(self, layout: _Layout, obj: PyObject, state: InternedState) -> bool:
+        for name, value in obj.__dict__.items():
+            if (slot := layout.slots.get(name)) is not None:
+                if self.heap.freeze(value, slot.mask) != state[slot.index]:
+                    return False
+            elif not (inner := layout.lazy_component(name, value)) or not self._has_state(
+                inner, value, state
+            ):
+                return False
         return True
+
+    def forget_fields(self, instance: PyObject) -> None:
+        """Drop what a lazy instance has thawed, so that `reads` records it again.
+
+        Its components stay, since closures may refer to them.
+        """
+        self._root.forget_fields(instance)
 
     def _freeze_object(self, layout: _Layout, obj: PyObject, nodes: list[Node]) -> None:
         slots, freeze = layout.slots, self.heap.freeze

@@ -60,6 +60,7 @@ def check_ghost_flow(module: Module) -> tuple[Diagnostic, ...]:
                 analysis.require_untainted(
                     parameter.domain, {}, "a parameter's domain depends on it here"
                 )
+        analysis.function = function.name
         analysis.analyse_block(function.body, {}, None)
         analysis.return_taint = None
     return tuple(dict.fromkeys(analysis.diagnostics))
@@ -75,6 +76,8 @@ class _TaintAnalysis:
     """The taint of a `break` or `continue`, which controls the rest of the current loop."""
     return_taint: _TaintSource | None = None
     """The taint of a `return`, which controls the rest of the current body."""
+    function: str = ""
+    """The qualified name of the function that is being analysed."""
 
     def analyse_block(
         self, body: tuple[Stmt, ...], taint: _Taint, control: _TaintSource | None
@@ -91,6 +94,14 @@ class _TaintAnalysis:
         source = self._find_taint_source(expr, taint)
         if source is not None:
             self._report(source, usage)
+
+    def _is_precondition(self, control: _TaintSource) -> bool:
+        """Return whether a component's method fails because of a ghost of its own.
+
+        That is reported as an error of the caller, so it cannot hide a behaviour.
+        """
+        component = control.name.rpartition(".")[0]
+        return bool(component) and component == self.function.rpartition(".")[0]
 
     def _report(self, source: _TaintSource | None, usage: str) -> None:
         if source is not None:
@@ -111,7 +122,7 @@ class _TaintAnalysis:
                 return taint
             case Fail(is_limit=True):
                 return taint
-            case Fail() if control and "." in control.name:  # a component's precondition
+            case Fail() if control and self._is_precondition(control):
                 return taint
             case Fail():
                 self._report(control, "it decides whether the step fails")
@@ -186,11 +197,12 @@ class _TaintAnalysis:
             source = self._find_taint_source(argument, taint)
             if source is not None:
                 parameter_taint[parameter.name] = source
-        outer = (self.result_taint, self.loop_exit_taint, self.return_taint)
+        outer = (self.result_taint, self.loop_exit_taint, self.return_taint, self.function)
+        self.function = call.function.name
         self.result_taint, self.loop_exit_taint, self.return_taint = None, None, None
         self.analyse_block(call.function.body, parameter_taint, control)
         result = self.result_taint
-        self.result_taint, self.loop_exit_taint, self.return_taint = outer
+        self.result_taint, self.loop_exit_taint, self.return_taint, self.function = outer
         return result
 
     def _check_choices(self, expr: Expr, taint: _Taint) -> None:

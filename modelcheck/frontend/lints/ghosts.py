@@ -6,6 +6,7 @@ import ast
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from typing import Final
 
 from modelcheck.frontend.errors.checks import GhostRead
 from modelcheck.frontend.lints.source_index import (
@@ -20,6 +21,12 @@ from modelcheck.lang.marks import Role
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
 
+_HISTORY_INTERFACE: Final = frozenset(
+    {"broadcast", "deliver", "propose", "decide", "call", "respond"}
+    | {"processes", "promises", "is_promised", "is_correct", "sequential"}
+)
+"""The events and constants of histories.  Any other member depends on ghost fields."""
+
 
 def check_ghosts(spec: SpecSource) -> Iterator[Diagnostic]:
     """Report ghosts that certainly affect a guard, a choice or another field (MC192)."""
@@ -29,14 +36,33 @@ def check_ghosts(spec: SpecSource) -> Iterator[Diagnostic]:
         if isinstance(each.annotation, ast.Subscript)
         and any(file.api.resolve(each.annotation.value) == "Ghost" for file, _ in spec.classes)
     }
-    if not ghosts:
+    histories = {*_history_fields(spec)}
+    if not ghosts and not histories:
         return
+    fields = {*spec.fields, *(spec.initialised_attributes if histories else ())}
     functions = spec.called_methods(x for x in spec.methods if x.role in {Role.INIT, Role.ACTION})
-    analysis = _Taint(ghosts, {*spec.fields} - ghosts)
+    analysis = _Taint(ghosts, histories, fields - ghosts - histories)
     while any([analysis.propagate(each) for each in functions]):  # noqa: C419  # no short circuit
         pass
     for function in functions:
         yield from analysis.leaks(function)
+
+
+def _history_fields(spec: SpecSource) -> Iterator[str]:
+    """Yield the fields that are assigned an instance of a class of `modelcheck.guarantees`."""
+    for function in spec.methods:
+        for node in function.nodes:
+            match node:
+                case (
+                    ast.Assign(targets=[target], value=ast.Call(func=callee))
+                    | ast.AnnAssign(target=target, value=ast.Call(func=callee))
+                ) if name := function.member(target):
+                    first, dot, rest = ast.unparse(callee).partition("[")[0].partition(".")
+                    qualified = function.file.imports.get(first, "") + dot + rest
+                    if qualified.startswith("modelcheck.guarantees."):
+                        yield name
+                case _:
+                    pass
 
 
 @dataclass
@@ -44,6 +70,7 @@ class _Taint:
     """The ghost read that each tainted local or method result depends on."""
 
     ghosts: set[str]
+    histories: set[str]
     others: set[str]
     sources: dict[tuple[Function | None, str], tuple[str, Span]] = field(
         default_factory=dict["tuple[Function | None, str]", "tuple[str, Span]"]
@@ -98,6 +125,10 @@ class _Taint:
                     return member, function.file.source.span(node)
                 if (None, member) in self.sources:
                     return self.sources[None, member]
+            elif isinstance(node, ast.Attribute):
+                owner = function.member(node.value)
+                if owner in self.histories and node.attr not in _HISTORY_INTERFACE:
+                    return f"{owner}.{node.attr}", function.file.source.span(node)
             elif isinstance(node, ast.Name) and (function, node.id) in self.sources:
                 return self.sources[function, node.id]
         return None
