@@ -1,0 +1,169 @@
+"""`mc classify`: find out which standard guarantees a spec provides."""
+
+from __future__ import annotations
+
+import sys
+from typing import TYPE_CHECKING
+
+import click
+
+from modelcheck.cli.options import (
+    color_option,
+    engine_options,
+    limit_options,
+    parameter_option,
+    parse_engine_options,
+    report_options,
+)
+from modelcheck.cli.output import print_diagnostics, print_error, print_note
+from modelcheck.cli.param_types import NonEmptyStringType
+from modelcheck.cli.report_on_failure import ReportCommand
+from modelcheck.cli.report_writer import format_spec_error, join_spec_reports
+from modelcheck.report.terminal.progress import ProgressLine
+from modelcheck.semantics.results.verdict import Limits
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from modelcheck.cli.report_writer import ReportWriter
+    from modelcheck.explicit.limits import Progress
+    from modelcheck.manifests.parameters import RawParameters
+    from modelcheck.report.classification.result import Classification, Unclassified
+    from modelcheck.report.no_verdict import NoVerdict
+    from modelcheck.report.terminal.layout import RenderOptions
+    from modelcheck.source.diagnostic import Diagnostic
+
+_EPILOG = """\b
+Examples:
+  mc classify mine.py                    the guarantees of one spec
+  mc classify mine.py other.py::Lazy     a matrix
+  mc classify mine.py --variant all      with a row for each variant
+  mc classify mine.py -p N=3..4          with a row for each value
+
+Limits apply to each model.  The spec's own claims and its deadlocks are not checked.
+
+Exit codes: 0 every guarantee was decided, 2 usage error or no history, 14 a history never
+records an event, 20 inconclusive, 75 evaluation error, 150 invalid spec, 255 internal error.
+"""
+
+
+def _format_no_verdict(no_verdict: NoVerdict, form: str) -> str:
+    from modelcheck.report.classification.json_report import no_verdict_classification_json
+
+    if form == "json":
+        return no_verdict_classification_json(no_verdict)
+    return format_spec_error(no_verdict, form)
+
+
+def _join(parts: Sequence[str], form: str, subject: str | None) -> str:
+    """Join as usual, but never shorten a Markdown matrix to the size of a comment."""
+    return "\n\n".join(parts) if form == "markdown" else join_spec_reports(parts, form, subject)
+
+
+@click.command(
+    "classify", cls=ReportCommand, format_no_verdict=_format_no_verdict, join=_join, epilog=_EPILOG
+)
+@click.argument("specs", metavar="SPEC...", type=NonEmptyStringType(), nargs=-1, required=True)
+@parameter_option
+@click.option("--variant", metavar="NAME|all", help="Also classify this variant, or all variants.")
+@click.option(
+    "--within",
+    multiple=True,
+    metavar="NAME",
+    help="Accept this @constraint as a bound: report `holds within`, not `inconclusive`.  "
+    "Repeatable.",
+)
+@click.option("--model", metavar="NAME", help="Use the parameters of this model in the manifest.")
+@limit_options
+@engine_options
+@report_options("text", "json", "html", "markdown")
+@color_option
+def command(
+    *,
+    specs: tuple[str, ...],
+    parameters: RawParameters,
+    variant: str | None,
+    within: tuple[str, ...],
+    model: str | None,
+    seconds: float | None,
+    memory: int | None,
+    max_depth: int | None,
+    max_states: int | None,
+    engine: str,
+    symmetry: str | None,
+    workers: int | None,
+    writer: ReportWriter,
+) -> int:
+    """Check every guarantee of the histories of each SPEC, promised or not.
+
+    SPEC is `path.py`, `path.py::Class`, or a folder of specs.  A parameter may take a range, as in
+    `-p N=3..4`.
+    """
+    from modelcheck.commands.classification.classify import ClassifyRequest, classify
+
+    progress = ProgressLine(sys.stderr)
+
+    def observe(status: Progress) -> None:
+        if status.note is not None:
+            progress.clear()
+            print_note(status.note)
+        progress.show_statistics(
+            distinct=status.distinct,
+            generated=status.generated,
+            frontier=status.frontier,
+            depth=status.depth,
+            seconds=status.seconds,
+        )
+
+    def note(text: str) -> None:
+        progress.clear()
+        print_note(text)
+
+    limits = Limits(max_states, max_depth, seconds, memory)
+    options = parse_engine_options(engine, symmetry, workers)
+    result = classify(
+        ClassifyRequest(specs, parameters, limits, options, variant, model, within, note), observe
+    )
+    progress.clear()
+    _print_errors(result)
+    if writer.path is not None:
+        writer.append_to_file(_render(result, writer.file_format, writer.render_options.for_file()))
+    writer.finish()
+    if result.rows or result.is_interrupted or writer.stdout_format not in {"text", "summary"}:
+        writer.write_stdout(_render(result, writer.stdout_format, writer.render_options))
+    return result.exit_code
+
+
+def _render(result: Classification, form: str, options: RenderOptions) -> str:
+    from modelcheck.report.classification.text import classification_summary, classification_text
+
+    match form:
+        case "json":
+            from modelcheck.report.classification.json_report import classification_json
+
+            return classification_json(result)
+        case "html":
+            from modelcheck.report.html.render import classification_section
+
+            return classification_section(result)
+        case "markdown":
+            from modelcheck.report.classification.markdown import classification_markdown
+
+            return classification_markdown(result)
+        case "summary":
+            return classification_summary(result)
+        case _:
+            return classification_text(result, options)
+
+
+def _print_errors(result: Classification) -> None:
+    """Print each distinct error once, followed by the points of the grid that have it."""
+    from modelcheck.report.classification.matrix import model_label
+
+    models: dict[tuple[Diagnostic, ...], list[Unclassified]] = {}
+    for each in result.unclassified:
+        models.setdefault(each.diagnostics, []).append(each)
+    for diagnostics, where in models.items():
+        print_diagnostics(diagnostics)
+        if where[0].point:
+            print_error(f"in {', '.join(map(model_label, where))}")

@@ -1,0 +1,224 @@
+"""Check every guarantee of the histories of several specs, at every point of a parameter grid."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from contextlib import closing
+from dataclasses import dataclass, replace
+from functools import partial
+from itertools import product
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.commands.classification.errors import NoHistory
+from modelcheck.commands.classification.verdicts import HistoryField, history_row
+from modelcheck.commands.common.check_request import CheckRequest, NoteCallback, ignore_note
+from modelcheck.commands.common.engine_options import DEFAULT_ENGINE_OPTIONS, EngineOptions
+from modelcheck.commands.common.engines import explore, preload_engines
+from modelcheck.commands.common.exit_status import worst_exit_code
+from modelcheck.commands.common.growth_watch import GrowthWatch
+from modelcheck.commands.common.isolation import stream_isolated
+from modelcheck.commands.common.loader import (
+    PreparedSpec,
+    Target,
+    applicable_parameters,
+    resolve_targets,
+    select_variants,
+)
+from modelcheck.commands.common.rejected_spec import RejectedSpec
+from modelcheck.commands.common.spec_runner import (
+    SpecContext,
+    compute_outcome,
+    run_on_target,
+    validate_constraint_names,
+)
+from modelcheck.commands.sweep import parse_grid
+from modelcheck.explicit.options import Options
+from modelcheck.frontend.loader.all_promises import ALL_PROMISES, HISTORY_MODULE
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.types import SortType
+from modelcheck.report.classification.result import Classification, Row, Unclassified
+from modelcheck.semantics.results.holds_within import relative_to_constraints
+from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Reason, Result
+from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.exit_codes import ExitCode
+
+if TYPE_CHECKING:
+    from modelcheck.explicit.limits import ProgressObserver
+    from modelcheck.frontend.pipeline import LoadedSpec
+    from modelcheck.manifests.parameters import RawParameters
+    from modelcheck.report.results.sweep import Point
+    from modelcheck.runtime.description import ObjectDescription
+
+_PACKAGE: Final = "modelcheck.guarantees."
+
+
+@dataclass(frozen=True)
+class ClassifyRequest:
+    """The arguments of `mc classify`; see `CheckRequest`.  `limits` apply to each model."""
+
+    specs: tuple[str, ...]
+    parameters: RawParameters = ()
+    limits: Limits = NO_LIMITS
+    engine_options: EngineOptions = DEFAULT_ENGINE_OPTIONS
+    variant: str | None = None
+    model: str | None = None
+    within: tuple[str, ...] = ()
+    on_note: NoteCallback = ignore_note
+
+
+def classify(request: ClassifyRequest, observer: ProgressObserver | None = None) -> Classification:
+    """Check all guarantees in every model, even where an assumption is false.
+
+    A file or folder stands for those of its specs that have a history, if there are any.  An error
+    in one model does not affect the others, and Ctrl-C keeps the finished ones.
+    Raises: `ConfigError` for an invalid grid (MC117, MC327, MC328) or a folder without specs.
+    """
+    start = time.perf_counter()
+    axes, fixed = parse_grid(request.parameters)
+    points = [*product(*([(axis.name, value) for value in axis.values] for axis in axes))]
+    arguments = [resolve_targets(spec, request.on_note) for spec in dict.fromkeys(request.specs)]
+    if len(points) * sum(map(len, arguments)) > 1:
+        preload_engines()
+    found: list[list[Row | Unclassified]] = []
+    is_interrupted = False
+    try:
+        for targets in arguments:
+            found.append([])
+            for target, point in product(targets, points):
+                for each in _classify_isolated(request, target, point, fixed, observer):
+                    found[-1].append(each)
+    except KeyboardInterrupt:
+        is_interrupted = True
+    rows = tuple(each for group in found for each in group if isinstance(each, Row))
+    unclassified = tuple(each for group in found for each in _errors(group, request.on_note))
+    codes = [each.exit_code for each in (*rows, *unclassified)]
+    code = worst_exit_code([*codes, ExitCode.INCONCLUSIVE if is_interrupted else ExitCode.HOLDS])
+    seconds = time.perf_counter() - start
+    return Classification(request.specs, rows, unclassified, is_interrupted, seconds, code)
+
+
+def _errors(results: list[Row | Unclassified], on_note: NoteCallback) -> list[Unclassified]:
+    """Return the errors of one argument.  It needs only one spec with a history."""
+    errors = [each for each in results if isinstance(each, Unclassified)]
+    skipped = [each for each in errors if isinstance(each.diagnostics[0], NoHistory)]
+    if len(skipped) == len(results):
+        return skipped[:1]
+    if names := ", ".join(dict.fromkeys(each.spec.rpartition("::")[2] for each in skipped)):
+        on_note(f"skipped, for lack of a history: {names}")
+    return [each for each in errors if each not in skipped]
+
+
+def _classify_isolated(
+    request: ClassifyRequest,
+    target: Target,
+    point: Point,
+    fixed: RawParameters,
+    observer: ProgressObserver | None,
+) -> Iterator[Row | Unclassified]:
+    """Classify the specs of one file in a child process.
+
+    Raises: `KeyboardInterrupt`, after the rows of a search that Ctrl-C has ended.
+    """
+    parameters = [*((name, str(value)) for name, value in point), *fixed]
+    check_request = CheckRequest(
+        str(target.path),
+        tuple(dict.fromkeys([*parameters, ALL_PROMISES])),
+        request.limits,
+        variant=request.variant,
+        engine_options=request.engine_options,
+        within=request.within,
+    )
+    work = partial(_classify_with_variants, check_request, point)
+    all_specs = replace(target, is_from_folder=True)
+    run = partial(run_on_target, all_specs, check_request, work, request.model)
+    with closing(stream_isolated(check_request.spec, run, observer)) as results:
+        for each in results:
+            if isinstance(each, RejectedSpec):
+                yield Unclassified(each.spec, point, each.exit_code, each.error.diagnostics)
+                continue
+            yield from each.rows
+            if each.is_interrupted:
+                raise KeyboardInterrupt
+
+
+@dataclass(frozen=True)
+class _SpecRows:
+    rows: tuple[Row, ...]
+    is_interrupted: bool
+
+
+def _classify_with_variants(
+    request: CheckRequest, point: Point, context: SpecContext
+) -> Iterator[_SpecRows | RejectedSpec]:
+    target, file, spec = context.target, context.file, context.spec
+    if target.class_name is None and spec.is_abstract_base(file.specs):
+        return
+    variants = select_variants(target.path, file, spec, request.variant)
+    yield _classify_spec(request, point, context)
+    for variant in variants:
+        parameters = applicable_parameters(context.parameters, variant)
+        own = replace(context, parameters=parameters, spec=variant, start=time.perf_counter())
+        try:
+            yield _classify_spec(request, point, own)
+        except (SpecError, ConfigError) as error:
+            yield RejectedSpec(f"{target.path}::{variant.name}", error, is_variant=True)
+
+
+def _classify_spec(request: CheckRequest, point: Point, context: SpecContext) -> _SpecRows:
+    """Check the guarantees of all histories in one search, and none of the spec's own claims."""
+    histories: list[HistoryField] = []
+
+    def search(spec: PreparedSpec) -> Result:
+        histories.extend(find_histories(spec.loaded))
+        if not histories:
+            raise ConfigError(_no_history(context, spec.loaded))
+        validate_constraint_names(spec, request.within)
+        names = frozenset(
+            each.qualified(name) for each in histories for name in (*each.guarantees, *each.covers)
+        )
+        limits = request.limits.remaining_after(time.perf_counter() - context.start)
+        options = Options(limits, keep_going=True, properties=names, suggests_fairness=True)
+        watch = GrowthWatch(spec, limits, context.on_progress)
+        result = watch.add_growth(explore(spec, options, request.engine_options, watch.observe))
+        return relative_to_constraints(result, spec.loaded.module, request.within)
+
+    outcome = compute_outcome(context, search, regardless=True)
+    rows = tuple(history_row(outcome, each, point, request.limits) for each in histories)
+    return _SpecRows(rows, Reason.INTERRUPTED in {outcome.result.stopped, outcome.result.cutoff})
+
+
+def _no_history(context: SpecContext, spec: LoadedSpec) -> NoHistory:
+    sorts = (each.type.name for each in spec.module.named if isinstance(each.type, SortType))
+    ranges = (name for name, each in context.file.namespace.items() if isinstance(each, range))
+    processes = next(sorts, None) or next(ranges, "range(3)")
+    return NoHistory(context.spec.name, processes, span=context.spec.span)
+
+
+def find_histories(spec: LoadedSpec) -> Iterator[HistoryField]:
+    """Yield the histories of a spec, including those inside its components."""
+    module = spec.module
+    covers = {each.name for each in module.claims_of_kind(ClaimKind.COVER)}
+    claims = {each.name for each in module.claims if each.kind.has_counterexamples}
+    claims |= {each.name for each in module.temporal}
+    components = [(each.path, each.cls) for each in spec.components]
+    if spec.description is not None:
+        components = [*_described_components(spec.description.root)]
+    for path, cls in components:
+        # Each load executes the package again, so its classes are recognised by name.
+        if all(each.__module__ != HISTORY_MODULE for each in cls.__mro__):
+            continue
+        bundled = (each for each in cls.__mro__ if each.__module__.startswith(_PACKAGE))
+        members = dict.fromkeys(name for each in reversed(cls.__mro__) for name in vars(each))
+        yield HistoryField(
+            path,
+            next((each for each in bundled if each.__module__ != HISTORY_MODULE), cls).__name__,
+            tuple(name for name in members if f"{path}.{name}" in claims),
+            tuple(name for name in members if f"{path}.{name}" in covers),
+        )
+
+
+def _described_components(owner: ObjectDescription) -> Iterator[tuple[str, type]]:
+    for each in owner.components.values():
+        yield each.path, each.cls
+        yield from _described_components(each)

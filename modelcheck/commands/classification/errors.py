@@ -1,0 +1,35 @@
+"""Diagnostics of `mc classify`."""
+
+from __future__ import annotations
+
+from typing import ClassVar
+
+from modelcheck.source.diagnostic import Diagnostic
+
+
+class NoHistory(Diagnostic):
+    """A spec has no history, so it has no guarantees to classify."""
+
+    code: ClassVar[str] = "MC390"
+    message_template: ClassVar[str] = "`{spec}` has no history, so there is nothing to classify"
+    help_template: ClassVar[str] = (
+        "import `BroadcastHistory` from `modelcheck.guarantees`, and add three lines "
+        "(there are also `ConsensusHistory` and `CallHistory`):"
+    )
+
+    spec: str
+    processes: str = "PROCESSES"
+
+    @property
+    def example(self) -> tuple[str, ...]:
+        """The three lines."""
+        lines = {
+            f"self.history = BroadcastHistory({self.processes})": "in @init",
+            "self.history.broadcast(p, m)": "where p broadcasts m",
+            "self.history.deliver(p, m)": "where p delivers m",
+        }
+        width = max(map(len, lines))
+        return tuple(f"{line:{width}}  # {place}" for line, place in lines.items())
+
+
+CLASSIFY_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (NoHistory,)

@@ -1,0 +1,172 @@
+"""Derive the verdicts on a history's guarantees from the outcome of a search."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.commands.common.exit_status import worst_exit_code
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.report.classification.result import (
+    Counterexample,
+    GuaranteeResult,
+    GuaranteeVerdict,
+    Row,
+)
+from modelcheck.report.phrases import command_arguments, inconclusive_reason_text, model_text
+from modelcheck.report.python_tier import python_tier_note
+from modelcheck.semantics.results.vacuity import ForcedFault
+from modelcheck.semantics.results.verdict import Inconclusive, Reason, Violated
+from modelcheck.source.exit_codes import ExitCode
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from modelcheck.report.results.outcome import Outcome
+    from modelcheck.report.results.sweep import Point
+    from modelcheck.semantics.results.verdict import Limits, PropertyResult
+
+_ORDERS: Final = ("fifo_order", "causal_order", "pairwise_total_order", "total_order")
+
+_TRIVIAL_UNLESS_REACHED: Final = {
+    "two_deliveries": (_ORDERS, "no process delivers two messages"),
+    "two_broadcasts": (("fifo_order",), "no process broadcasts two messages"),
+    "some_failure": (("uniform_agreement",), "no process fails"),
+}
+"""For each optional cover, the guarantees that are not tested without it, and why."""
+
+_EXIT_CODES: Final = {
+    GuaranteeVerdict.VACUOUS: ExitCode.UNREACHED,
+    GuaranteeVerdict.INCONCLUSIVE: ExitCode.INCONCLUSIVE,
+}
+
+
+@dataclass(frozen=True)
+class HistoryField:
+    """A history's dotted path, its kind (see `Row`), and its claims in the order of definition."""
+
+    path: str
+    kind: str
+    guarantees: tuple[str, ...]
+    covers: tuple[str, ...]
+
+    def qualified(self, name: str) -> str:
+        """Return the name that the spec has for one of the history's claims."""
+        return f"{self.path}.{name}"
+
+
+def history_row(outcome: Outcome, history: HistoryField, point: Point, limits: Limits) -> Row:
+    """Return the verdicts on `history`.
+
+    Requires: the search selected its guarantees and covers, and continued after violations.
+    """
+    result = outcome.result
+    claims = {each.name: each for each in result.properties}
+    error = next((each for each in result.properties if each.kind is ClaimKind.EVALUATION), None)
+    reached = {each.name for each in result.covers if each.witness is not None}
+    judge = _Judge(
+        outcome,
+        history,
+        limits,
+        has_error=error is not None,
+        unreached=[each for each in history.covers if history.qualified(each) not in reached],
+    )
+    guarantees = tuple(
+        judge.guarantee(name, claims[history.qualified(name)]) for name in history.guarantees
+    )
+    codes = [_EXIT_CODES.get(each.verdict, ExitCode.HOLDS) for each in guarantees]
+    if error is not None:
+        codes.append(ExitCode.EVALUATION)
+    if result.is_exhaustive_within_constraints and judge.missing_events:
+        codes.append(ExitCode.UNREACHED)
+    return Row(
+        outcome.spec,
+        point,
+        history.path,
+        history.kind,
+        guarantees,
+        worst_exit_code(codes),
+        model_text(outcome),
+        result.statistics,
+        outside=tuple(each.name for each in result.assumptions if not each.holds),
+        within=result.within,
+        error=None if error is None else judge.counterexample(error),
+        notes=tuple(_notes(outcome)),
+    )
+
+
+def _notes(outcome: Outcome) -> Iterator[str]:
+    result = outcome.result
+    if result.growth is not None:
+        yield result.growth.summary
+    if result.cutoff is Reason.CONSTRAINT:
+        constraints = outcome.module.claims_of_kind(ClaimKind.CONSTRAINT)
+        options = " ".join(f"--within {each.name}" for each in constraints)
+        yield f"to accept the constraints as bounds, add `{options}`"
+    if (note := python_tier_note(outcome)) is not None:
+        yield f"{note.summary}: {note.cause}"
+
+
+@dataclass(frozen=True)
+class _Judge:
+    outcome: Outcome
+    history: HistoryField
+    limits: Limits
+    has_error: bool
+    unreached: list[str]
+
+    @property
+    def missing_events(self) -> list[str]:
+        """The unreached covers without which every guarantee is vacuous."""
+        return [each for each in self.unreached if each not in _TRIVIAL_UNLESS_REACHED]
+
+    def guarantee(self, name: str, claim: PropertyResult) -> GuaranteeResult:
+        verdict = claim.verdict
+        # A step that raises has no successor, so it can hide a violation or a way out of a loop.
+        if isinstance(verdict, Violated) and not (self.has_error and verdict.loop is not None):
+            return GuaranteeResult(name, GuaranteeVerdict.VIOLATED, self.counterexample(claim))
+        if self.has_error:
+            return GuaranteeResult(name, GuaranteeVerdict.INCONCLUSIVE, reason="evaluation error")
+        if isinstance(verdict, Inconclusive):
+            reason = inconclusive_reason_text(verdict.reason)
+            return GuaranteeResult(name, GuaranteeVerdict.INCONCLUSIVE, reason=reason)
+        if self.missing_events:
+            covers = " or ".join(map(self.history.qualified, self.missing_events))
+            reason = f"no trace reaches {covers}: the spec never records the event"
+            return GuaranteeResult(name, GuaranteeVerdict.VACUOUS, reason=reason)
+        holds = GuaranteeVerdict.WITHIN if self.outcome.result.within else GuaranteeVerdict.HOLDS
+        return GuaranteeResult(name, holds, reason=next(self._trivial_reasons(name), None))
+
+    def _trivial_reasons(self, name: str) -> Iterator[str]:
+        for cover, (guarantees, reason) in _TRIVIAL_UNLESS_REACHED.items():
+            if cover in self.unreached and name in guarantees:
+                yield reason
+        for each in self.outcome.result.untested:
+            if each.name == self.history.qualified(name) and each.is_vacuous_liveness:
+                is_forced = isinstance(each.cause, ForcedFault)
+                yield "fairness forces a fault" if is_forced else "no fair behaviour tests it"
+
+    def counterexample(self, claim: PropertyResult) -> Counterexample | None:
+        verdict = claim.verdict
+        if not isinstance(verdict, Violated):
+            return None
+        loop, explanation = verdict.loop, getattr(verdict, "explanation", None)
+        return Counterexample(
+            verdict.trace.depth,
+            self._command(claim, is_lasso=loop is not None),
+            None if loop is None else loop.start,
+            verdict.message if explanation is None else explanation.text,
+            () if loop is None or loop.is_missing_vacuous else loop.missing,
+        )
+
+    def _command(self, claim: PropertyResult, *, is_lasso: bool) -> str:
+        """Return the `mc check` command that finds the counterexample to `claim` again."""
+        words = ["mc check", command_arguments(self.outcome), f"--property {claim.name}"]
+        if not all(each.holds for each in self.outcome.result.assumptions):
+            words.append("--regardless")
+        needs_whole_search = is_lasso or (self.has_error and claim.kind is not ClaimKind.EVALUATION)
+        if needs_whole_search:
+            limits = {"--max-depth": self.limits.depth, "--max-states": self.limits.states}
+            words += [f"{option} {limit}" for option, limit in limits.items() if limit is not None]
+            words += ["--keep-going"] if self.has_error else []
+        return " ".join(words)
