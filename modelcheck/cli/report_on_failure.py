@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 
 import click
 
@@ -131,5 +131,5 @@ def _input_paths(ctx: click.Context) -> Iterator[str]:
         value: object = ctx.params.get(str(each.name))
         is_file = isinstance(each.type, click.Path | NonEmptyStringType) and each.name != "path"
         if is_file and value is not None:
-            yield str(value)
+            yield from cast("tuple[str, ...]", value) if each.nargs == -1 else (str(value),)
     yield from ctx.args

@@ -6,6 +6,7 @@ from importlib.resources import files
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from modelcheck.commands.classification.errors import CLASSIFY_DIAGNOSTICS
 from modelcheck.commands.common.errors import SWEEP_DIAGNOSTICS, USAGE_DIAGNOSTICS, UnknownCode
 from modelcheck.commands.mutants.errors import MUTATION_DIAGNOSTICS
 from modelcheck.commands.proofs.errors import (
@@ -52,6 +53,7 @@ ALL_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     *USAGE_DIAGNOSTICS,
     *MANIFEST_DIAGNOSTICS,
     *SWEEP_DIAGNOSTICS,
+    *CLASSIFY_DIAGNOSTICS,
     *MUTATION_DIAGNOSTICS,
     *PROOF_DIAGNOSTICS,
     *CERTIFICATE_DIAGNOSTICS,

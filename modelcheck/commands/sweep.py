@@ -71,6 +71,8 @@ def sweep(request: SweepRequest, observer: ProgressObserver | None = None) -> Sw
     path = resolve_single_target(request.spec).path
     read_source(path, str(path))  # report an unreadable file once, not per cell
     axes, fixed = parse_grid(request.parameters)
+    if not axes:
+        raise ConfigError(NothingToSweep())
     preload_engines()
     start = time.perf_counter()
     cells = tuple(_check_cells(request, axes, fixed, observer))
@@ -81,8 +83,8 @@ def sweep(request: SweepRequest, observer: ProgressObserver | None = None) -> Sw
 def parse_grid(parameters: RawParameters) -> tuple[tuple[Axis, ...], RawParameters]:
     """Split `parameters` into the axes (`NAME=FROM..TO`) and the fixed values.
 
-    Raises: `ConfigError` for an invalid range (MC327), too many cells (MC328), no range (MC329) or
-    a repeated parameter (MC117).
+    Raises: `ConfigError` for an invalid range (MC327), too many cells (MC328) or a repeated
+    parameter (MC117).
     """
     diagnostics: list[Diagnostic] = []
     axes: list[Axis] = []
@@ -100,8 +102,6 @@ def parse_grid(parameters: RawParameters) -> tuple[tuple[Axis, ...], RawParamete
             fixed.append((name, text))
     if diagnostics:
         raise ConfigError(*diagnostics)
-    if not axes:
-        raise ConfigError(NothingToSweep())
     count = prod(len(axis.values) for axis in axes)
     if count > MAX_CELLS:
         raise ConfigError(TooManyCells(f"{count:,}", f"{MAX_CELLS:,}"))

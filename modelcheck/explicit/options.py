@@ -15,7 +15,8 @@ class Options:
     the search stops after the level of the first violation.  `needs_fairness` computes the fairness
     that each liveness claim needs.  `shows_covers` picks the best witness of every cover, not only
     of those named in `properties`.  Without `picks_best_traces`, as in the gate, any shortest trace
-    will do.
+    will do.  `suggests_fairness` computes, for violated liveness claims only, the fairness of
+    actions other than faults under which they would hold.
     """
 
     limits: Limits = NO_LIMITS
@@ -24,3 +25,4 @@ class Options:
     needs_fairness: bool = False
     shows_covers: bool = False
     picks_best_traces: bool = True
+    suggests_fairness: bool = False

@@ -29,7 +29,7 @@ def diagnostic_json(diagnostic: Diagnostic) -> dict[str, Json]:
     return {
         "code": diagnostic.code,
         "message": diagnostic.message,
-        "help": diagnostic.help,
+        "help": "\n".join([diagnostic.help, *diagnostic.example]),
         "path": span.path or None,
         "line": span.line or None,
         "column": span.column or None,

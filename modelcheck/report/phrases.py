@@ -121,7 +121,7 @@ def debug_command_lines(outcome: Outcome, name: str, step: int) -> list[str]:
     if not _is_reproducible(outcome):
         saved = "save the trace with `--report json -o run.json`, then run:"
         return [saved, f"mc debug {shell_quote(outcome.spec)} --trace run.json {selector}"]
-    return [f"mc debug {_command_arguments(outcome)} {selector}"]
+    return [f"mc debug {command_arguments(outcome)} {selector}"]
 
 
 def cover_command_lines(outcome: Outcome, names: Sequence[str]) -> list[str]:
@@ -129,7 +129,7 @@ def cover_command_lines(outcome: Outcome, names: Sequence[str]) -> list[str]:
     first, *others = names
     if not _is_reproducible(outcome):
         return [f"add `--property {first}` to see that cover's trace"]
-    call = f"mc check {_command_arguments(outcome)} --property {first}"
+    call = f"mc check {command_arguments(outcome)} --property {first}"
     return [call, "(pass another cover's name to see its trace)"] if others else [call]
 
 
@@ -138,7 +138,7 @@ def _is_reproducible(outcome: Outcome) -> bool:
     return outcome.result.method not in {Method.SIMULATION, Method.BOUNDED}
 
 
-def _command_arguments(outcome: Outcome) -> str:
+def command_arguments(outcome: Outcome) -> str:
     """Return the shell-quoted spec and the options that reproduce the search."""
     options = "".join(f" -p {shell_quote(f'{key}={value}')}" for key, value in outcome.parameters)
     sorts = (each.type for each in outcome.module.named)

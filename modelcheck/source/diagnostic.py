@@ -51,6 +51,11 @@ class Diagnostic(_LazyDataclass):
         return escape_controls(f"{text} (add {imports})" if imports else text)
 
     @property
+    def example(self) -> tuple[str, ...]:
+        """Lines of code that follow the help."""
+        return ()
+
+    @property
     def rejects(self) -> bool:
         """Whether no engine may check a spec that has this diagnostic."""
         return True

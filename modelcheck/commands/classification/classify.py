@@ -189,7 +189,9 @@ def _classify_spec(request: CheckRequest, point: Point, context: SpecContext) ->
 
 
 def _no_history(context: SpecContext, spec: LoadedSpec) -> NoHistory:
-    sorts = (each.type.name for each in spec.module.named if isinstance(each.type, SortType))
+    # By convention, an action's first parameter is the process that takes it.
+    actors = (each for action in spec.module.actions for each in action.function.parameters[:1])
+    sorts = (each.type.name for each in actors if isinstance(each.type, SortType))
     ranges = (name for name, each in context.file.namespace.items() if isinstance(each, range))
     processes = next(sorts, None) or next(ranges, "range(3)")
     return NoHistory(context.spec.name, processes, span=context.spec.span)

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.commands.common.exit_status import worst_exit_code
+from modelcheck.frontend.loader.all_promises import ALL_PROMISES
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.module import Typed
 from modelcheck.report.classification.result import (
     Counterexample,
     GuaranteeResult,
@@ -86,13 +88,18 @@ def history_row(outcome: Outcome, history: HistoryField, point: Point, limits: L
         history.kind,
         guarantees,
         worst_exit_code(codes),
-        model_text(outcome),
+        _model_text(outcome),
         result.statistics,
         outside=tuple(each.name for each in result.assumptions if not each.holds),
         within=result.within,
         error=None if error is None else judge.counterexample(error),
         notes=tuple(_notes(outcome)),
     )
+
+
+def _model_text(outcome: Outcome) -> str:
+    own = tuple(each for each in outcome.module.parameters if each[0] != ALL_PROMISES[0])
+    return model_text(replace(outcome, module=Typed(replace(outcome.module, parameters=own))))
 
 
 def _notes(outcome: Outcome) -> Iterator[str]:
@@ -132,7 +139,7 @@ class _Judge:
             return GuaranteeResult(name, GuaranteeVerdict.INCONCLUSIVE, reason=reason)
         if self.missing_events:
             covers = " or ".join(map(self.history.qualified, self.missing_events))
-            reason = f"no trace reaches {covers}: the spec never records the event"
+            reason = f"the spec never records an event: no trace reaches {covers}"
             return GuaranteeResult(name, GuaranteeVerdict.VACUOUS, reason=reason)
         holds = GuaranteeVerdict.WITHIN if self.outcome.result.within else GuaranteeVerdict.HOLDS
         return GuaranteeResult(name, holds, reason=next(self._trivial_reasons(name), None))

@@ -110,7 +110,7 @@ def for_each_spec(
     file runs in this process, which the caller has set aside for it.
     """
     for target in resolve_targets(request.spec, request.on_note):
-        run = partial(_run_on_target, target, request, work, model)
+        run = partial(run_on_target, target, request, work, model)
         results = (
             stream_isolated(_format_target(target), run, on_progress)
             if target.is_from_folder
@@ -145,13 +145,13 @@ def _run_engine_on_spec(
     yield replace(outcome, model=request.model)
 
 
-def _run_on_target(
+def run_on_target(
     target: Target,
     request: SpecRequest,
-    work: Callable[[SpecContext], Iterator[SpecResult]],
+    work: Callable[[SpecContext], Iterator[_T]],
     model: str | None,
     on_progress: ProgressCallback | None,
-) -> Iterator[SpecResult]:
+) -> Iterator[_T | RejectedSpec]:
     """Run `work` on each spec class of `target`; an error in one does not stop the others."""
     start = time.perf_counter()
     try:

@@ -195,6 +195,10 @@ def _check_temporal_claims(
                 outcome = outcome.best_counterexample(context)
             if options.needs_fairness:
                 outcome = _add_fairness_analysis(context, claim, outcome, completeness)
+            elif options.suggests_fairness and isinstance(outcome, Violated):
+                outcome = _add_fairness_analysis(
+                    context, claim, outcome, completeness, includes_faults=False
+                )
         except PropositionError as raised:
             yield _temporal_result(claim, Inconclusive(Reason.EVALUATION))
             yield _evaluation_error_result(context.machine, context.graph, raised)
@@ -279,6 +283,8 @@ def _add_fairness_analysis(
     claim: Temporal,
     outcome: Violated | NoLasso,
     completeness: Completeness,
+    *,
+    includes_faults: bool = True,
 ) -> Violated | NoLasso:
     """Add to a verdict the fairness that it relies on, or that would make it hold."""
 
@@ -297,8 +303,10 @@ def _add_fairness_analysis(
         return minimise_fairness(outcome, check_under)
     if outcome.loop is None:
         return outcome
+    module = context.machine.program.module
+    actions = tuple(each for each in module.actions if includes_faults or not each.fault)
     suggested = suggest_fairness(
-        context.machine.program.module, context.fairness.kinds, check_under
+        replace(module, actions=actions), context.fairness.kinds, check_under
     )
     loop = replace(
         outcome.loop, missing=suggested or (), is_unfixable_by_fairness=suggested is None

@@ -39,7 +39,9 @@ def classification_json(result: Classification) -> str:
 def no_verdict_classification_json(no_verdict: NoVerdict) -> str:
     """Return the JSON line for a command without a verdict, which has no histories."""
     specs: list[Json] = [] if no_verdict.subject is None else [no_verdict.subject]
-    return json_line({**no_verdict_object(no_verdict, "classify"), "classify": specs, "histories": []})
+    return json_line(
+        {**no_verdict_object(no_verdict, "classify"), "classify": specs, "histories": []}
+    )
 
 
 def _row_json(row: Row) -> Json:

@@ -140,7 +140,7 @@ def _remark(guarantee: GuaranteeResult) -> str | None:
         return f"violated only for lack of fairness; declare {marks}"
     if guarantee.reason is None:
         return None
-    return f"{'trivial' if guarantee.holds else guarantee.verdict.value}, as {guarantee.reason}"
+    return f"{'trivial' if guarantee.holds else guarantee.verdict.value} ({guarantee.reason})"
 
 
 def matrix_notes(result: Classification) -> Iterator[str]:
@@ -151,7 +151,7 @@ def matrix_notes(result: Classification) -> Iterator[str]:
         for note in row_notes(each.row):
             labels.setdefault(note, []).append(each.label)
     for note, where in labels.items():
-        yield note if len(where) == len(rows) else f"{note} (in {', '.join(where)})"
+        yield note if len(where) == len(rows) else f"in {', '.join(where)}: {note}"
     yield from missing_notes(result)
 
 

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 from jinja2 import Environment, FunctionLoader, StrictUndefined
 from markupsafe import Markup
 
+from modelcheck.report.classification import matrix
 from modelcheck.report.html.diagram_footer import footer_rows
 from modelcheck.report.html.idle_lanes import MAX_UNFILTERED_LANES
 from modelcheck.report.html.sequence_diagram import layout_diagram, step_y
@@ -24,6 +25,7 @@ from modelcheck.source.quoting import escape_controls_multiline
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from modelcheck.report.classification.result import Classification
     from modelcheck.report.html.view_model import Cell, SpecView, StepView, TraceView
     from modelcheck.report.json_values import Json
     from modelcheck.report.markdown.summary_page import SpecSummary
@@ -55,6 +57,19 @@ def sweep_section(sweep: Sweep, text: str) -> str:
     lines = [each.removeprefix("* ") for each in legend_lines(sweep) if not each.startswith("-")]
     template = _load_template("sweep.html")
     return template.render(spec=sweep.spec, grids=sweep_grids(sweep), lines=lines, text=text)
+
+
+def classification_section(result: Classification) -> str:
+    """Return the HTML section of a classification."""
+    return _load_template("classify.html").render(
+        specs=result.specs,
+        matrices=matrix.matrices(result),
+        rows=matrix.labeled_rows(result),
+        legend=matrix.legend(result),
+        notes=list(matrix.matrix_notes(result)),
+        cell_text=matrix.cell_text,
+        length_text=matrix.length_text,
+    )
 
 
 def summary_document(specs: Sequence[SpecSummary]) -> str:

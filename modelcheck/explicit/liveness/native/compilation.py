@@ -55,7 +55,7 @@ class LivenessCode:
 
     def generate_predicates(self, module: Module, options: Options) -> None:
         """Generate the IR of the predicates of the selected claims."""
-        needs_all_actions = options.needs_fairness
+        needs_all_actions = options.needs_fairness or options.suggests_fairness
         fair = [each.name for each in module.actions if needs_all_actions or each.fair is not None]
         claims = liveness_claims(module, options.properties)
         try:
