@@ -7,8 +7,10 @@ from typing import Final
 
 from modelcheck.lang import Component
 
+# The loader substitutes true for `-p History.promises=all` or `=finite`, which `mc classify` uses.
 PROMISES_ALL: Final[bool] = False
-"""A parameter: the loader substitutes true for `mc classify` and `-p History.promises=all`."""
+PROMISES_FINITE: Final[bool] = False
+"""All but sequential consistency, which stores every call and so can make a model infinite."""
 
 
 def never_fails(_process: object) -> bool:
@@ -23,4 +25,8 @@ class History(Component):
 
     def is_promised(self, guarantee: str) -> bool:
         """Return whether a guarantee is claimed, so that the events it needs are recorded."""
-        return PROMISES_ALL or guarantee in self.promises
+        return (
+            PROMISES_ALL
+            or (PROMISES_FINITE and guarantee != "sequentially_consistent")
+            or guarantee in self.promises
+        )

@@ -11,7 +11,8 @@ from itertools import product
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.commands.classification.errors import NoHistory
-from modelcheck.commands.classification.verdicts import HistoryField, history_row
+from modelcheck.commands.classification.history_fields import HistoryField, find_histories
+from modelcheck.commands.classification.verdicts import history_row
 from modelcheck.commands.common.check_request import CheckRequest, NoteCallback, ignore_note
 from modelcheck.commands.common.engine_options import DEFAULT_ENGINE_OPTIONS, EngineOptions
 from modelcheck.commands.common.engines import explore, preload_engines
@@ -22,6 +23,7 @@ from modelcheck.commands.common.loader import (
     PreparedSpec,
     Target,
     applicable_parameters,
+    load_target,
     resolve_targets,
     select_variants,
 )
@@ -34,10 +36,14 @@ from modelcheck.commands.common.spec_runner import (
 )
 from modelcheck.commands.sweep import parse_grid
 from modelcheck.explicit.options import Options
-from modelcheck.frontend.loader.all_promises import ALL_PROMISES, HISTORY_MODULE
-from modelcheck.ir.claims import ClaimKind
+from modelcheck.frontend.loader.promises_parameter import PROMISES_PARAMETER
 from modelcheck.ir.types import SortType
-from modelcheck.report.classification.result import Classification, Row, Unclassified
+from modelcheck.report.classification.result import (
+    Classification,
+    GuaranteeVerdict,
+    Row,
+    Unclassified,
+)
 from modelcheck.semantics.results.holds_within import relative_to_constraints
 from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Reason, Result
 from modelcheck.source.diagnostic import ConfigError, SpecError
@@ -48,9 +54,8 @@ if TYPE_CHECKING:
     from modelcheck.frontend.pipeline import LoadedSpec
     from modelcheck.manifests.parameters import RawParameters
     from modelcheck.report.results.sweep import Point
-    from modelcheck.runtime.description import ObjectDescription
 
-_PACKAGE: Final = "modelcheck.guarantees."
+_SEQUENTIAL: Final = "sequentially_consistent"
 
 
 @dataclass(frozen=True)
@@ -120,10 +125,10 @@ def _classify_isolated(
 
     Raises: `KeyboardInterrupt`, after the rows of a search that Ctrl-C has ended.
     """
-    parameters = [*((name, str(value)) for name, value in point), *fixed]
+    parameters = (*((name, str(value)) for name, value in point), *fixed)
     check_request = CheckRequest(
         str(target.path),
-        tuple(dict.fromkeys([*parameters, ALL_PROMISES])),
+        _with_promises(parameters, "finite"),
         request.limits,
         variant=request.variant,
         engine_options=request.engine_options,
@@ -166,11 +171,53 @@ def _classify_with_variants(
 
 
 def _classify_spec(request: CheckRequest, point: Point, context: SpecContext) -> _SpecRows:
-    """Check the guarantees of all histories in one search, and none of the spec's own claims."""
+    """Classify one spec; sequential consistency, which may need an infinite search, comes last."""
+    found = _search(request, point, context)
+    rows, is_interrupted = [*found.rows], found.is_interrupted
+    for index, row in enumerate(rows):
+        if row.kind != "CallHistory" or any(each.name == _SEQUENTIAL for each in row.guarantees):
+            continue
+        linearizable = next(each for each in row.guarantees if each.name == "linearizable")
+        if linearizable.verdict is not GuaranteeVerdict.VIOLATED:  # it implies the other
+            implied = replace(linearizable, name=_SEQUENTIAL)
+            rows[index] = replace(row, guarantees=(*row.guarantees, implied))
+        elif not is_interrupted:
+            second = _search(request, point, _with_all_promises(context), row.history)
+            (extra,), is_interrupted = second.rows, second.is_interrupted
+            rows[index] = replace(
+                row,
+                guarantees=(*row.guarantees, *extra.guarantees),
+                exit_code=worst_exit_code((row.exit_code, extra.exit_code)),
+                notes=tuple(dict.fromkeys((*row.notes, *extra.notes))),
+            )
+    return _SpecRows(tuple(rows), is_interrupted)
+
+
+def _with_all_promises(context: SpecContext) -> SpecContext:
+    parameters = _with_promises(context.parameters, "all")
+    file, (spec,) = load_target(replace(context.target, class_name=context.spec.name), parameters)
+    return replace(context, parameters=parameters, file=file, spec=spec)
+
+
+def _with_promises(parameters: RawParameters, value: str) -> RawParameters:
+    return tuple({**dict(parameters), PROMISES_PARAMETER: value}.items())
+
+
+def _search(
+    request: CheckRequest, point: Point, context: SpecContext, only: str | None = None
+) -> _SpecRows:
+    """Check the guarantees of all histories in one search, and none of the spec's own claims.
+
+    With `only`, the path of a history, search just for a violation of its sequential consistency.
+    """
     histories: list[HistoryField] = []
 
     def search(spec: PreparedSpec) -> Result:
-        histories.extend(find_histories(spec.loaded))
+        histories.extend(
+            each if only is None else replace(each, guarantees=(_SEQUENTIAL,), covers=())
+            for each in find_histories(spec.loaded)
+            if only in {None, each.path}
+        )
         if not histories:
             raise ConfigError(_no_history(context, spec.loaded))
         validate_constraint_names(spec, request.within)
@@ -178,12 +225,14 @@ def _classify_spec(request: CheckRequest, point: Point, context: SpecContext) ->
             each.qualified(name) for each in histories for name in (*each.guarantees, *each.covers)
         )
         limits = request.limits.remaining_after(time.perf_counter() - context.start)
-        options = Options(limits, keep_going=True, properties=names, suggests_fairness=True)
+        options = Options(limits, only is None, names, suggests_fairness=True)
         watch = GrowthWatch(spec, limits, context.on_progress)
         result = watch.add_growth(explore(spec, options, request.engine_options, watch.observe))
         return relative_to_constraints(result, spec.loaded.module, request.within)
 
     outcome = compute_outcome(context, search, regardless=True)
+    if all(each.kind != "CallHistory" for each in histories):  # the same model, in a plainer word
+        outcome = replace(outcome, parameters=_with_promises(outcome.parameters, "all"))
     rows = tuple(history_row(outcome, each, point, request.limits) for each in histories)
     return _SpecRows(rows, Reason.INTERRUPTED in {outcome.result.stopped, outcome.result.cutoff})
 
@@ -195,32 +244,3 @@ def _no_history(context: SpecContext, spec: LoadedSpec) -> NoHistory:
     ranges = (name for name, each in context.file.namespace.items() if isinstance(each, range))
     processes = next(sorts, None) or next(ranges, "range(3)")
     return NoHistory(context.spec.name, processes, span=context.spec.span)
-
-
-def find_histories(spec: LoadedSpec) -> Iterator[HistoryField]:
-    """Yield the histories of a spec, including those inside its components."""
-    module = spec.module
-    covers = {each.name for each in module.claims_of_kind(ClaimKind.COVER)}
-    claims = {each.name for each in module.claims if each.kind.has_counterexamples}
-    claims |= {each.name for each in module.temporal}
-    components = [(each.path, each.cls) for each in spec.components]
-    if spec.description is not None:
-        components = [*_described_components(spec.description.root)]
-    for path, cls in components:
-        # Each load executes the package again, so its classes are recognised by name.
-        if all(each.__module__ != HISTORY_MODULE for each in cls.__mro__):
-            continue
-        bundled = (each for each in cls.__mro__ if each.__module__.startswith(_PACKAGE))
-        members = dict.fromkeys(name for each in reversed(cls.__mro__) for name in vars(each))
-        yield HistoryField(
-            path,
-            next((each for each in bundled if each.__module__ != HISTORY_MODULE), cls).__name__,
-            tuple(name for name in members if f"{path}.{name}" in claims),
-            tuple(name for name in members if f"{path}.{name}" in covers),
-        )
-
-
-def _described_components(owner: ObjectDescription) -> Iterator[tuple[str, type]]:
-    for each in owner.components.values():
-        yield each.path, each.cls
-        yield from _described_components(each)

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.commands.common.exit_status import worst_exit_code
-from modelcheck.frontend.loader.all_promises import ALL_PROMISES
+from modelcheck.frontend.loader.promises_parameter import PROMISES_PARAMETER
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Typed
 from modelcheck.report.classification.result import (
@@ -24,6 +24,7 @@ from modelcheck.source.exit_codes import ExitCode
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from modelcheck.commands.classification.history_fields import HistoryField
     from modelcheck.report.results.outcome import Outcome
     from modelcheck.report.results.sweep import Point
     from modelcheck.semantics.results.verdict import Limits, PropertyResult
@@ -41,20 +42,6 @@ _EXIT_CODES: Final = {
     GuaranteeVerdict.VACUOUS: ExitCode.UNREACHED,
     GuaranteeVerdict.INCONCLUSIVE: ExitCode.INCONCLUSIVE,
 }
-
-
-@dataclass(frozen=True)
-class HistoryField:
-    """A history's dotted path, its kind (see `Row`), and its claims in the order of definition."""
-
-    path: str
-    kind: str
-    guarantees: tuple[str, ...]
-    covers: tuple[str, ...]
-
-    def qualified(self, name: str) -> str:
-        """Return the name that the spec has for one of the history's claims."""
-        return f"{self.path}.{name}"
 
 
 def history_row(outcome: Outcome, history: HistoryField, point: Point, limits: Limits) -> Row:
@@ -98,7 +85,7 @@ def history_row(outcome: Outcome, history: HistoryField, point: Point, limits: L
 
 
 def _model_text(outcome: Outcome) -> str:
-    own = tuple(each for each in outcome.module.parameters if each[0] != ALL_PROMISES[0])
+    own = tuple(each for each in outcome.module.parameters if each[0] != PROMISES_PARAMETER)
     return model_text(replace(outcome, module=Typed(replace(outcome.module, parameters=own))))
 
 

@@ -20,10 +20,10 @@ from modelcheck.frontend.errors.loading import (
     InvalidSortSize,
     ReplacesBuiltin,
 )
-from modelcheck.frontend.loader.all_promises import ALL_PROMISES_OVERRIDES
 from modelcheck.frontend.loader.import_hooks import ParameterOverrides, ReplacedBuiltin, run_module
 from modelcheck.frontend.loader.name_collisions import qualify_colliding_names
 from modelcheck.frontend.loader.parameter_overrides import format_int, wrong_length_diagnostic
+from modelcheck.frontend.loader.promises_parameter import promises_overrides
 from modelcheck.frontend.loader.tracebacks import diagnose_exception, innermost_line, top_level_span
 from modelcheck.frontend.loader.user_modules import (
     PACKAGE_FOLDER,
@@ -112,7 +112,7 @@ class ModuleRunner:
         default_factory=dict[str, Mapping[str, LiteralValue]]
     )
     instrumentation: Instrumentation = CANONICAL_ITERATION
-    promises_all: bool = False
+    promises: str | None = None
 
     @property
     def name(self) -> str:
@@ -135,7 +135,7 @@ class ModuleRunner:
                 code,
                 module,
                 self.path.parent,
-                {**self.module_overrides, **(ALL_PROMISES_OVERRIDES if self.promises_all else {})},
+                {**self.module_overrides, **promises_overrides(self.promises)},
                 limit_s,
                 lambda frame: self._report_stuck_import_and_exit(frame, limit_s),
                 self.instrumentation,

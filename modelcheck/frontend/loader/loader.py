@@ -13,7 +13,6 @@ from pathlib import Path
 from typing import Final, TypeGuard
 
 from modelcheck.frontend.errors.loading import NoSpec, SeveralSpecs, UnknownClass
-from modelcheck.frontend.loader.all_promises import split_all_promises
 from modelcheck.frontend.loader.execution import ExecutedModule, ModuleRunner, UserModule
 from modelcheck.frontend.loader.import_hooks import ParameterOverrides
 from modelcheck.frontend.loader.imported_parameters import (
@@ -22,6 +21,7 @@ from modelcheck.frontend.loader.imported_parameters import (
     with_imported_parameters,
 )
 from modelcheck.frontend.loader.parameter_overrides import evaluate_overrides
+from modelcheck.frontend.loader.promises_parameter import split_promises
 from modelcheck.frontend.loader.unreachable_definitions import check_unreachable_definitions
 from modelcheck.frontend.syntax.parameters import (
     Declarations,
@@ -104,8 +104,8 @@ class LoadedFile:
     """The modules that take their parameter values from this file."""
     resolved_names: Mapping[str, str] = field(default_factory=dict[str, str])
     """For each overridden name, the parameter that it resolves to."""
-    promises_all: bool = False
-    """Whether every history claims all of its guarantees."""
+    promises: str | None = None
+    """The value of the built-in parameter `History.promises`, if it is given."""
 
     def main_spec(self) -> SpecClass:
         """Return the only spec that is neither a variant nor an abstract base of another.
@@ -182,10 +182,8 @@ def load_spec_file(
     source = read_source(path, name) if text is None else SourceFile(name, text)
     parsed = parse_module(source)
     tree, declarations, refined = parsed.tree, parsed.declarations, parsed.refined
-    parameters, promises_all = split_all_promises(parameters)
-    runner = ModuleRunner(
-        path.resolve(), source, declarations, bool(parameters), promises_all=promises_all
-    )
+    parameters, promises = split_promises(parameters)
+    runner = ModuleRunner(path.resolve(), source, declarations, bool(parameters), promises=promises)
     all_declarations, names = declarations, {each: each for each in parameters}
     first: _InitialImport | None = None
     if _may_be_imported_parameter(declarations, parameters):
@@ -237,7 +235,7 @@ def load_spec_file(
         executed=executed,
         refined_modules=refined,
         resolved_names=names,
-        promises_all=promises_all,
+        promises=promises,
     )
 
 

@@ -10,7 +10,6 @@ from types import FunctionType
 from typing import TypeAlias, cast
 
 from modelcheck.frontend.loader.abstract_spec import module_parameters
-from modelcheck.frontend.loader.all_promises import ALL_PROMISES
 from modelcheck.frontend.loader.definition_graph import (
     DefinitionGraph,
     QualifiedName,
@@ -18,6 +17,7 @@ from modelcheck.frontend.loader.definition_graph import (
 )
 from modelcheck.frontend.loader.execution import UserModule
 from modelcheck.frontend.loader.loader import LoadedFile
+from modelcheck.frontend.loader.promises_parameter import PROMISES_PARAMETER
 from modelcheck.frontend.syntax.parameters import ParameterValue
 from modelcheck.lang import Spec
 from modelcheck.lang.sorts import Sort
@@ -55,9 +55,8 @@ def analyse_parameter_usage(loaded: LoadedFile, cls: type[Spec]) -> ParameterUsa
             is_shared = module.name in loaded.refined_modules and parameter.name in own_names
             if (module.name, parameter.name) in reachable and not is_shared:
                 imported.append(replace(parameter, name=f"{module.name}.{parameter.name}"))
-    if loaded.promises_all:  # so that a saved trace is replayed with it
-        switch, setting = ALL_PROMISES
-        imported.append(ParameterValue(switch, setting, setting, "constant", NO_SPAN))
+    if (promises := loaded.promises) is not None:  # so that a saved trace is replayed with it
+        imported.append(ParameterValue(PROMISES_PARAMETER, promises, promises, "constant", NO_SPAN))
     fixed: list[tuple[str, ConstantValue]] = []
     for name in sorted(reachable - settable):
         value = _constant_value(name, user_module) if graph.defines(name) else None
