@@ -16,6 +16,7 @@ from support.thoroughness import IS_FULL
 from modelcheck.cli.app import mc_group
 from modelcheck.cli.main import run
 from modelcheck.cli.shell_completion import completion_candidates
+from modelcheck.frontend.claim_digest import claim_digest
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.starter import library
 
@@ -119,11 +120,20 @@ def test_the_import_closure_follows_indirect_relative_and_cyclic_imports(folder)
     assert closure.top_level_names == {"a", "enum", "g", "spec"}
 
 
-@pytest.mark.parametrize("protocol", PROTOCOLS if IS_FULL else ["flooding_multicast"])
+@pytest.mark.parametrize("protocol", PROTOCOLS if IS_FULL else ["g_set"])
 def test_a_copy_passes_the_check_and_the_gate(protocol) -> None:
     assert run(["init", "specs/mine", "--from", protocol]) == 0
     assert run(["check", "specs/mine.py"]) == 0
     assert run(["gate", "--workers", "1"]) == 0
+
+
+@pytest.mark.parametrize("protocol", ["flooding_multicast", "srikanth_toueg_broadcast"])
+def test_a_renamed_copy_with_imports_holds_and_keeps_the_digest_of_its_claims(protocol) -> None:
+    assert run(["init", "mine", "--from", protocol]) == 0
+    assert run(["check", "mine.py", "--engine", "python"]) == 0
+    file = load_spec_file(Path("mine.py"), {})
+    digest = claim_digest(file, file.main_spec().cls)
+    assert f'claims = "{digest}"' in Path("mine.toml").read_text(encoding="utf-8")
 
 
 @pytest.mark.parametrize("newline", [b"\n", b"\r\n"])

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 
 _EPILOG = """\b
 Examples:
+  mc init specs/isis --from isis             copy the example spec
   mc check specs/isis.py                     the only spec in the file
   mc check specs/isis.py -p Receiver=3       with three receivers
   mc check specs/isis.py::WithoutTieBreak    a variant on its own

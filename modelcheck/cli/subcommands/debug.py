@@ -31,10 +31,12 @@ if TYPE_CHECKING:
 
 _EPILOG = """\b
 Examples:
+  mc init specs/isis --from isis                    copy the example spec
   mc debug specs/isis.py::WithoutTieBreak           the last step of its trace
   mc debug specs/isis.py --property done --step 1   step 1 of a cover's trace
   mc debug specs/isis.py::WithoutTieBreak --property total_order --step 7
-  mc debug specs/isis.py --model large --property overtaken
+  mc debug specs/isis.py --model large --property held_back_final
+  mc check specs/isis.py::WithoutTieBreak --report json -o run.json
   mc debug specs/isis.py::WithoutTieBreak --trace run.json --step 3
 
 Debugger commands: `n` next line, `s` step into a helper, `p self` or `p self.field` print the

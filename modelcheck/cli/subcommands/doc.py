@@ -14,7 +14,14 @@ from modelcheck.cli.options import (
     parse_output_path,
     spec_argument,
 )
-from modelcheck.cli.output import check_writable, emit, print_diagnostics, print_note, write_file
+from modelcheck.cli.output import (
+    check_writable,
+    emit,
+    make_folder,
+    print_diagnostics,
+    print_note,
+    write_file,
+)
 from modelcheck.cli.overwrite_guard import (
     GeneratedFileKind,
     check_generated,
@@ -31,6 +38,7 @@ if TYPE_CHECKING:
 
 _EPILOG = """\b
 Examples:
+  mc init specs/isis --from isis            copy the example spec
   mc doc specs/isis.py                      print the Markdown page
   mc doc specs/isis.py -o isis.md
   mc doc specs -o docs/protocols            one page per spec
@@ -75,7 +83,7 @@ def command(*, spec: str, parameters: RawParameters, path: Path | None) -> int:
 
 
 def _output_paths(spec: str, path: Path) -> dict[str, Path]:
-    """Map each spec's path to its output file.
+    """Map each spec's path to its output file, and create the output folder of a folder.
 
     Raises: `ConfigError` if a file is not writable (MC306) or is not a generated page (MC373).
     """
@@ -84,6 +92,7 @@ def _output_paths(spec: str, path: Path) -> dict[str, Path]:
     specs = [each.path for each in resolve_targets(spec)]
     files = {str(each): path for each in specs}
     if Path(spec).is_dir():
+        make_folder(path)
         files = {each: path / name for each, name in _unique_page_names(Path(spec), specs).items()}
     for each in files.values():
         check_safe_to_overwrite(each, [spec])

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
 _EPILOG = """\b
 Examples:
+  mc init specs/isis --from isis          copy the example spec
   mc dump specs/isis.py                   guards and parallel assignments
   mc dump specs/isis.py --stage typed     the typed IR
   mc dump specs/isis.py --stage layout    the bit layout of a state

@@ -10,7 +10,7 @@ from modelcheck.source.exit_codes import ExitCode
 
 _EPILOG = """\b
 Examples:
-  mc explain MC120        why a `while` loop is rejected, and how to fix it
+  mc explain MC120        why a `while` loop needs a bound, and how to fix it
 """
 
 

@@ -25,10 +25,11 @@ if TYPE_CHECKING:
 
 _EPILOG = """\b
 Examples:
+  mc init specs/isis --from isis                 copy the example spec
   mc export specs/isis.py                        print the module
   mc export specs/isis.py -o tla                 tla/Isis.tla and tla/Isis.cfg
   mc export specs/isis.py -o tla --variant all   also one module per variant
-  mc export specs/isis.py -o tla -p Receiver=3   with three receivers in Isis.cfg
+  mc export specs/isis.py -o tla -p Receiver=3   with three receivers
 
 To check it with TLC: java -cp tla2tools.jar tlc2.TLC -deadlock Isis
 """

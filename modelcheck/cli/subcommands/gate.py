@@ -34,6 +34,7 @@ if TYPE_CHECKING:
 
 _EPILOG = """\b
 Examples:
+  mc init specs/isis --from isis       copy the example spec
   mc gate                              every fast model of the specs in specs/
   mc gate specs --all                  include the slow models
   mc gate specs/isis.py                the models of one spec

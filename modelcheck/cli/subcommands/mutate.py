@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 
 _EPILOG = """\b
 Examples:
+  mc init specs/isis --from isis       copy the example spec
   mc mutate specs/isis.py              list the surviving mutants
   mc mutate specs/isis.py --floor 90   fail unless 90% are killed
   mc mutate specs --quiet              the score of each spec

@@ -83,14 +83,15 @@ def run_recheck(args: RecheckArgs, context: click.Context) -> int:
 
 _EPILOG = """\b
 Examples:
-  mc prove specs/two_phase_commit.py                  by induction, at the default size
-  mc prove specs/gossip.py --for-all Process          for every number of processes
-  mc prove specs/all_n/bracha.py --for-all N,T,F      for every N, T and F
-  mc prove specs/all_n/bracha.py --property agreement one claim
-  mc prove specs/bracha_broadcast.py --find           infer the lemmas it needs
-  mc prove specs/isis.py --k 5 --time 60              k-induction up to k=5, for a minute
-  mc prove SPEC --certificate proof.json              also write a proof certificate
-  mc prove --recheck proof.json                       verify a certificate
+  mc init specs/bracha --from all_n/bracha        copy the example spec
+  mc prove specs/bracha.py                        at the default size
+  mc prove specs/bracha.py --for-all N,T,F        for every N, T and F
+  mc prove specs/bracha.py --property agreement   one claim
+  mc prove specs/bracha.py --k 5 --time 60        k-induction up to k=5
+  mc prove specs/bracha.py --certificate p.json   also write a certificate
+  mc prove --recheck p.json                       verify the certificate
+  mc init specs/german --from german              a spec without lemmas
+  mc prove specs/german.py --find                 infer the lemmas it needs
 
 A claim is proved if it holds initially and every step preserves it, assuming the lemmas proved
 before it.  A claim can be true without being inductive: then the exit code is 20, and the report

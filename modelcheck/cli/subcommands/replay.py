@@ -24,14 +24,16 @@ if TYPE_CHECKING:
 
 _EPILOG = """\b
 Examples:
+  mc init specs/isis --from isis          copy the example spec
   mc check specs/isis.py::WithoutTieBreak --report json -o run.json
   mc replay specs/isis.py::WithoutTieBreak run.json
-  mc replay specs/isis.py run.json     does the fixed spec still allow it?
-  mc replay specs/isis.py --trace lecture.json --property overtaken
-  mc replay specs/isis.py tlc.out      a trace from TLC, or in ITF
-\b
-Exit codes: 0 every step is allowed, 12 a step is not allowed,
-20 undecided (a lasso with omitted fields).
+  mc replay specs/isis.py run.json        does the fixed spec still allow it?
+  mc replay specs/isis.py --trace run.json --property held_back_final
+  mc check specs/isis.py --property done --report itf -o done.itf.json
+  mc replay specs/isis.py done.itf.json   a trace in ITF, or from TLC
+
+Exit codes: 0 every step is allowed, 12 a step is not allowed, 20 undecided (a lasso with omitted
+fields).
 """
 
 

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
 _EPILOG = """\b
 Examples:
+  mc init specs/isis --from isis                   copy the example spec
   mc simulate specs/isis.py                        100 random traces
   mc simulate specs/isis.py --runs 5000 --seed 7   more traces, another seed
   mc simulate specs/isis.py -p Receiver=5          too large for `mc check`

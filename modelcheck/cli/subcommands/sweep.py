@@ -33,9 +33,10 @@ if TYPE_CHECKING:
 
 _EPILOG = """\b
 Examples:
-  mc sweep specs/isis.py -p Receiver=1..3
+  mc init specs/bracha --from all_n/bracha         copy the example spec
+  mc sweep specs/bracha.py -p N=3..7               one row of cells
   mc sweep specs/bracha.py -p N=3..7 -p F=0..2 -p T=F
-  mc sweep specs/bracha.py -p N=3..9 --memory 2G   larger cells: inconclusive
+  mc sweep specs/bracha.py -p N=3..9 --memory 2G   a memory limit per cell
 
 The first range gives the columns, the second the rows.  Limits apply to each cell.
 

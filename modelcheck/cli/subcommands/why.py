@@ -17,11 +17,12 @@ if TYPE_CHECKING:
 
 _EPILOG = """\b
 Examples:
+  mc init specs/isis --from isis           copy the example spec
   mc check specs/isis.py::WithoutTieBreak --report json -o run.json
   mc why run.json
-  mc why run.json --property pairwise_total_order
+  mc why run.json --property one_agreed_priority
   mc why specs/isis.py::WithoutTieBreak    run the check first
-\b
+
 Exit codes: 0 explained, 12 the spec no longer allows the trace, 20 limit reached.
 """
 
