@@ -25,7 +25,7 @@ COMMANDS = [
 ]
 """The examples of `mc completion` edit the shell's configuration."""
 
-CHEAP = {"init", "explain", "why", "doc"}
+CHEAP = {"init", "explain", "why"}
 
 VERDICTS = {0, 12, 20}
 """Some examples show a violation, and simulation and BMC are usually inconclusive."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import errno
 import os
 import re
+import shlex
 import subprocess
 import sys
 import zipfile
@@ -200,6 +201,14 @@ def test_an_unknown_protocol_gets_a_suggestion(protocol, hint, capsys) -> None:
     assert run(["init", "mine", "--from", protocol]) == 2
     assert f"the library has no protocol `{protocol}`; {hint}" in capsys.readouterr().err
     assert tree() == {}
+
+
+@pytest.mark.parametrize("path", ["isis.py", "specs/all_n/bracha.py"])
+def test_a_missing_spec_of_the_library_gets_the_command_that_creates_it(path, capsys) -> None:
+    assert run(["check", path]) == 2
+    (command,) = re.findall(r"`mc (init .*)`", capsys.readouterr().err)
+    assert run(shlex.split(command)) == 0
+    assert Path(path).read_text("utf-8") == (SPECS / path.removeprefix("specs/")).read_text("utf-8")
 
 
 @pytest.mark.parametrize(

@@ -153,10 +153,25 @@ def _suggest_path(path: Path) -> str:
     try:
         names = sorted(each.name for each in path.parent.iterdir() if each.suffix == ".py")
     except OSError:
-        return f"there is no folder `{path.parent}` either"
+        return _suggest_copy(path) or f"there is no folder `{path.parent}` either"
     return (
-        did_you_mean(path.name, names) or "check the path; it is relative to the working directory"
+        did_you_mean(path.name, names)
+        or _suggest_copy(path)
+        or "check the path; it is relative to the working directory"
     )
+
+
+def _suggest_copy(path: Path) -> str | None:
+    """Return a hint to create `path` if a protocol of the library has its file name."""
+    from shlex import quote
+
+    from modelcheck.starter.library import library_protocols
+
+    for name, spec in library_protocols().items():
+        if spec.name == path.name:
+            command = f"mc init {quote(str(path.with_suffix('')))} --from {name}"
+            return f"check the path, or copy the library's protocol with `{command}`"
+    return None
 
 
 def _describe_decode_error(error: Exception, data: bytes) -> str:
