@@ -29,7 +29,7 @@ def diagnostic_json(diagnostic: Diagnostic) -> dict[str, Json]:
     return {
         "code": diagnostic.code,
         "message": diagnostic.message,
-        "help": "\n".join([diagnostic.help, *diagnostic.example]),
+        "help": "\n".join([diagnostic.help, *diagnostic.help_lines]),
         "path": span.path or None,
         "line": span.line or None,
         "column": span.column or None,

@@ -51,7 +51,7 @@ class Diagnostic(_LazyDataclass):
         return escape_controls(f"{text} (add {imports})" if imports else text)
 
     @property
-    def example(self) -> tuple[str, ...]:
+    def help_lines(self) -> tuple[str, ...]:
         """Lines of code that follow the help."""
         return ()
 

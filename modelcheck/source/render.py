@@ -53,7 +53,7 @@ def _render_diagnostic(diagnostic: Diagnostic, source: SourceFile | None, width:
         rows.append(
             _wrap_with_prefix(diagnostic.help, prefix, width) if width else prefix + diagnostic.help
         )
-        rows += (" " * len(prefix) + escape_controls(line) for line in diagnostic.example)
+        rows += (" " * len(prefix) + escape_controls(line) for line in diagnostic.help_lines)
     return "\n".join(rows)
 
 

@@ -21,7 +21,7 @@ class NoHistory(Diagnostic):
     processes: str = "PROCESSES"
 
     @property
-    def example(self) -> tuple[str, ...]:
+    def help_lines(self) -> tuple[str, ...]:
         """The three lines."""
         lines = {
             f"self.history = BroadcastHistory({self.processes})": "in @init",
