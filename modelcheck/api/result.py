@@ -50,11 +50,22 @@ class Record:
 
 
 @dataclass(frozen=True)
+class Event:
+    """A call such as `deliver` on the history in the field `history`, during step number `step`."""
+
+    step: int
+    history: str
+    name: str
+    process: Value
+    arguments: tuple[Value, ...]
+
+
+@dataclass(frozen=True)
 class Step:
     """One step of a trace, and the resulting state.
 
     The first step has no `action` and holds the initial state.  A step that raises has an `error`,
-    and may have no state.
+    and may have no state.  `events` has its calls on the spec's histories.
     """
 
     action: str | None
@@ -62,6 +73,7 @@ class Step:
     choices: tuple[Value, ...]
     state: Map[str, Value] | None
     error: str | None = None
+    events: tuple[Event, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -87,6 +99,7 @@ class Claim:
 
     If it is violated, `run` is the counterexample, `binding` holds the claim's arguments, and
     `message` describes the exception, if there was one.  If it is inconclusive, `reason` says why.
+    For a violated guarantee of a history, `explanation` is a sentence about `events`.
     """
 
     name: str
@@ -96,6 +109,8 @@ class Claim:
     binding: Map[str, Value] = field(default=Map())
     run: Run | None = None
     message: str | None = None
+    explanation: str | None = None
+    events: tuple[Event, ...] = ()
 
 
 @dataclass(frozen=True)

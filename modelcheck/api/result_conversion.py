@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pickle
+from dataclasses import replace
 from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.api.errors import Finding
@@ -10,6 +11,7 @@ from modelcheck.api.result import (
     CheckResult,
     Claim,
     Cover,
+    Event,
     Figures,
     Record,
     Run,
@@ -28,6 +30,7 @@ if TYPE_CHECKING:
 
     from modelcheck.ir.values import Value as IRValue
     from modelcheck.report.results.outcome import Outcome
+    from modelcheck.semantics.events import Event as RecordedEvent
     from modelcheck.semantics.results.verdict import PropertyResult
     from modelcheck.semantics.trace import Binding, Trace
     from modelcheck.source.diagnostic import Diagnostic
@@ -85,10 +88,14 @@ def _convert_claim(outcome: Outcome, result: PropertyResult) -> Claim:
             return Claim(name, kind, "holds within" if within else "holds")
         case Inconclusive(reason):
             return Claim(name, kind, "inconclusive", reason.value)
-        case Violated(trace, binding, message, loop=loop):
+        case Violated(trace, binding, message, loop=loop, explanation=explanation):
             fields = [each.name for each in outcome.module_for_claim(name).fields]
             run = _convert_trace(trace, fields, None if loop is None else loop.start)
-            return Claim(name, kind, "violated", None, _convert_binding(binding), run, message)
+            claim = Claim(name, kind, "violated", None, _convert_binding(binding), run, message)
+            if explanation is None:
+                return claim
+            events = _convert_events(explanation.events)
+            return replace(claim, explanation=explanation.text, events=events)
         case _:
             assert_never(result.verdict)
 
@@ -111,10 +118,24 @@ def _convert_trace(trace: Trace, fields: Sequence[str], loop: int | None = None)
             if each.state is None
             else _convert_binding(tuple(zip(fields, each.state, strict=True))),
             error=each.error,
+            events=_convert_events(each.events or ()),
         )
         for each in trace.steps
     )
     return Run(tuple(steps), loop)
+
+
+def _convert_events(events: Iterable[RecordedEvent]) -> tuple[Event, ...]:
+    return tuple(
+        Event(
+            each.step,
+            each.history,
+            each.name,
+            to_public_value(each.process),
+            tuple(map(to_public_value, each.arguments)),
+        )
+        for each in events
+    )
 
 
 def _convert_binding(binding: Binding) -> Map[str, Value]:

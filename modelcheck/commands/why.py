@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from modelcheck.commands.common.errors import TraceNoLongerReproduces
+from modelcheck.commands.common.histories import explain_claim_result
 from modelcheck.commands.replay import (
     LoadedTrace,
     find_trace,
@@ -53,4 +55,6 @@ def explain_counterexample(loaded: LoadedTrace, limits: Limits) -> TraceAnalysis
         covers = loaded.spec.loaded.module.claims_of_kind(ClaimKind.COVER)
         verb = "reach" if any(each.name == loaded.name for each in covers) else "violate"
         raise ConfigError(TraceNoLongerReproduces(loaded.spec.spec, verb, loaded.name))
-    return analysis
+    numbers = (0, *(each.number for each in analysis.necessary_steps))
+    minimised = explain_claim_result(loaded.spec, analysis.minimised, numbers)
+    return replace(analysis, minimised=minimised)

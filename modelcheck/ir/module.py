@@ -117,6 +117,20 @@ class NamedConstant:
 
 
 @dataclass(frozen=True, slots=True)
+class History:
+    """The component at `path`, whose class is or extends the class `kind` of `guarantees`.
+
+    `fields` and `promises` have the fields and claims that it inherits from that class, each claim
+    with the place in the user's source that promises it.
+    """
+
+    path: str
+    kind: str
+    fields: frozenset[str]
+    promises: tuple[tuple[str, Span], ...]
+
+
+@dataclass(frozen=True, slots=True)
 class Module:
     """A model: a spec with values for its parameters.  See also `NormalModule`."""
 
@@ -144,6 +158,7 @@ class Module:
         default=True, kw_only=True, compare=False, repr=False, metadata=DIGEST_IF_SET
     )
     """False on the Python tier, where a module has declarations only: see `ir.opaque`."""
+    histories: tuple[History, ...] = field(default=(), kw_only=True, compare=False, repr=False)
 
     def claims_of_kind(self, kind: ClaimKind) -> tuple[Claim, ...]:
         """Return the claims of one kind, in source order."""
@@ -159,6 +174,14 @@ class Module:
         functions |= {each.name: each.function for each in self.fair}
         functions |= {each.name: each.function for each in self.refinements}
         return functions
+
+    def promises(self) -> dict[str, Span]:
+        """Return the claims and covers of the histories, with the places that promise them."""
+        return {name: span for each in self.histories for name, span in each.promises}
+
+    def claim_spans(self) -> dict[str, Span]:
+        """Return where reports locate each claim: at its promise, or else at its method."""
+        return {name: each.span for name, each in self.evaluated_claims().items()} | self.promises()
 
     def has_temporal_claims(self, names: AbstractSet[str] | None) -> bool:
         """Return whether any of the named claims (`None`: all) needs a liveness check."""

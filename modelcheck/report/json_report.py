@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
     from modelcheck.ir.module import Module, Typed
     from modelcheck.report.results.outcome import ExpectedViolations, Outcome
+    from modelcheck.semantics.events import Event
     from modelcheck.semantics.results.proof import AssumptionNecessity
     from modelcheck.semantics.results.vacuity import VacuousPass
     from modelcheck.semantics.results.verdict import (
@@ -159,7 +160,7 @@ def _property_json(claim_result: PropertyResult, module: Typed) -> dict[str, Jso
         "binding": {},
         "loop": None,
         "trace": None,
-    }
+    } | _promise_json(claim_result.name, module)
     match claim_result.verdict:
         case Holds(completeness, fair, needs, within):
             word = "holds within" if within else "holds"
@@ -182,6 +183,7 @@ def _property_json(claim_result: PropertyResult, module: Typed) -> dict[str, Jso
                 "trace": trace_json(trace, module),
             }
             details: dict[str, Json] = {} if message is None else {"message": message}
+            details |= explanation_json(claim_result)
             if loop is not None:
                 details |= {
                     "loop": loop.start,
@@ -200,6 +202,31 @@ def _property_json(claim_result: PropertyResult, module: Typed) -> dict[str, Jso
             return entry | counterexample | details | ({} if raiser is None else {"claim": raiser})
         case _:
             assert_never(claim_result.verdict)
+
+
+def _promise_json(name: str, module: Module) -> dict[str, Json]:
+    span = module.promises().get(name)
+    return {} if span is None else {"place": f"{span.path}:{span.line}"}
+
+
+def explanation_json(claim_result: PropertyResult) -> dict[str, Json]:
+    """Encode the explanation of a violated guarantee; the result is empty for other claims."""
+    verdict = claim_result.verdict
+    if not isinstance(verdict, Violated) or verdict.explanation is None:
+        return {}
+    events: list[Json] = [_event_json(each) for each in verdict.explanation.events]
+    return {"explanation": {"text": verdict.explanation.text, "events": events}}
+
+
+def _event_json(event: Event) -> Json:
+    return {
+        "step": event.step,
+        "index": event.index,
+        "history": event.history,
+        "name": event.name,
+        "process": encode(event.process),
+        "arguments": [encode(each) for each in event.arguments],
+    }
 
 
 def _fairness_witness_json(witness: FairnessWitness) -> Json:
@@ -295,6 +322,7 @@ def _cover_json(cover: CoverResult, module: Typed) -> Json:
         "depth": None if cover.witness is None else cover.witness.depth,
         "binding": _binding_json(cover.binding),
         "trace": None if cover.witness is None else trace_json(cover.witness, module),
+        **_promise_json(cover.name, module),
     }
 
 
@@ -319,6 +347,8 @@ def _step_json(number: int, step: Step, fields: list[str]) -> dict[str, Json]:
         "choices": [encode(choice) for choice in step.choices],
         "state": None if step.state is None else _state_json(step.state, fields),
     }
+    if step.events:
+        entry["events"] = [_event_json(each) for each in step.events]
     return entry if step.error is None else entry | {"error": step.error}
 
 

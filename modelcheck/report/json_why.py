@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from modelcheck.report.json_diagnostics import json_line
-from modelcheck.report.json_report import SCHEMA, _binding_json
+from modelcheck.report.json_report import SCHEMA, _binding_json, explanation_json
 from modelcheck.report.json_values import encode
 
 if TYPE_CHECKING:
@@ -41,7 +41,7 @@ def why_json(spec: str, analysis: TraceAnalysis, exit_code: int) -> str:
             for each in analysis.starved
         ],
     }
-    return json_line(report)
+    return json_line(report | explanation_json(analysis.minimised))
 
 
 def _point_of_no_return_json(point: PointOfNoReturn) -> Json:

@@ -29,7 +29,7 @@ def violation_title(claim_result: PropertyResult) -> str:
 
 def claim_location(outcome: Outcome, claim_result: PropertyResult) -> str:
     """Return `path:line` of the claim or of the action that failed; "" if there is none."""
-    spans = {name: each.span for name, each in outcome.module.evaluated_claims().items()}
+    spans = outcome.module.claim_spans()
     name = claim_result.name
     if isinstance(claim_result.verdict, Violated) and claim_result.kind is ClaimKind.EVALUATION:
         last = claim_result.verdict.trace.steps[-1].action

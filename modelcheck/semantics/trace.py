@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Final, TypeAlias
 
 from modelcheck.ir.values import Value
+from modelcheck.semantics.events import Event
 
 State: TypeAlias = tuple["Value", ...]
 """One value per field, in the module's field order."""
@@ -20,7 +21,8 @@ class Step:
     """A step and its post-state.  The first step of a trace is the initial state.
 
     `action` is `None` for an initial state.  If the step did not complete, `state` is `None` and
-    `error` says why.  An out-of-bounds state is kept along with its `error`.
+    `error` says why.  An out-of-bounds state is kept along with its `error`.  `events` has the
+    calls on the spec's histories, or `None` if they were not recorded.
     """
 
     action: str | None
@@ -28,6 +30,7 @@ class Step:
     choices: tuple[Value, ...]
     state: State | None
     error: str | None = None
+    events: tuple[Event, ...] | None = field(default=None, compare=False, repr=False)
 
 
 NO_INITIAL_STATE: Final = Step(None, (), (), None, "@init gives no initial state")

@@ -16,6 +16,7 @@ from modelcheck.commands.common.errors import (
 )
 from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.frontend.errors.loading import RepeatedParameter
+from modelcheck.frontend.histories import with_histories
 from modelcheck.frontend.loader.loader import LoadedFile, SpecClass, load_spec_file
 from modelcheck.frontend.loader.parameter_overrides import format_override, index_overrides
 from modelcheck.frontend.pipeline import LoadedSpec
@@ -170,7 +171,7 @@ def prepare_spec(
         overrides = tuple({**dict(overrides), **own}.items())
         file = load_spec_file(target.path, dict(overrides))
     try:
-        loaded = select_tier(file, spec.name)
+        loaded = with_histories(select_tier(file, spec.name))
     except SpecError as error:
         if not has_undefined_name(error):
             raise

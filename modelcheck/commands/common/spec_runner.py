@@ -15,6 +15,7 @@ from modelcheck.commands.common.errors import (
     UnknownProperty,
 )
 from modelcheck.commands.common.exit_status import InconclusiveError, spec_status
+from modelcheck.commands.common.histories import explain_result
 from modelcheck.commands.common.isolation import stream_isolated
 from modelcheck.commands.common.loader import (
     NoteCallback,
@@ -261,7 +262,7 @@ def compute_outcome(
     module = spec.loaded.module
     start = time.perf_counter()
     if regardless or all(each.holds for each in assumptions):
-        result = engine(spec)
+        result = explain_result(spec, engine(spec))
         result = replace(result, note=result.note or _abstract_assumptions_note(spec, result))
         if result.unused_ghosts:
             result = replace(

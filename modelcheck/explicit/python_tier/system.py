@@ -95,6 +95,11 @@ class GenericRuntime:
         pairs = zip(labels, objects, strict=True)
         return next((obj for label, obj in pairs if _are_same([label], [value])), objects[0])
 
+    def value(self, obj: PyObject) -> Value:
+        """Return an object as a trace shows it."""
+        heap = self.runner.instances.heap
+        return heap.value(heap.freeze(obj, 0))
+
 
 def _are_same(labels: Sequence[PyObject], values: Sequence[Value]) -> bool:
     """Compare with the values of a trace, telling `True` from `1`."""

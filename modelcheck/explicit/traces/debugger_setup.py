@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextvars import Context, copy_context
 from dataclasses import dataclass, replace
 from operator import attrgetter
@@ -47,13 +47,17 @@ def prepare_step(program: Program, trace: Trace, number: int) -> DebugCall | Rej
     replayed = replay_trace(spec_model(program), replace(trace, steps=trace.steps[: number + 1]))
     if isinstance(replayed, RejectedStep):
         return replayed
-    step = replayed.trace.steps[number]
-    module = program.module
-    function = module.init if step.action is None else module.action(step.action).function
-    before = replayed.trace.steps[number - 1].state if number else None
-    return _prepare_call(
-        program, function, step.arguments, before, _ReplayContext(step.choices, before)
-    )
+    return next(prepare_steps(program, replayed.trace, number))
+
+
+def prepare_steps(program: Program, trace: Trace, first: int = 0) -> Iterator[DebugCall]:
+    """Prepare to run each step of a replayed trace, from step `first`."""
+    module, instances = program.module, TransitionSystem(program).instances
+    for number, step in enumerate(trace.steps[first:], first):
+        function = module.init if step.action is None else module.action(step.action).function
+        before = trace.steps[number - 1].state if number else None
+        context = _ReplayContext(step.choices, before)
+        yield _prepare_call(program, function, step.arguments, before, context, instances)
 
 
 def prepare_claim(
@@ -87,8 +91,9 @@ def _prepare_call(
     binding: Binding,
     state: State | None,
     replay_context: _ReplayContext,
+    instances: InstanceFactory | None = None,
 ) -> DebugCall:
-    instances = TransitionSystem(program).instances
+    instances = instances or TransitionSystem(program).instances
     instance = (
         instances.blank_instance() if state is None else _thawed_instance(program, instances, state)
     )

@@ -111,8 +111,9 @@ def _case_statuses(outcome: Outcome) -> Iterator[tuple[str, _Status, str]]:
         return
     for each in outcome.result.properties:
         match each.verdict:
-            case Violated(trace):
-                yield each.name, "failure", f"violated after {trace.depth} steps"
+            case Violated(trace, explanation=explanation):
+                reason = "" if explanation is None else f": {explanation.text}"
+                yield each.name, "failure", f"violated after {trace.depth} steps{reason}"
             case Inconclusive(reason):
                 yield each.name, "error", f"inconclusive: {reason.value}"
             case _:

@@ -17,7 +17,7 @@ from modelcheck.report.docstring_summaries import (
 from modelcheck.report.explanations.vacuity import untested_message, vacuity_span
 from modelcheck.report.phrases import inconclusive_reason_text, steps_text, violation_title
 from modelcheck.report.python_tier import python_tier_note
-from modelcheck.report.traces.state_diff import diff_states
+from modelcheck.report.traces.events import event_lines, visible_changes
 from modelcheck.report.traces.step_table import format_step
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Violated
 
@@ -123,7 +123,7 @@ def _vacuity_problems(outcome: Outcome) -> Iterator[Problem]:
 def _violation_problems(outcome: Outcome) -> Iterator[Problem]:
     for each in outcome.result.properties:
         match each.verdict:
-            case Violated(trace, binding, message, loop=loop):
+            case Violated(trace, binding, message, loop=loop, explanation=explanation):
                 start = None if loop is None else loop.start
                 length = (
                     f"after {steps_text(trace.depth)}" if start is None else "by an infinite trace"
@@ -132,8 +132,9 @@ def _violation_problems(outcome: Outcome) -> Iterator[Problem]:
                     f"{name} = {format_value(value)}" for name, value in binding
                 )
                 parts = [f"`{violation_title(each)}` is violated {length}"]
-                parts += [f"with {binding_text}"] if binding_text else []
+                parts += [f"with {binding_text}"] if binding_text and not explanation else []
                 claimed = message or claim_description(outcome, each)
+                claimed = claimed if explanation is None else explanation.text
                 yield Problem(
                     outcome.spec,
                     each.kind.value,
@@ -154,16 +155,16 @@ def _unreached_cover_problems(outcome: Outcome) -> Iterator[Problem]:
         if each.witness is None and outcome.result.is_exhaustive_within_constraints:
             description = claim_docstring(module, each.name)
             message = f"`{each.name}` is not reached, so the claims may be vacuous: {description}"
-            span = module.evaluated_claims()[each.name].span
+            span = module.claim_spans()[each.name]
             yield Problem(outcome.spec, "cover", each.name, message.rstrip(": "), span)
 
 
 def _violation_span(outcome: Outcome, claim_result: PropertyResult) -> Span:
     """Return the span of the claim, of the action that raised, or else of the spec."""
     module = outcome.module
-    claim = module.evaluated_claims().get(claim_result.name)
-    if claim is not None:
-        return claim.span
+    span = module.claim_spans().get(claim_result.name)
+    if span is not None:
+        return span
     if claim_result.kind is ClaimKind.EVALUATION and isinstance(claim_result.verdict, Violated):
         last = claim_result.verdict.trace.steps[-1].action
         return module.init.span if last is None else module.action(last).function.span
@@ -171,13 +172,12 @@ def _violation_span(outcome: Outcome, claim_result: PropertyResult) -> Span:
 
 
 def _flow_steps(module: Typed, trace: Trace, loop: int | None) -> tuple[FlowStep, ...]:
-    names = [each.name for each in module.fields]
-    flow = [FlowStep(module.init.span, "start")]
+    initial = "; ".join(event_lines(module, trace.steps[0]))
+    flow = [FlowStep(module.init.span, f"start: {initial}" if initial else "start")]
     for number, step in enumerate(trace.steps[1:], start=1):
-        before = trace.steps[number - 1].state
         changes = [] if step.error is None else [f"error: {step.error}"]
-        if before is not None and step.state is not None:
-            changes += map(str, diff_states(names, before, step.state))
+        changes += event_lines(module, step)
+        changes += map(str, visible_changes(module, trace.steps[number - 1], step))
         text = f"{number}. {format_step(module, step)}: {'; '.join(changes) or 'nothing changes'}"
         flow.append(FlowStep(_action_span(module, step.action), text))
     if loop is not None:

@@ -99,13 +99,15 @@ def vacuity_json(
 
 def vacuity_span(untested: VacuousPass, module: Module) -> Span:
     """Return the span of the responsible clause, premise or action, or else of the claim."""
+    if untested.name in module.promises():
+        return module.promises()[untested.name]
     if isinstance(untested.cause, UnreachedClause) and untested.cause.clause.span.line:
         return untested.cause.clause.span
     if isinstance(untested.cause, UnsatisfiedPremise) and untested.cause.condition.span.line:
         return untested.cause.condition.span
     if isinstance(untested.cause, MaskedDeadlock):
         return module.action(untested.cause.actions[0]).function.span
-    return module.evaluated_claims()[untested.name].span
+    return module.claim_spans()[untested.name]
 
 
 def _vacuity_message(untested: VacuousPass, sources: Mapping[str, SourceFile]) -> str:

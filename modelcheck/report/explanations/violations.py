@@ -63,6 +63,8 @@ def explain_violation(
     """Return lines that explain a violation, wrapped to `width` where possible."""
     if not isinstance(claim_result.verdict, Violated):
         return []
+    if claim_result.verdict.explanation is not None:
+        return wrap_explanation(claim_result.verdict.explanation.text, width)
     trace, binding = claim_result.verdict.trace, claim_result.verdict.binding
     match claim_result.kind:
         case ClaimKind.INVARIANT | ClaimKind.STEP_INVARIANT:
@@ -101,6 +103,13 @@ def explain_violation(
             return []  # These have no counterexamples.
         case _:
             assert_never(claim_result.kind)
+
+
+def wrap_explanation(text: str, width: int) -> list[str]:
+    """Wrap the sentence about a guarantee, keeping each `(step 1)` on one line."""
+    unbreakable = "(step\N{NO-BREAK SPACE}"
+    lines = _wrap_words(text.replace("(step ", unbreakable), width)
+    return [each.replace(unbreakable, "(step ") for each in lines]
 
 
 def explain_violation_unwrapped(

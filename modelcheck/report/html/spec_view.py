@@ -22,7 +22,7 @@ from modelcheck.report.html.claim_timeline import claim_timelines
 from modelcheck.report.html.cti_view import cti_views
 from modelcheck.report.html.trace_view import TraceContext, build_trace_view
 from modelcheck.report.html.view_model import SpecView, TraceResultView, VerdictView
-from modelcheck.report.html.violation_headline import violation_headline
+from modelcheck.report.html.violation_headline import Headline, violation_headline
 from modelcheck.report.phrases import (
     claim_location,
     debug_command_lines,
@@ -69,7 +69,8 @@ def build_spec_view(outcome: Outcome, text: str) -> SpecView:
             outcome,
             each,
             verdict,
-            is_repeated_trace=not result.proofs and (verdict.trace, verdict.loop) == last,
+            is_repeated_trace=not (result.proofs or verdict.explanation)
+            and (verdict.trace, verdict.loop) == last,
         )
         for last, (each, verdict) in zip(traces, violated, strict=False)
     )
@@ -159,7 +160,7 @@ def _constraint_exit_views(outcome: Outcome) -> Iterator[TraceResultView]:
             claim_timelines(module, sources, trace, None),
             (),
         )
-        span = module.evaluated_claims()[each.name].span
+        span = module.claim_spans()[each.name]
         yield TraceResultView(
             is_violation=False,
             name=f"the cut ({each.name})",
@@ -207,7 +208,14 @@ def _violation_view(
     timelines = claim_timelines(module, outcome.sources, trace, claim_result)
     values = next((each.held for each in timelines if each.name == claim_result.name), None)
     violating_steps = [number for number, held in enumerate(values or ()) if held is False]
-    headline = violation_headline(module, claim_result, violated)
+    explanation = violated.explanation
+    if explanation is None:
+        headline = violation_headline(module, claim_result, violated)
+        because = tuple(explain_violation_unwrapped(module, outcome.sources, claim_result))
+        blocked = tuple(explain_blocked_processes(module, outcome.sources, claim_result, violated))
+    else:  # These would describe the history's fields.
+        headline, because, blocked = Headline("", frozenset()), (), ()
+        timelines = tuple(each for each in timelines if not each.is_condition)
     context = TraceContext(
         _claim_functions(outcome, claim_result.name),
         violated.binding,
@@ -217,6 +225,7 @@ def _violation_view(
         headline.fields,
         None if loop is None else loop.start,
         violated.point_of_no_return,
+        () if explanation is None else explanation.events,
     )
     notes = [] if loop is None else [*fairness_lines(module, loop, trace)]
     if loop is not None and (loop.missing or loop.is_unfixable_by_fairness):
@@ -232,8 +241,8 @@ def _violation_view(
         place=claim_location(outcome, claim_result),
         length=length if proof is None else steps_text(trace.depth),
         model=model_text(outcome) if proof is None else format_parameter_values(proof.values),
-        because=tuple(explain_violation_unwrapped(module, outcome.sources, claim_result)),
-        blocked=tuple(explain_blocked_processes(module, outcome.sources, claim_result, violated)),
+        because=because,
+        blocked=blocked,
         notes=tuple(notes),
         debug_command=tuple(debug_command_lines(outcome, claim_result.name, trace.depth))
         if proof is None
@@ -241,7 +250,12 @@ def _violation_view(
         trace=None
         if is_repeated_trace
         else build_trace_view(module, outcome.sources, trace, context),
+        explanation="" if explanation is None else _as_sentence(explanation.text),
     )
+
+
+def _as_sentence(text: str) -> str:
+    return f"P{text[1:]}." if text.startswith("process ") else f"{text}."
 
 
 def _loop_steps(start: int, trace: Trace) -> range:
@@ -258,12 +272,13 @@ def _cover_view(outcome: Outcome, cover: CoverResult, trace: Trace) -> TraceResu
     )
     binding_text = ", ".join(f"{name} = {format_value(value)}" for name, value in cover.binding)
     function = outcome.module.evaluated_claims()[cover.name]
+    span = outcome.module.claim_spans()[cover.name]
     return TraceResultView(
         is_violation=False,
         name=cover.name,
         sentence=docstring_summary(function) or cover.name,
         headline="",
-        place=f"{function.span.path}:{function.span.line}",
+        place=f"{span.path}:{span.line}",
         length=trace_length_text(outcome, trace),
         model=model_text(outcome),
         because=(),
@@ -275,7 +290,9 @@ def _cover_view(outcome: Outcome, cover: CoverResult, trace: Trace) -> TraceResu
 
 
 def _claim_functions(outcome: Outcome, name: str) -> tuple[Function, ...]:
-    """Return the functions that define the claim `name`."""
+    """Return the functions that define the claim `name`, unless it is a history's."""
+    if name in outcome.module.promises():
+        return ()
     for each in outcome.module.temporal:
         if each.name == name and outcome.module.has_bodies:
             return each.bodies

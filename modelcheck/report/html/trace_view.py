@@ -16,11 +16,17 @@ from modelcheck.report.html.source_snippets import SnippetTable
 from modelcheck.report.html.state_table import CellPath, cell_paths, cell_values
 from modelcheck.report.html.view_model import Cell, ClaimTimeline, StepView, TraceView
 from modelcheck.report.processes.actors import infer_actors
-from modelcheck.report.processes.lanes import build_lanes, fault_fields, trace_participants
+from modelcheck.report.processes.lanes import (
+    build_lanes,
+    fault_fields,
+    process_lane,
+    trace_participants,
+)
 from modelcheck.report.processes.line_coverage import executed_lines
 from modelcheck.report.processes.messages import infer_messages
 from modelcheck.report.processes.observed_types import with_observed_types
 from modelcheck.report.traces.choice_labels import ChoiceLabeler, choice_lines
+from modelcheck.report.traces.events import event_text, hidden_fields
 from modelcheck.report.traces.step_table import format_step
 
 if TYPE_CHECKING:
@@ -29,6 +35,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Typed
     from modelcheck.ir.stmt import Function
     from modelcheck.ir.values import Atom
+    from modelcheck.semantics.events import Event
     from modelcheck.semantics.trace import Binding, Trace
     from modelcheck.source.span import SourceFile
 
@@ -37,7 +44,8 @@ if TYPE_CHECKING:
 class TraceContext:
     """The claim that a trace is shown for: its `functions`, `binding` and `violating_steps`.
 
-    `fields` are the fields that the headline mentions; `lost` is as in `Violated`.
+    `fields` are the fields that the headline mentions, and `events` the events; `lost` is as in
+    `Violated`.
     """
 
     functions: tuple[Function, ...]
@@ -47,6 +55,7 @@ class TraceContext:
     fields: frozenset[str] = frozenset()
     loop: int | None = None
     lost: int | None = None
+    events: tuple[Event, ...] = ()
 
 
 def build_trace_view(
@@ -64,6 +73,10 @@ def build_trace_view(
         else (x for each in context.functions for x in mentioned_fields(each, module, sources))
     )
     paths = () if first is None else cell_paths(module, first, read)
+    hidden = hidden_fields(module, trace.steps[0]) - read
+    paths = tuple(each for each in paths if each.place.field not in hidden)
+    claims = module.evaluated_claims()
+    bundled = {claims[name].span.path for name in module.promises() if name in claims}
     snippets, actors = SnippetTable(sources), infer_actors(module, trace)
     participants = trace_participants(module, trace, actors)
     messages = infer_messages(module, trace, actors, participants)
@@ -82,6 +95,11 @@ def build_trace_view(
         lane = participants.index(actor) if actor is not None else len(participants)
         changes = list(_describe_cell_changes(paths, old_cells, new_cells, actor))
         chosen = () if before is None else labeler.label_choices(before, step)
+        events = {
+            each: event_text(module, each, names_process=process_lane(each.process) != actor)
+            for each in step.events or ()
+        }
+        cited = [text for each, text in events.items() if each in context.events]
         step_views.append(
             StepView(
                 lane=None if step.action is None else lane,
@@ -92,8 +110,9 @@ def build_trace_view(
                     if name != by or actor is None
                 ),
                 description=first_paragraph(function.doc),
-                key_changes=tuple(text for field, text in changes if field in key_fields),
+                key_changes=(*cited, *(text for field, text in changes if field in key_fields)),
                 other_changes=(
+                    *(text for each, text in events.items() if each not in context.events),
                     *choice_lines(each for each in chosen if each.is_whole),
                     *(text for field, text in changes if field not in key_fields),
                 ),
@@ -101,10 +120,11 @@ def build_trace_view(
                 executed=tuple(
                     (snippets.intern(each.function), each.lines)
                     for each in executed_lines(module, before, step)
-                    if each.function.span.path in sources
+                    if each.function.span.path in sources.keys() - bundled
                 ),
                 error=step.error,
                 is_fault=action is not None and action.fault,
+                is_cited=bool(cited),
             )
         )
         before, old_cells = state, new_cells

@@ -44,7 +44,8 @@ class StepView:
 
     `lane` is the actor's, and `arguments` has the other arguments. `executed` has line numbers by
     snippet index. Of the changes to fields that the claim reads, `key_changes` has those that the
-    headline mentions, and `other_changes` the rest.
+    headline mentions, and `other_changes` the rest. Both start with events; `is_cited` says that
+    the headline mentions one.
     """
 
     lane: int | None
@@ -57,6 +58,7 @@ class StepView:
     executed: tuple[tuple[int, tuple[int, ...]], ...]
     error: str | None = None
     is_fault: bool = False
+    is_cited: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,6 +114,8 @@ class TraceResultView:
     notes: tuple[str, ...]
     debug_command: tuple[str, ...]
     trace: TraceView | None
+    explanation: str = ""
+    """For a guarantee, a sentence about the events, in place of `headline` and `because`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,7 +8,7 @@ from modelcheck.ir.expr import Compare, Constant, Relation, SetLiteral
 from modelcheck.ir.traversal import Node, children
 from modelcheck.ir.types import SortType
 from modelcheck.ir.values import Atom, Record
-from modelcheck.report.processes.lanes import NO_SORT, fault_fields
+from modelcheck.report.processes.lanes import NO_SORT, fault_fields, process_lane
 from modelcheck.report.processes.read_sets import step_read_set
 from modelcheck.report.processes.state_flattening import StateItem, collection_items, scalar_entries
 
@@ -23,7 +23,8 @@ def infer_actors(module: Module, trace: Trace) -> tuple[Atom | None, ...]:
     """Return the process that takes each step, or `None` for a step without one.
 
     If no parameter names the actor, it is the only sort element that the body mentions, or else the
-    receiver of a message among the arguments. An actor declared by name is an element of `NO_SORT`.
+    receiver of a message among the arguments, or else the process of its events. An actor declared
+    by name is an element of `NO_SORT`.
     """
     actors: list[Atom | None] = []
     senders: dict[StateItem, Atom | None] = {}
@@ -40,10 +41,18 @@ def infer_actors(module: Module, trace: Trace) -> tuple[Atom | None, ...]:
             actor = _message_receiver(
                 module, step, {each: senders[each] for each in previous_items}
             )
+        if actor is None and step.action is not None:
+            actor = _event_process(step)
         actors.append(actor)
         senders |= dict.fromkeys(added, actor)
         before, previous_items = step.state, items
     return tuple(actors)
+
+
+def _event_process(step: Step) -> Atom | None:
+    """Return the process of the step's events, if they all have the same one."""
+    processes = {process_lane(each.process) for each in step.events or ()}
+    return processes.pop() if len(processes) == 1 else None
 
 
 def _declared_actor(module: Module, step: Step) -> Atom | None:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.types import SetType, SortType
 from modelcheck.ir.values import Atom, Value
+from modelcheck.semantics.events import process_name
 from modelcheck.semantics.interpreter.domains import enumerate_type
 
 if TYPE_CHECKING:
@@ -40,14 +41,21 @@ def trace_participants(
     module: Module, trace: Trace, actors: Sequence[Atom | None]
 ) -> tuple[Atom, ...]:
     """Return all elements of the sorts that act or can be faulty, then the sortless processes."""
+    recorded = {process_lane(each.process) for step in trace.steps for each in step.events or ()}
+    actors = [*sorted(recorded, key=lambda each: (len(each.name), each.name)), *actors]
     names = {each.type_name for each in actors if each is not None}
     names |= {sort.name for _, _, sort in fault_fields(module)}
     sorts = [each.type for each in module.named if isinstance(each.type, SortType)]
     elements = [each for sort in sorts if sort.name in names for each in enumerate_type(sort)]
-    others = [each for each in actors if each is not None and each.type_name == NO_SORT]
+    others = [each for each in actors if each is not None and each not in elements]
     others += [each for step in trace.steps if (each := external_sender(module, step)) is not None]
     atoms = [each for each in elements if isinstance(each, Atom)]
     return (*atoms, *dict.fromkeys(others))
+
+
+def process_lane(process: Value) -> Atom:
+    """Return the participant for the process of an event, which need not be a sort element."""
+    return process if isinstance(process, Atom) else Atom(NO_SORT, process_name(process), 0)
 
 
 def external_sender(module: Module, step: Step) -> Atom | None:

@@ -142,8 +142,8 @@ def unused_parameters_text(outcome: Outcome) -> str | None:
 def _add_verdicts(rows: LabeledRows, outcome: Outcome, options: RenderOptions) -> None:
     """Add a row for each claim that is not violated and for each cover."""
     locations = {
-        name: f"{escape_controls(each.span.path)}:{each.span.line}"
-        for name, each in outcome.module.evaluated_claims().items()
+        name: f"{escape_controls(span.path)}:{span.line}"
+        for name, span in outcome.module.claim_spans().items()
     }
     entries: list[tuple[str, str, str, Style]] = []
     undecided: dict[Reason, list[str]] = {}

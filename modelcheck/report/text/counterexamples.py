@@ -109,7 +109,7 @@ def _cover_sections(outcome: Outcome, options: RenderOptions) -> Iterator[_Trace
     for each in outcome.result.covers:
         if each.witness is None or each.name not in options.selected:
             continue
-        span = outcome.module.evaluated_claims()[each.name].span
+        span = outcome.module.claim_spans()[each.name]
         head = LabeledRows(options)
         head.headline("reached", each.name, f"{escape_controls(span.path)}:{span.line}", Style.GOOD)
         head.add_wrapped("", claim_docstring(outcome.module, each.name))

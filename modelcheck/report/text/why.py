@@ -16,6 +16,7 @@ from modelcheck.report.terminal.layout import LabeledRows
 from modelcheck.report.terminal.style import Style
 from modelcheck.report.terminal.table import table_lines
 from modelcheck.report.text.replay import format_step_count
+from modelcheck.report.traces.events import event_lines
 from modelcheck.report.traces.step_table import format_step
 from modelcheck.semantics.interpreter.environment import EvaluationError
 from modelcheck.semantics.results.verdict import Violated
@@ -75,8 +76,8 @@ def why_text(
 
 
 def _claim_location(module: Typed, name: str) -> str:
-    function = module.evaluated_claims().get(name)
-    return "" if function is None else f"{escape_controls(function.span.path)}:{function.span.line}"
+    span = module.claim_spans().get(name)
+    return "" if span is None else f"{escape_controls(span.path)}:{span.line}"
 
 
 def _operand_diff_lines(
@@ -86,7 +87,7 @@ def _operand_diff_lines(
     claim = next((each for each in module.claims if each.name == analysis.minimised.name), None)
     if claim is None or not isinstance(verdict, Violated) or claim.kind is ClaimKind.COVER:
         return
-    if not module.has_bodies:
+    if not module.has_bodies or verdict.explanation is not None:
         return
     *before, last = (each.state for each in verdict.trace.steps)
     old = before[-1] if before and claim.over_steps else None
@@ -140,8 +141,10 @@ def _required_steps_table(module: Typed, analysis: TraceAnalysis, options: Rende
             otherwise if each.first_disabled is None else f"step {each.first_disabled} is disabled"
         )
         width = options.width - len("step    step 1000 is disabled")
-        what = "\n".join(wrap(format_step(module, step), width, subsequent_indent="  "))
-        rows.append((str(each.number), what, missed))
+        lines = wrap(format_step(module, step), width, subsequent_indent="  ")
+        for event in event_lines(module, step):
+            lines += wrap(event, width, initial_indent="  ", subsequent_indent="    ")
+        rows.append((str(each.number), "\n".join(lines), missed))
     return "\n".join(table_lines(rows, ("right", "left", "left")))
 
 

@@ -10,6 +10,8 @@ from modelcheck.report.processes.actors import infer_actors
 from modelcheck.report.processes.lanes import build_lanes, trace_participants
 from modelcheck.report.processes.messages import infer_messages
 from modelcheck.report.trace_formats.trace_selection import step_text
+from modelcheck.report.traces.events import event_text
+from modelcheck.semantics.events import process_name
 from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:
@@ -39,6 +41,14 @@ def render_mermaid(selected: SelectedTrace) -> str:
             rows += [_message_arrow(each) for each in messages if each.taken == number]
             lane = len(participants) if actor is None else participants.index(actor)
             rows.append(f"Note over p{lane}: {_escape(step_text(number, step))}")
+        for event in step.events or ():
+            own = names.index(name) if (name := process_name(event.process)) in names else None
+            text = event_text(module, event, names_process=own is None)
+            rows.append(
+                _note_over_all_lanes(names, text)
+                if own is None
+                else f"Note over p{own}: {_escape(text)}"
+            )
         for lane, column in enumerate(columns):
             marks = [word for word, since in column.marks if since == number]
             rows += [f"Note over p{lane}: {_escape(word)}" for word in marks]

@@ -53,13 +53,14 @@ def select_trace(outcome: Outcome) -> SelectedTrace | None:
     result = outcome.result
     for each in result.properties:
         if isinstance(each.verdict, Violated):
-            loop = each.verdict.loop
+            loop, explanation = each.verdict.loop, each.verdict.explanation
+            sentence = claim_description(outcome, each) if explanation is None else explanation.text
             return SelectedTrace(
                 spec=outcome.spec,
                 module=outcome.module_for_claim(each.name),
                 trace=each.verdict.trace,
                 name=violation_title(each),
-                sentence=escape_controls(claim_description(outcome, each)),
+                sentence=escape_controls(sentence),
                 binding=each.verdict.binding,
                 is_violation=True,
                 loop=None if loop is None else loop.start,

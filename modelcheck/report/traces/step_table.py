@@ -23,10 +23,11 @@ from modelcheck.report.traces.elision import (
     elide_steps,
     elision_text,
 )
-from modelcheck.report.traces.state_diff import StateChange, diff_states
+from modelcheck.report.traces.events import event_lines, hidden_fields, visible_changes
+from modelcheck.report.traces.state_diff import StateChange
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Sequence
 
     from modelcheck.ir.module import Module, Typed
     from modelcheck.report.terminal.layout import RenderOptions
@@ -101,20 +102,15 @@ def step_table(
 
 def _elided_rows(module: Module, trace: Trace, loop: int | None) -> list[TraceRow]:
     """Return the rows of a long trace; a lasso's stem and loop are elided separately."""
-    names = [field.name for field in module.fields]
-    summaries = [
-        _step_summary(module, names, before, step) for before, step in pairwise(trace.steps)
-    ]
+    summaries = [_step_summary(module, before, step) for before, step in pairwise(trace.steps)]
     summaries.insert(0, "")
     end = trace.depth if loop is None else loop
     return [0, *elide_steps(summaries, 1, end), *elide_steps(summaries, end + 1, trace.depth)]
 
 
-def _step_summary(module: Module, names: Sequence[str], before: Step, step: Step) -> str:
+def _step_summary(module: Module, before: Step, step: Step) -> str:
     """Return the step's action, choices and changes on one line, to detect repeats."""
-    changes: Iterable[StateChange] = ()
-    if before.state is not None and step.state is not None:
-        changes = diff_states(names, before.state, step.state)
+    changes = (*event_lines(module, step), *visible_changes(module, before, step))
     parts = (*map(format_value, step.choices), *map(str, changes), str(step.error))
     return f"{format_step(module, step)}: {'; '.join(parts)}"
 
@@ -189,9 +185,11 @@ def _changes_cell(
     if not lines:
         chosen = labeler.label_choices(None if before is None else before.state, step)
         lines = [_wrap_hanging(each, width) for each in choice_lines(chosen)]
+    events = [_wrap_hanging(each, width) for each in event_lines(module, step)]
+    lines += events
     if before is not None and before.state is not None and step.state is not None:
-        changes = diff_states([field.name for field in module.fields], before.state, step.state)
-        lines += [change_text(each, width) for each in changes] or ["nothing"]
+        changes = [change_text(each, width) for each in visible_changes(module, before, step)]
+        lines += changes if changes or events else ["nothing"]
     if step.error is not None:
         error = _wrap_hanging(f"error: {step.error}", width)
         lines += [paint(line, Style.BAD) for line in error.splitlines()]
@@ -207,7 +205,7 @@ def _initial_state_fields(module: Typed, step: Step, width: int) -> list[str]:
     return [
         change_text(StateChange(each.name, (format_value(value),)), width)
         for each, value in fields
-        if each.name in chosen
+        if each.name in chosen and each.name not in hidden_fields(module, step)
     ]
 
 

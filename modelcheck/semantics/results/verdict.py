@@ -11,6 +11,7 @@ from modelcheck.source.diagnostic import InternalError
 if TYPE_CHECKING:
     from modelcheck.ir.claims import ClaimKind
     from modelcheck.ir.temporal import FairKind
+    from modelcheck.semantics.events import GuaranteeViolation
     from modelcheck.semantics.results.certificate import Certificate
     from modelcheck.semantics.results.growth import Growth
     from modelcheck.semantics.results.proof import ClaimProof, InferredLemma
@@ -176,7 +177,7 @@ class Violated:
     `raising_claim` names the claim that raised it, unless a step did.  For a refinement,
     `unmatched` describes the last step.  For a liveness claim, `loop` closes the lasso; a bad
     prefix has none.  On request, `point_of_no_return` is the first step after which the violation
-    is unavoidable.
+    is unavoidable.  For a guarantee of a history, `explanation` names the offending events.
     """
 
     trace: Trace
@@ -186,6 +187,7 @@ class Violated:
     unmatched: RefinementViolation | None = None
     loop: LassoLoop | None = None
     point_of_no_return: int | None = None
+    explanation: GuaranteeViolation | None = None
 
 
 @dataclass(frozen=True, slots=True)

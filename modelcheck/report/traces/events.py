@@ -1,0 +1,53 @@
+"""Show a step's events in place of the changes to the fields of the histories."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from modelcheck.ir.values import format_value
+from modelcheck.report.traces.state_diff import StateChange, diff_states
+from modelcheck.semantics.events import format_operation, process_name
+
+if TYPE_CHECKING:
+    from modelcheck.ir.module import Module
+    from modelcheck.semantics.events import Event
+    from modelcheck.semantics.trace import Step
+
+
+def hidden_fields(module: Module, step: Step) -> frozenset[str]:
+    """Return the fields that the events replace: none, unless the step's were recorded."""
+    histories = () if step.events is None else module.histories
+    return frozenset(name for each in histories for name in each.fields)
+
+
+def visible_changes(module: Module, before: Step, step: Step) -> tuple[StateChange, ...]:
+    """Return the changes of a step, except those that its events replace."""
+    if before.state is None or step.state is None:
+        return ()
+    hidden = hidden_fields(module, step)
+    rows = zip(module.fields, before.state, step.state, strict=True)
+    shown = [(field.name, old, new) for field, old, new in rows if field.name not in hidden]
+    return diff_states(*zip(*shown, strict=True)) if shown else ()
+
+
+def event_text(module: Module, event: Event, *, names_process: bool) -> str:
+    """Return `Process1 delivers Message1`, after the history's path if there are several."""
+    match event.name, event.arguments:
+        case "call", _:
+            text = f"calls {format_operation(event)}"
+        case "respond", (result,):
+            text = "returns" if result is None else f"returns {format_value(result)}"
+        case _:
+            text = f"{event.name}s {', '.join(map(format_value, event.arguments))}"
+    text = f"{process_name(event.process)} {text}" if names_process else text
+    return f"{event.history}: {text}" if len(module.histories) > 1 else text
+
+
+def event_lines(module: Module, step: Step) -> list[str]:
+    """Return a line for each event of a step, which names the process unless it is the actor."""
+    action = None if step.action is None or not step.events else module.action(step.action)
+    actor = None if action is None or action.actor else action.acting_value(step.arguments)
+    return [
+        event_text(module, each, names_process=actor is None or each.process != actor)
+        for each in step.events or ()
+    ]

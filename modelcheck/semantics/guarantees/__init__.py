@@ -1,0 +1,1 @@
+"""Explanations of violated guarantees, as pure functions of a history's events."""
