@@ -16,6 +16,7 @@ from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringE
 from modelcheck.frontend.lowering.core.dict_shapes import DictShapes, find_dict_shapes
 from modelcheck.frontend.lowering.core.inference import Inference
 from modelcheck.frontend.lowering.declarations.decorated_methods import PyDomain
+from modelcheck.frontend.lowering.declarations.library_diagnostics import at_users_lines
 from modelcheck.frontend.lowering.declarations.parameter_usage import analyse_parameter_usage
 from modelcheck.frontend.lowering.declarations.refinement_mapping import (
     lower_refinement_mapping,
@@ -93,11 +94,16 @@ def lower(
     """
     errors: list[SpecError] = []
     shapes: DictShapes | None = find_dict_shapes(loaded)
+    compiles_undeclared = True
     while shapes is not None:
-        inference = Inference(shapes=shapes)
+        inference = Inference(shapes=shapes, compiles_undeclared_components=compiles_undeclared)
         try:
             return _lower_to_fixpoint(loaded, name, inference, field_types, is_refined=is_refined)
         except SpecError as error:
+            is_rejected = any(each.rejects for each in error.diagnostics)
+            if is_rejected and compiles_undeclared and inference.has_undeclared_components:
+                compiles_undeclared = False  # the Python tier has fewer rules for components
+                continue
             errors.append(_as_notes(error) if shapes.classes else error)
         shapes = shapes.next_attempt(inference.record_fields)
     if not any(each.rejects for each in errors[0].diagnostics):
@@ -153,7 +159,7 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
     check_inferred_fields(context, spec.span)
     uncalled = find_unused_methods(members, context)
     if context.diagnostics or init is None:
-        raise SpecError(*context.diagnostics, *uncalled)
+        raise SpecError(*at_users_lines(context.diagnostics, context), *uncalled)
     usage = analyse_parameter_usage(loaded, spec.cls)
     parameters = [(each.name, each.value) for each in (*loaded.parameters, *usage.imported)]
     module = Typed(
@@ -178,7 +184,7 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
     )
     module, violations = _check(module, context)
     if violations or uncalled:
-        raise SpecError(*violations, *uncalled)
+        raise SpecError(*at_users_lines(violations, context), *uncalled)
     pool = string_pool([module])
     context.inference.observe_pool(pool)
     module = resolve_strings(module, pool)

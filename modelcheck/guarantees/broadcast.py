@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
-from typing import Generic, Literal, TypeAlias, TypeVar
+from typing import Final, Generic, Literal, TypeAlias, TypeVar
 
 from modelcheck.guarantees.history import History, never_fails
 from modelcheck.lang import (
@@ -34,25 +34,47 @@ BroadcastGuarantee: TypeAlias = Literal[
     "total_order",
 ]
 
+_NEEDED_BY: Final[dict[str, tuple[BroadcastGuarantee, ...]]] = {
+    "sent": ("validity", "fifo_order", "causal_order"),
+    "delivered": (
+        "no_duplication",
+        "validity",
+        "agreement",
+        "uniform_agreement",
+        "fifo_order",
+        "causal_order",
+    ),
+    "log": ("pairwise_total_order", "total_order"),
+    "sent_before": ("fifo_order",),
+    "causes": ("causal_order",),
+    "created_at": ("no_creation",),
+    "duplicated_at": ("no_duplication",),
+    "fifo_violated_at": ("fifo_order",),
+    "causality_violated_at": ("causal_order",),
+}
+_STANDS_IN_FOR: Final = {"messages": "sent", "has_delivery": "delivered"}
+
 
 class BroadcastHistory(History, Generic[P, M]):
     """Records `broadcast` and `deliver` events, and claims the guarantees in `promises`.
 
-    Messages must be immutable and distinct. A field stays empty unless a promise needs it.
+    Messages must be immutable and distinct. A field exists only if a promise needs it.
     """
 
     processes: Elements[P]
     is_correct: Callable[[P], bool]
 
     sent: Ghost[dict[P, set[M]]]
-    has_delivery: Ghost[bool]
+    messages: Ghost[set[M]]
+    """What was broadcast, if the senders do not matter."""
     delivered: Ghost[dict[P, set[M]]]
+    has_delivery: Ghost[bool]
     log: Ghost[dict[P, list[M]]]
     """The deliveries in order, with at most two of one message so that it stays finite."""
     sent_before: Ghost[dict[M, frozenset[M]]]
     """What the sender of each message had broadcast before it."""
-    delivered_before: Ghost[dict[M, frozenset[M]]]
-    """What the sender of each message had delivered before it."""
+    causes: Ghost[dict[M, frozenset[M]]]
+    """What the sender of each message had broadcast or delivered before it."""
     # An order is checked at each event, since one step may deliver several messages.
     created_at: Ghost[set[P]]
     duplicated_at: Ghost[set[P]]
@@ -69,73 +91,98 @@ class BroadcastHistory(History, Generic[P, M]):
         self.processes = processes
         self.promises = promises
         self.is_correct = is_correct
-        self.sent = {p: set() for p in processes}
-        self.has_delivery = False
-        self.delivered = {p: set() for p in processes}
-        self.log = {p: [] for p in processes}
-        self.sent_before = {}
-        self.delivered_before = {}
-        self.created_at = set()
-        self.duplicated_at = set()
-        self.fifo_violated_at = set()
-        self.causality_violated_at = set()
+        if self.has_field("sent"):
+            self.sent = {p: set() for p in processes}
+        else:
+            self.messages = set()
+        if self.has_field("delivered"):
+            self.delivered = {p: set() for p in processes}
+        else:
+            self.has_delivery = False
+        if self.has_field("log"):
+            self.log = {p: [] for p in processes}
+        if self.has_claim("no_creation"):
+            self.created_at = set()
+        if self.has_claim("no_duplication"):
+            self.duplicated_at = set()
+        if self.has_claim("fifo_order"):
+            self.sent_before = {}
+            self.fifo_violated_at = set()
+        if self.has_claim("causal_order"):
+            self.causes = {}
+            self.causality_violated_at = set()
 
     def has_claim(self, name: str) -> bool:
         """Claim the promised guarantees, and cover the events without which they are vacuous."""
         if name == "some_broadcast":
-            return self.is_promised("validity") or self._orders_by_sender()
+            return self.has_field("sent")
         return name == "some_delivery" or self.is_promised(name)
+
+    def has_field(self, name: str) -> bool:
+        """Store only what the promised guarantees need."""
+        if name in _STANDS_IN_FOR:
+            return not self.has_field(_STANDS_IN_FOR[name])
+        return name not in _NEEDED_BY or any(map(self.has_claim, _NEEDED_BY[name]))
 
     def broadcast(self, process: P, message: M) -> None:
         """Record that `process` broadcasts `message`, which nobody has broadcast before."""
+        if process not in self.processes:
+            fail("the sender is not one of the history's processes")
         if self._was_broadcast(message):
             fail("this message was already broadcast: give each message its own identity")
-        if self._orders_by_sender():
+        if self.has_claim("fifo_order"):
             self.sent_before[message] = frozenset(self.sent[process])
-        if self.is_promised("causal_order"):
-            self.delivered_before[message] = frozenset(self.delivered[process])
-        self.sent[process].add(message)
+        if self.has_claim("causal_order"):
+            self.causes[message] = frozenset(self.sent[process] | self.delivered[process])
+        if self.has_claim("fifo_order") or self.has_claim("causal_order"):
+            for other in self.processes:
+                if message in self.delivered[other]:  # before it was broadcast
+                    self._check_order(other, message)
+        if self.has_field("sent"):
+            self.sent[process].add(message)
+        else:
+            self.messages.add(message)
 
     def deliver(self, process: P, message: M) -> None:
         """Record that `process` delivers `message` to its application."""
-        self.has_delivery = True
-        if self.is_promised("no_creation") and not self._was_broadcast(message):
+        if process not in self.processes:
+            fail("the receiver is not one of the history's processes")
+        if self.has_claim("no_creation") and not self._was_broadcast(message):
             self.created_at.add(process)
-        if self.is_promised("no_duplication") and message in self.delivered[process]:
+        if self.has_claim("no_duplication") and message in self.delivered[process]:
             self.duplicated_at.add(process)
-        if message in self.sent_before and not self.sent_before[message] <= self.delivered[process]:
-            if self.is_promised("fifo_order"):
-                self.fifo_violated_at.add(process)
-            if self.is_promised("causal_order"):
-                self.causality_violated_at.add(process)
-        # Direct causes suffice: the process was checked in the same way when it delivered those.
+        if self.has_field("delivered"):
+            self.delivered[process].add(message)
+        else:
+            self.has_delivery = True
+        if self.has_claim("total_order"):
+            if self.log[process].count(message) <= 1:
+                self.log[process].append(message)
+        elif self.has_field("log") and message not in self.log[process]:
+            self.log[process].append(message)
+        if self.has_claim("fifo_order") or self.has_claim("causal_order"):
+            self._check_order(process, message)
+
+    def _check_order(self, process: P, message: M) -> None:
+        """Note whether `process`, which has delivered `message`, lacks one of its predecessors."""
         if (
-            message in self.delivered_before
-            and not self.delivered_before[message] <= self.delivered[process]
+            self.has_claim("fifo_order")
+            and message in self.sent_before
+            and not self.sent_before[message] <= self.delivered[process]
+        ):
+            self.fifo_violated_at.add(process)
+        # Direct causes suffice: the process was checked in the same way for each of them.
+        if (
+            self.has_claim("causal_order")
+            and message in self.causes
+            and not self.causes[message] <= self.delivered[process]
         ):
             self.causality_violated_at.add(process)
-        if self._needs_delivered():
-            self.delivered[process].add(message)
-        if self._needs_log() and self.log[process].count(message) <= 1:
-            self.log[process].append(message)
 
     def _was_broadcast(self, message: M) -> bool:
-        return any(message in self.sent[p] for p in self.processes)
-
-    def _orders_by_sender(self) -> bool:
-        return self.is_promised("fifo_order") or self.is_promised("causal_order")
-
-    def _needs_log(self) -> bool:
-        return self.is_promised("pairwise_total_order") or self.is_promised("total_order")
-
-    def _needs_delivered(self) -> bool:
-        return (
-            self.is_promised("no_duplication")
-            or self.is_promised("validity")
-            or self.is_promised("agreement")
-            or self.is_promised("uniform_agreement")
-            or self._orders_by_sender()
-        )
+        if self.has_field("sent"):
+            return any(message in self.sent[p] for p in self.processes)
+        return message in self.messages
 
     @invariant
     def no_creation(self, process: P) -> bool:
@@ -213,6 +260,8 @@ class BroadcastHistory(History, Generic[P, M]):
     @cover
     def some_delivery(self) -> bool:
         """Some process delivers a message."""
+        if self.has_field("delivered"):
+            return any(len(self.delivered[p]) > 0 for p in self.processes)
         return self.has_delivery
 
     # No promise names these covers: they tell `mc classify` which guarantees hold trivially.

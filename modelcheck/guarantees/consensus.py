@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
-from typing import Generic, Literal, TypeAlias, TypeVar
+from typing import Final, Generic, Literal, TypeAlias, TypeVar
 
 from modelcheck.guarantees.history import History, never_fails
 from modelcheck.lang import (
@@ -13,6 +13,7 @@ from modelcheck.lang import (
     always,
     cover,
     eventually,
+    fail,
     implies,
     invariant,
     temporal,
@@ -25,11 +26,19 @@ ConsensusGuarantee: TypeAlias = Literal[
     "validity", "integrity", "agreement", "uniform_agreement", "termination"
 ]
 
+_NEEDED_BY: Final[dict[str, tuple[ConsensusGuarantee, ...]]] = {
+    "proposed": ("validity",),
+    "deciders": ("integrity", "termination"),
+    "decided": ("agreement", "uniform_agreement"),
+    "unproposed_at": ("validity",),
+    "repeated_at": ("integrity",),
+}
+
 
 class ConsensusHistory(History, Generic[P, V]):
     """Records `propose` and `decide` events, and claims the guarantees in `promises`.
 
-    Values must be immutable. A field stays empty unless a promise needs it.
+    Values must be immutable. A field exists only if a promise needs it.
     """
 
     processes: Elements[P]
@@ -52,32 +61,48 @@ class ConsensusHistory(History, Generic[P, V]):
         self.processes = processes
         self.promises = promises
         self.is_correct = is_correct
-        self.proposed = set()
-        self.has_decision = False
-        self.deciders = set()
-        self.decided = {p: set() for p in processes}
-        self.unproposed_at = set()
-        self.repeated_at = set()
+        if self.has_claim("validity"):
+            self.proposed = set()
+            self.unproposed_at = set()
+        if self.has_field("deciders"):
+            self.deciders = set()
+        else:
+            self.has_decision = False
+        if self.has_field("decided"):
+            self.decided = {p: set() for p in processes}
+        if self.has_claim("integrity"):
+            self.repeated_at = set()
 
     def has_claim(self, name: str) -> bool:
         """Claim the promised guarantees, and cover a decision, without which they are vacuous."""
         return name == "some_decision" or self.is_promised(name)
 
-    def propose(self, process: P, value: V) -> None:  # reports name the proposer
+    def has_field(self, name: str) -> bool:
+        """Store only what the promised guarantees need."""
+        if name == "has_decision":
+            return not self.has_field("deciders")
+        return name not in _NEEDED_BY or any(map(self.has_claim, _NEEDED_BY[name]))
+
+    def propose(self, process: P, value: V) -> None:
         """Record that `process` proposes `value`."""
-        if self.is_promised("validity"):
+        if process not in self.processes:
+            fail("the proposer is not one of the history's processes")
+        if self.has_claim("validity"):
             self.proposed.add(value)
 
     def decide(self, process: P, value: V) -> None:
         """Record that `process` decides `value`."""
-        self.has_decision = True
-        if self.is_promised("validity") and value not in self.proposed:
+        if process not in self.processes:
+            fail("the process that decides is not one of the history's processes")
+        if self.has_claim("validity") and value not in self.proposed:
             self.unproposed_at.add(process)
-        if self.is_promised("integrity") and process in self.deciders:
+        if self.has_claim("integrity") and process in self.deciders:
             self.repeated_at.add(process)
-        if self.is_promised("integrity") or self.is_promised("termination"):
+        if self.has_field("deciders"):
             self.deciders.add(process)
-        if self.is_promised("agreement") or self.is_promised("uniform_agreement"):
+        else:
+            self.has_decision = True
+        if self.has_field("decided"):
             self.decided[process].add(value)
 
     def _agree(self, process: P, other: P) -> bool:
@@ -117,6 +142,8 @@ class ConsensusHistory(History, Generic[P, V]):
     @cover
     def some_decision(self) -> bool:
         """Some process decides."""
+        if self.has_field("deciders"):
+            return len(self.deciders) > 0
         return self.has_decision
 
     # No promise names this cover: it tells `mc classify` which guarantees hold trivially.

@@ -6,13 +6,15 @@ are state.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import Protocol, Self, TypeVar
+from typing import Protocol, Self, TypeAlias, TypeVar
 
 from modelcheck.lang.defaults import assign_defaults
 
 _E_co = TypeVar("_E_co", covariant=True)
+
+Handler: TypeAlias = str | Callable[..., object]
 
 
 class Component:
@@ -34,6 +36,14 @@ class Component:
         """Return whether the claim or cover `name` is checked; by default, all are.
 
         An override may read constant constructor arguments, but no fields.
+        """
+        return True
+
+    def has_field(self, name: str) -> bool:  # for overriding
+        """Return whether the field `name` is part of the state; by default, all are.
+
+        An override may read what `has_claim` may.  Use such a field only under an `if` that starts
+        with `self.has_field("name")` or `self.has_claim("name")`.
         """
         return True
 
@@ -59,11 +69,11 @@ class Wiring:
     """The data needed to rebuild a component around a state without calling `__init__`.
 
     `path` is its attribute path from the spec, such as `order.links`. `handlers` maps each callback
-    argument to the method's path from the component's owner, such as `links.send`. `things` holds
-    the other arguments.
+    argument to the method's path from the component's owner, such as `links.send`, or to a function
+    that takes the owner first. `things` holds the other arguments.
     """
 
     path: str
     cls: type[Component]
-    handlers: Mapping[str, str] = field(default_factory=dict[str, str])
+    handlers: Mapping[str, Handler] = field(default_factory=dict[str, Handler])
     things: Mapping[str, object] = field(default_factory=dict[str, object])

@@ -75,6 +75,10 @@ class ObjectDescription:
     fields: Mapping[str, TypeHint]
     hidden: tuple[str, ...]
     components: Mapping[str, ObjectDescription]
+    selections: Mapping[tuple[str, str], bool]
+    """The results of a component's `has_claim` and `has_field`, as predicted from the source."""
+    elements: Mapping[str, tuple[object, ...]]
+    """The members of its `Elements` arguments, as predicted from the source."""
 
 
 @dataclass(frozen=True, eq=False)

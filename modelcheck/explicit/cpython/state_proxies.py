@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from operator import attrgetter
+from types import MethodType
 
 from modelcheck.explicit.cpython.codec import Codec
 from modelcheck.explicit.cpython.value_conversion import (
@@ -141,7 +142,11 @@ def _component_builder(
         component.modelcheck_state = owner.modelcheck_state
         component.__dict__.update(wiring.things)
         for attribute, handler in wiring.handlers.items():
-            component.__dict__[attribute] = attrgetter(handler)(owner)
+            component.__dict__[attribute] = (
+                attrgetter(handler)(owner)
+                if isinstance(handler, str)
+                else MethodType(handler, owner)
+            )
         owner.__dict__[name] = component
         return component
 

@@ -32,6 +32,7 @@ from modelcheck.explicit.python_tier.aliasing import (
     find_pattern,
 )
 from modelcheck.explicit.python_tier.bounds import BoundsChecker, has_bounds
+from modelcheck.explicit.python_tier.component_arguments import check_arguments
 from modelcheck.explicit.python_tier.globals_snapshot import GlobalsSnapshot
 from modelcheck.explicit.python_tier.heap import ABSENT, Heap, Node
 from modelcheck.explicit.python_tier.unfreezable import Unfreezable, freeze_or_refuse
@@ -324,6 +325,8 @@ class GenericInstances(InstanceFactory):
                 if slot is not None:
                     node = nodes[slot.index] = freeze(value, slot.mask)
                     self.writes.append((slot.index, node))
+                    if slot.is_hidden and node != obj.modelcheck_state[slot.index]:
+                        check_arguments(layout.description, obj)
                 else:
                     self._freeze_object(_component(layout, name), value, nodes)
             return
@@ -331,6 +334,7 @@ class GenericInstances(InstanceFactory):
         if class_of(obj) not in (layout.eager, cls):
             problem = f"`self.{path}` is a `{class_of(obj).__name__}`, not a `{cls.__name__}`"
             raise Unfreezable(problem, "create each component once, with one class")
+        check_arguments(layout.description, obj)
         for name in attributes_of(obj).keys() - slots.keys() - {"__orig_class__"}:
             _component(layout, name)
         for name, slot in slots.items():

@@ -50,6 +50,7 @@ from modelcheck.frontend.lowering.statements.collection_updates import (
     lower_slice_update,
 )
 from modelcheck.frontend.lowering.statements.conditional_aliases import split_conditional_alias
+from modelcheck.frontend.lowering.statements.constant_conditions import fold_condition
 from modelcheck.frontend.lowering.statements.control_flow import lower_if
 from modelcheck.frontend.lowering.statements.loop_exits import lower_for_statement
 from modelcheck.frontend.lowering.statements.messages import (
@@ -114,6 +115,12 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
             continue
         statements += lowered
         is_reachable = falls_through
+        if (
+            not is_reachable
+            and isinstance(node, ast.If)
+            and fold_condition(node.test, scope) is not node.test
+        ):
+            break  # with other constructor arguments, the rest is reachable
     return tuple(statements), is_reachable
 
 
@@ -153,7 +160,10 @@ def _lower_without_hoisting(node: ast.stmt, scope: Scope) -> Block:
         case ast.Expr(value=value):
             return _lower_expression_statement(value, scope)
         case ast.If():
-            return lower_if(node, scope)
+            test = fold_condition(node.test, scope)
+            if isinstance(test, bool):
+                return lower_block(node.body if test else node.orelse, scope)
+            return lower_if(ast.copy_location(ast.If(test, node.body, node.orelse), node), scope)
         case ast.For():
             return lower_for_statement(node, scope)
         case ast.While():

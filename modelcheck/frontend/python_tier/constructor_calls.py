@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import inspect
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from enum import Enum
 from typing import get_args, get_origin
 
 from modelcheck.frontend.loader.execution import UserModule
@@ -19,6 +20,7 @@ from modelcheck.frontend.syntax.component_arguments import (
     evaluate_argument,
 )
 from modelcheck.lang import Elements
+from modelcheck.lang.sorts import Sort
 from modelcheck.runtime.description import TypeHint
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import Diagnostic
@@ -40,11 +42,13 @@ def constant_arguments(
     field: str,
     owners: Sequence[tuple[ast.ClassDef, UserModule]],
     known: Mapping[str, object],
+    attributes: object,
     report: Callable[[Diagnostic], None],
 ) -> dict[str, object]:
     """Return the constant arguments with which `self.field` is constructed, and the defaults.
 
-    `owners` are the classes of `self`, bases first, and `known` its own constant arguments. The
+    `owners` are the classes of `self`, bases first, `known` its own constant arguments, and
+    `attributes` has its class constants.  This is a prediction, which the engine verifies.  The
     result is empty unless the last class that constructs the field does so in one statement.
     """
     component, calls = factory.cls, _last_constructor_calls(field, owners)
@@ -63,7 +67,7 @@ def constant_arguments(
         return {}
     values = {n: p.default for n, p in signature.parameters.items() if p.default is not p.empty}
     values.update(factory.keywords)
-    known = known if method.name == "__init__" else {}
+    known = {**(known if method.name == "__init__" else {}), method.args.args[0].arg: attributes}
     for name, node in nodes.items():
         if isinstance(node, ast.expr):
             value = values[name] = evaluate_argument(node, method, module.namespace, known)
@@ -72,7 +76,7 @@ def constant_arguments(
                 report(error)
             if value is NOT_CONSTANT:
                 del values[name]
-            elif error := check_options(component, name, annotation, value, span):
+            elif error := check_options(component, name, annotation, value, node, module.source):
                 report(error)
     return values
 
@@ -80,13 +84,29 @@ def constant_arguments(
 def element_hints(
     component: type[PyObject], constants: Mapping[str, object]
 ) -> dict[object, TypeHint]:
-    """Bind the `T` of each `Elements[T]` argument that is a collection to exactly its members."""
+    """Bind the `T` of each `Elements[T]` argument that is a constant to exactly its members."""
     hints: dict[object, TypeHint] = {}
     for name, value in constants.items():
         annotation = _annotation(component, name)
-        if get_origin(annotation) is Elements and (elements := as_elements(value)) is not None:
+        if get_origin(annotation) is not Elements:
+            continue
+        if (elements := as_elements(value)) is not None:
             hints[get_args(annotation)[0]] = TypeHint(literals=elements)
+        elif isinstance(value, type) and issubclass(value, Sort | Enum):
+            hints[get_args(annotation)[0]] = TypeHint(value)
     return hints
+
+
+def element_arguments(
+    component: type[PyObject], constants: Mapping[str, object]
+) -> dict[str, tuple[object, ...]]:
+    """Return the members of each `Elements` argument that is a constant collection."""
+    return {
+        name: elements
+        for name, value in constants.items()
+        if get_origin(_annotation(component, name)) is Elements
+        and (elements := as_elements(value)) is not None
+    }
 
 
 def _annotation(component: type[PyObject], parameter: str) -> object:

@@ -29,6 +29,7 @@ from modelcheck.frontend.lowering.resolution.type_analysis import is_ghost
 from modelcheck.frontend.python_tier.constructor_calls import (
     constant_arguments,
     constructed_by_argument,
+    element_arguments,
     element_hints,
 )
 from modelcheck.frontend.python_tier.type_hints import HintAnalyser, Variables
@@ -37,7 +38,8 @@ from modelcheck.frontend.syntax.component_arguments import (
     MAX_NESTING,
     Factory,
     as_factory,
-    has_claim,
+    class_constants,
+    is_selected,
 )
 from modelcheck.frontend.syntax.generic_bases import inherited_variables
 from modelcheck.frontend.syntax.guards.leading_guards import MethodSite
@@ -143,6 +145,17 @@ class MemberCollector:
             if path
             else ()
         )
+        selections: dict[tuple[str, str], bool] = {}
+
+        def ask_component(selector: str, name: str) -> bool:
+            if not path or getattr(cls, selector) is getattr(Component, selector):
+                return True
+            answer = is_selected(cls, constants, selector, name, span)
+            if not isinstance(answer, bool):
+                self._report(answer)
+            selections[selector, name] = answer is True
+            return answer is True
+
         fields: dict[str, TypeHint] = {}
         nested: dict[str, tuple[Factory, object, Span]] = {}
         for name, (owner, declared, where) in attributes.items():
@@ -152,11 +165,21 @@ class MemberCollector:
             if component is not None:
                 nested[name] = component, declared, where
                 continue
+            if not ask_component("has_field", name):
+                continue
             hint = self.hints.analyse(declared, owner.module.namespace, variables)
             fields[name] = TypeHint() if declared is None else hint
             self.fields.append(Field(_join(path, name), OPAQUE, is_ghost(declared), span=where))
         methods = self._collect_methods(cls, path, classes, variables)
-        self.methods += (each for each in methods if self._is_selected(each, constants, span))
+        self.methods += (
+            each
+            for each in methods
+            if each.mark.role not in CLAIM_ROLES or ask_component("has_claim", each.name)
+        )
+        unchanged = (n for each in classes for n in vars(each.cls) if n not in attributes)
+        own = class_constants(
+            cls, (n for n in unchanged if not hasattr(inspect.getattr_static(cls, n), "__get__"))
+        )
         components: dict[str, ObjectDescription] = {}
         for name, (component, declared, where) in nested.items():
             if enclosing.count(component.cls) == MAX_NESTING:
@@ -165,7 +188,7 @@ class MemberCollector:
                 self._report(UnsupportedComponent(problem, hint, span=where))
             else:
                 inner = _join(path, name)
-                known = constant_arguments(component, name, sites, constants, self._report)
+                known = constant_arguments(component, name, sites, constants, own, self._report)
                 components[name] = self.collect(
                     component.cls,
                     inner,
@@ -175,16 +198,15 @@ class MemberCollector:
                     known,
                     (*enclosing, component.cls),
                 )
-        return ObjectDescription(path, cls, fields, tuple(hidden), components)
-
-    def _is_selected(self, method: Method, constants: Mapping[str, object], span: Span) -> bool:
-        """Return whether a method is anything but a claim that its component switches off."""
-        if not method.path or method.mark.role not in CLAIM_ROLES:
-            return True
-        answer = has_claim(method.site.cls, constants, method.name, span)
-        if not isinstance(answer, bool):
-            self._report(answer)
-        return answer is True
+        return ObjectDescription(
+            path,
+            cls,
+            fields,
+            tuple(hidden),
+            components,
+            selections,
+            element_arguments(cls, constants),
+        )
 
     def _report(self, diagnostic: Diagnostic) -> None:
         self.diagnostics.append(diagnostic)

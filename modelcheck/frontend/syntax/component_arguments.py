@@ -7,9 +7,10 @@ from __future__ import annotations
 
 import ast
 import builtins
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from copy import deepcopy
 from functools import partial
+from types import SimpleNamespace
 from typing import Final, Literal, NamedTuple, cast, get_args, get_origin
 
 from modelcheck.frontend.errors.components import InvalidComponentArgument, UnsupportedComponent
@@ -17,7 +18,7 @@ from modelcheck.frontend.syntax.guards.leading_guards import names_in
 from modelcheck.lang import Component
 from modelcheck.lang.marks import Role
 from modelcheck.source.diagnostic import Diagnostic
-from modelcheck.source.span import Span
+from modelcheck.source.span import SourceFile, Span
 from modelcheck.source.spelling import did_you_mean
 
 NOT_CONSTANT: Final = object()
@@ -86,9 +87,16 @@ def evaluate_argument(
         return NOT_CONSTANT
     code = compile(ast.Expression(deepcopy(node)), str(namespace.get("__file__")), "eval")
     try:
-        return eval(code, scope)  # noqa: S307  # the user's own expression
+        value = eval(code, scope)  # noqa: S307  # the user's own expression
     except Exception:  # noqa: BLE001  # running `@init` reports it
         return NOT_CONSTANT
+    has_lambda = any(isinstance(each, ast.Lambda) for each in ast.walk(node))
+    return NOT_CONSTANT if has_lambda and callable(value) else value
+
+
+def class_constants(cls: type, names: Iterable[str]) -> SimpleNamespace:
+    """Return a stand-in for `self` in an argument, which has only these attributes of `cls`."""
+    return SimpleNamespace(**{name: getattr(cls, name) for name in names})
 
 
 def _assigned_names(node: ast.AST) -> set[str]:
@@ -105,9 +113,10 @@ def as_elements(value: object) -> tuple[object, ...] | None:
 
 
 def check_options(
-    cls: type, name: str, annotation: object, value: object, span: Span
+    cls: type, name: str, annotation: object, value: object, node: ast.expr, source: SourceFile
 ) -> Diagnostic | None:
     """Check an argument that is annotated as a `Literal`, or as a collection of one."""
+    span = source.span(node)
     is_collection = get_origin(annotation) is not Literal
     literal = next(iter(get_args(annotation)), None) if is_collection else annotation
     origin = get_origin(annotation)
@@ -127,22 +136,29 @@ def check_options(
             listed = f"the options are {', '.join(f'`{option}`' for option in names)}"
             hint = " ".join(filter(None, (did_you_mean(str(each), names), listed)))
             problem = f"has no option `{each}`"
+            literals = (
+                x for x in ast.walk(node) if isinstance(x, ast.Constant) and x.value == each
+            )
+            span = source.span(next(literals, node))
             return InvalidComponentArgument(name, cls.__name__, problem, hint, span=span)
     return None
 
 
-def has_claim(
-    cls: type[Component], arguments: Mapping[str, object], name: str, span: Span
+def is_selected(
+    cls: type[Component], arguments: Mapping[str, object], selector: str, name: str, span: Span
 ) -> bool | Diagnostic:
-    """Return whether a component with these constant arguments has a claim, or why that is open."""
+    """Call `has_claim` or `has_field` of a component that has only these constant arguments.
+
+    Return a diagnostic if that does not decide it.
+    """
     component = object.__new__(cls)
     vars(component).update(arguments)
     try:
-        return bool(component.has_claim(name))
+        return bool(getattr(component, selector)(name))
     except AttributeError as error:
         problem = f"`{cls.__name__}` selects its claims by `{error.name}`, which is not a constant"
         hint = "pass a literal or a module-level constant for it to the constructor"
     except Exception as error:  # noqa: BLE001  # user code can raise anything
-        problem = f"`{cls.__name__}.has_claim` raises {type(error).__name__}: {error}"
-        hint = "make it return `True` or `False` for the name of every claim"
+        problem = f"`{cls.__name__}.{selector}` raises {type(error).__name__}: {error}"
+        hint = "make it return `True` or `False` for every name"
     return UnsupportedComponent(problem, hint, span=span)

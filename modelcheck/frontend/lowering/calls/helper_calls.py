@@ -35,11 +35,13 @@ from modelcheck.frontend.lowering.resolution.component_instantiation import (
     CONSTRUCTOR,
     find_constructor,
 )
+from modelcheck.frontend.lowering.resolution.component_types import observe_argument
 from modelcheck.frontend.lowering.resolution.constants import to_ir_constant
 from modelcheck.frontend.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.frontend.lowering.resolution.open_annotations import is_open
 from modelcheck.frontend.lowering.resolution.record_classes import find_member
 from modelcheck.frontend.lowering.resolution.source_lookup import (
+    GENERATED_DEFINITION,
     annotation_spans,
     check_positional_parameters,
     find_definition,
@@ -117,6 +119,8 @@ def _resolve_method(
         return Helper(argument, None, scope.instance)
     if isinstance(argument, Callback):
         instance, name = argument.instance, argument.name
+        if GENERATED_DEFINITION in vars(argument.function):
+            return Helper(argument.function, instance.cls, instance, reads_pre_state=old)
     owner = _defining_class(name, instance.cls.__mro__)
     return owner and _member_helper(name, owner, node, instance, old, scope)
 
@@ -369,6 +373,7 @@ def _lower_arguments(
     for parameter in names:
         argument = _lower_argument_or_default(helper, parameter, argument_nodes, scope, node)
         annotation = hints[parameter]
+        observe_argument(helper.instance, annotation, argument.type, scope.context, span)
         unify(annotation, argument.type, type_arguments)
         type_arguments |= helper.instance.type_arguments
         if is_open(annotation):

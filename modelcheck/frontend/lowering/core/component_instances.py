@@ -7,19 +7,21 @@ A component's state is part of the spec's: `self.net` in the component `links` i
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 
 from modelcheck.ir.types import Type
 from modelcheck.lang.components import Wiring
+from modelcheck.source.span import Span
 
 
 @dataclass(frozen=True, eq=False)
 class Callback:
-    """A bound method passed to a component's constructor."""
+    """A bound method, or a lambda lifted to one, that is passed to a component's constructor."""
 
     instance: Instance
     name: str
+    function: Callable[..., object]
 
 
 @dataclass(eq=False)
@@ -31,6 +33,10 @@ class Instance:
     """How the component is instantiated; `None` for the spec."""
     type_arguments: dict[object, Type] = field(default_factory=dict[object, Type])
     """Type arguments of a generic component."""
+    inferred_variables: dict[object, str] = field(default_factory=dict[object, str])
+    """The type variables that are inferred, each with its key in `Inference.fields`."""
+    omitted_fields: set[str] = field(default_factory=set[str])
+    """The fields that a component's `has_field` switches off."""
     fields: dict[str, Type] = field(default_factory=dict[str, Type])
     """The instance's own fields, by unqualified name."""
     inferred_fields: set[str] = field(default_factory=set[str])
@@ -50,8 +56,10 @@ class Instance:
     constant_files: dict[str, str] = field(default_factory=dict[str, str])
     """The file that defines each of those names."""
     components: dict[str, Instance] = field(default_factory=dict[str, "Instance"])
-    assignment: ast.Assign | None = None
+    assignment: ast.stmt | None = None
     """The statement that instantiates the component."""
+    site: Span | None = None
+    """The constructor's name in that statement."""
     declaring_class: type | None = None
     """The class that contains that statement."""
 

@@ -65,6 +65,9 @@ class Inference:
     folded: dict[str, Span] = field(default_factory=dict[str, Span])
     """The constants whose values were used at compile time, each with such a place."""
     shapes: DictShapes = field(default_factory=DictShapes)
+    compiles_undeclared_components: bool = True
+    """Whether a component without an annotation is compiled; one that selects claims always is."""
+    has_undeclared_components: bool = False
     unsettled: Diagnostic | None = None
     """Set if this round changed a fact: the error to report if the rounds run out."""
     rounds: int = 0

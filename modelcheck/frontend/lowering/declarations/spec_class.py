@@ -114,7 +114,7 @@ def lower_temporal_claims(
 
 def _is_users(method: Method) -> bool:
     """Return whether a helper is the user's, and can run in a step or a claim."""
-    is_selector = method.name == "has_claim" and method.instance.wiring is not None
+    is_selector = method.name in {"has_claim", "has_field"} and method.instance.wiring is not None
     return not is_selector and not is_component_module(method.owner.__module__)
 
 

@@ -171,6 +171,8 @@ def unknown_field_diagnostic(node: ast.Attribute, instance: Instance, scope: Sco
     cls, text = instance.cls, ast.unparse(node)
     if callable(getattr(cls, node.attr, None)) or node.attr in instance.arguments:
         hint = f"`{node.attr}` is a method: call it, as `{text}(...)`"
+    elif node.attr in instance.omitted_fields:
+        hint = "with these arguments it is not stored: record what you need in a field of your own"
     else:
         hint = spelling_hint(node.attr, sorted(instance.fields))
         if not hint.startswith("did you"):

@@ -33,6 +33,8 @@ from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
 from modelcheck.frontend.lowering.resolution.component_instantiation import (
     CONSTRUCTOR,
     annotated_component_class,
+    callback_owners,
+    constructed_class,
     instantiate_component,
     is_implicit_init,
 )
@@ -50,7 +52,7 @@ from modelcheck.frontend.lowering.resolution.self_attributes import (
 )
 from modelcheck.frontend.lowering.resolution.source_lookup import find_source_unit
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation, is_ghost
-from modelcheck.frontend.syntax.component_arguments import CLAIM_ROLES, MAX_NESTING, has_claim
+from modelcheck.frontend.syntax.component_arguments import CLAIM_ROLES, MAX_NESTING, is_selected
 from modelcheck.frontend.syntax.language_imports import find_api_imports
 from modelcheck.frontend.syntax.traversal import module_classes
 from modelcheck.ir.module import Field
@@ -243,7 +245,12 @@ class _MemberCollector:
                 self._check_bases(cls, unit, node)
                 self._collect_class(cls, unit, node)
         self._collect_undeclared_fields()
-        nested = [self._collect_component(name, enclosing) for name in self.components]
+        collected: dict[str, Members] = {}
+        for name, (_, span) in self.components.items():
+            for each in (*callback_owners(name, self.instance, self.context, span), name):
+                if each in self.components and each not in collected:
+                    collected[each] = self._collect_component(each, enclosing)
+        nested = [collected[name] for name in self.components]
         methods = filter(self._is_selected, self.methods.values())
         return Members(
             (*self.fields.values(), *(each for component in nested for each in component.fields)),
@@ -252,11 +259,15 @@ class _MemberCollector:
 
     def _is_selected(self, method: Method) -> bool:
         """Return whether a method is anything but a claim that its component switches off."""
+        is_claim = method.mark is not None and method.mark.role in CLAIM_ROLES
+        return not is_claim or self._ask_component("has_claim", method.name)
+
+    def _ask_component(self, selector: str, name: str) -> bool:
         wiring = self.instance.wiring
-        if wiring is None or method.mark is None or method.mark.role not in CLAIM_ROLES:
+        if wiring is None:
             return True
-        answer = has_claim(wiring.cls, wiring.things, method.name, self.span)
-        if not isinstance(answer, bool) and answer not in self.context.diagnostics:
+        answer = is_selected(wiring.cls, wiring.things, selector, name, self.span)
+        if not isinstance(answer, bool):
             self.context.report(answer)
         return answer is True
 
@@ -360,12 +371,25 @@ class _MemberCollector:
                     undeclared.setdefault(node.attr, (cls, annotation or Any, unit.span(node)))
         declared = {*self.fields, *self.components, *instance.arguments, *instance.poisoned}
         for name, (cls, annotation, span) in undeclared.items():
-            if name not in declared:
+            if name in declared:
+                continue
+            if self._is_undeclared_component(name, span):
+                is_typed = annotated_component_class(annotation) and get_origin(annotation)
+                self.components[name] = annotation if is_typed else None, span
+            else:
                 try:
                     self._collect_field(name, cls, annotation, span, span)
                 except LoweringError as error:
                     self.context.report_error(error)
         instance.defaults = {n: each for n, each in instance.defaults.items() if n in self.fields}
+
+    def _is_undeclared_component(self, name: str, span: Span) -> bool:
+        cls = constructed_class(name, self.instance, self.context, span)
+        inference = self.context.inference
+        if cls is None or cls.has_claim is not Component.has_claim:
+            return cls is not None
+        inference.has_undeclared_components = True
+        return inference.compiles_undeclared_components
 
     def _holds_mutable_objects(self, name: str) -> bool:
         """Return whether a spec's attribute, not named like a constant, holds a mutable record.
@@ -393,6 +417,9 @@ class _MemberCollector:
     def _collect_field(
         self, name: str, cls: type, annotation: object, name_span: Span, annotation_span: Span
     ) -> None:
+        if not self._ask_component("has_field", name):
+            self.instance.omitted_fields.add(name)
+            return
         type_arguments = {**self.instance.type_arguments, UNKNOWN: NEVER}
         # A library component's type can only be wrong through the user's declaration.
         is_user_class = not is_component_module(cls.__module__)

@@ -11,8 +11,9 @@ import ast
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from inspect import signature
+from itertools import chain, repeat
 from types import FunctionType
-from typing import Final, TypeGuard, cast, get_args, get_origin
+from typing import Any, Final, TypeGuard, cast, get_args, get_origin
 
 from modelcheck.frontend.errors.calls import UnsupportedCall
 from modelcheck.frontend.errors.components import (
@@ -26,13 +27,24 @@ from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringE
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.core.types.enumerable import enumerable_hull
 from modelcheck.frontend.lowering.core.types.type_error_messages import format_type
-from modelcheck.frontend.lowering.resolution.annotation_evaluation import evaluated_annotations
+from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
+    evaluate_annotation,
+    evaluated_annotations,
+)
+from modelcheck.frontend.lowering.resolution.component_types import (
+    bind_type_arguments,
+    check_type_arguments,
+    fix_type_variable,
+    observe_argument,
+)
 from modelcheck.frontend.lowering.resolution.constants import to_ir_constant
+from modelcheck.frontend.lowering.resolution.lambda_callbacks import lift_lambda
 from modelcheck.frontend.lowering.resolution.name_resolution import (
     MISSING,
     is_sort_or_enum,
     lookup_qualified,
 )
+from modelcheck.frontend.lowering.resolution.open_annotations import is_open
 from modelcheck.frontend.lowering.resolution.source_lookup import (
     check_positional_parameters,
     find_definition,
@@ -40,24 +52,22 @@ from modelcheck.frontend.lowering.resolution.source_lookup import (
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
 from modelcheck.frontend.syntax.component_arguments import (
     NOT_CONSTANT,
+    Factory,
     as_elements,
     as_factory,
     check_factory,
     check_options,
+    class_constants,
     evaluate_argument,
     factory_product,
 )
-from modelcheck.frontend.syntax.generic_bases import (
-    generic_bases,
-    inherited_variables,
-    type_variables,
-)
 from modelcheck.frontend.syntax.guards.leading_guards import names_in
 from modelcheck.ir.bit_width import cardinality
+from modelcheck.ir.type_relations.accessors import is_partial_type, try_element_type
 from modelcheck.ir.type_relations.bounds import erase_bounds
-from modelcheck.ir.types import Type
+from modelcheck.ir.types import NONE, EnumType, SortType, Type
 from modelcheck.lang import Component, Elements
-from modelcheck.lang.components import Wiring
+from modelcheck.lang.components import Handler, Wiring
 from modelcheck.lang.marks import MARK, Mark, Role
 from modelcheck.source.span import Span
 
@@ -80,7 +90,7 @@ class _InstantiationSite:
 
     scope: Scope
     definition: ast.FunctionDef
-    statement: ast.Assign
+    statement: ast.Assign | ast.AnnAssign
     call: ast.Call
 
 
@@ -89,12 +99,12 @@ def instantiate_component(
 ) -> Instance:
     """Create the instance for the field `name` of `owner`, without collecting its members.
 
-    `span` locates the field's annotation.
+    `span` locates the field's declaration, and `annotation` is `None` if it has no type.
     Raises: `LoweringError` if no statement instantiates it or an argument is invalid.
     """
     declared = annotated_component_class(annotation) or Component
     site = _find_instantiation_site(name, owner, context, span)
-    factory = as_factory(lookup_qualified(site.call.func, site.scope))
+    factory = _constructor_of(site)
     if factory is None or not issubclass(factory.cls, declared):
         problem = f"`{ast.unparse(site.call.func)}` is not a `{declared.__name__}`"
         hint = f"write `self.{name} = {declared.__name__}(...)`"
@@ -104,9 +114,41 @@ def instantiate_component(
     cls = factory.cls
     wiring = Wiring(owner.qualified_name(name), cls)
     instance = Instance(cls, wiring, assignment=site.statement, declaring_class=site.scope.owner)
-    instance.type_arguments = _bind_type_arguments(cls, annotation, owner, context, span)
+    instance.site = site.scope.span(site.call.func)
+    if annotation is None and isinstance(site.call.func, ast.Subscript):
+        annotation = evaluate_annotation(ast.unparse(site.call.func), site.scope.unit.namespace)
+    bind_type_arguments(instance, annotation, owner, context, span)
     _bind_arguments(instance, site, factory.keywords, context)
+    check_type_arguments(instance, context, span)
     return instance
+
+
+def constructed_class(
+    name: str, owner: Instance, context: LoweringContext, span: Span
+) -> type[Component] | None:
+    """Return the class of the component that the initialiser assigns to `name`, if it does."""
+    try:
+        factory = _constructor_of(_find_instantiation_site(name, owner, context, span))
+    except LoweringError:
+        return None
+    return factory and factory.cls
+
+
+def callback_owners(name: str, owner: Instance, context: LoweringContext, span: Span) -> list[str]:
+    """Return each `x` for which the component `name` is given an argument `self.x.method`."""
+    try:
+        site = _find_instantiation_site(name, owner, context, span)
+    except LoweringError:
+        return []
+    arguments = (*site.call.args, *(each.value for each in site.call.keywords))
+    owners = (each.value for each in arguments if isinstance(each, ast.Attribute))
+    return [e.attr for e in owners if isinstance(e, ast.Attribute) and site.scope.is_self(e.value)]
+
+
+def _constructor_of(site: _InstantiationSite) -> Factory | None:
+    callee = site.call.func
+    callee = callee.value if isinstance(callee, ast.Subscript) else callee
+    return as_factory(lookup_qualified(callee, site.scope))
 
 
 def _find_instantiation_site(
@@ -115,8 +157,13 @@ def _find_instantiation_site(
     for scope, definition in _initialisers(owner, context, span):
         for statement in definition.body:
             match statement:
-                case ast.Assign(
-                    targets=[ast.Attribute(value=value, attr=attr)], value=ast.Call() as call
+                case (
+                    ast.Assign(
+                        targets=[ast.Attribute(value=value, attr=attr)], value=ast.Call() as call
+                    )
+                    | ast.AnnAssign(
+                        target=ast.Attribute(value=value, attr=attr), value=ast.Call() as call
+                    )
                 ) if attr == name and scope.is_self(value):
                     return _InstantiationSite(scope, definition, statement, call)
                 case _:
@@ -175,41 +222,6 @@ def find_constructor(
     raise LoweringError(UnsupportedComponent(problem, hint, span=span))
 
 
-def _bind_type_arguments(
-    cls: type[Component], annotation: object, owner: Instance, context: LoweringContext, span: Span
-) -> dict[object, Type]:
-    """Bind the type variables of a component's class and of its bases."""
-    declared = annotated_component_class(annotation)
-    names = type_variables(declared)
-    type_arguments = get_args(annotation)
-    if len(names) != len(type_arguments):
-        listed = ", ".join(str(getattr(each, "__name__", each)) for each in names)
-        name = declared.__name__ if declared else ""
-        problem = f"`{name}` is missing its type arguments"
-        hint = f"write `{name}[{listed}]`, with concrete types"
-        raise LoweringError(UnsupportedComponent(problem, hint, span=span))
-    types = [
-        analyse_annotation(each, context, span, bounded=True, variables=owner.type_arguments)
-        for each in type_arguments
-    ]
-    bindings = dict(zip(names, types, strict=True))
-    for variable, name in inherited_variables(cls, declared).items():
-        bindings[variable] = types[names.index(name)]
-    _bind_base_type_arguments(cls, bindings, context, span)
-    return bindings
-
-
-def _bind_base_type_arguments(
-    cls: type, bindings: dict[object, Type], context: LoweringContext, span: Span
-) -> None:
-    for base, arguments in generic_bases(cls):
-        for name, argument in zip(type_variables(base), arguments, strict=False):
-            bindings[name] = analyse_annotation(
-                argument, context, span, bounded=True, variables=bindings
-            )
-        _bind_base_type_arguments(base, bindings, context, span)
-
-
 def _bind_arguments(
     instance: Instance,
     site: _InstantiationSite,
@@ -234,7 +246,7 @@ def _bind_arguments(
     stored = {
         name for statement in definition.body if (name := _stored_parameter(statement, definition))
     }
-    handlers: dict[str, str] = {}
+    handlers: dict[str, Handler] = {}
     constants: dict[str, object] = {}
     for name in names:
         if name not in stored:
@@ -243,7 +255,12 @@ def _bind_arguments(
             hint = f"write `self.{name} = {name}`"
             raise LoweringError(UnsupportedComponent(problem, hint, span=unit.span(parameter)))
         node = argument_nodes.get(name)
-        value, source_name = (defaults[name], "") if node is None else _resolve_argument(node, site)
+        if isinstance(node, ast.Lambda) and get_origin(hints.get(name)) is Callable:
+            value, source_name = _lambda_callback(node, name, hints[name], instance, site), ""
+        elif node is None:
+            value, source_name = defaults[name], ""
+        else:
+            value, source_name = _resolve_argument(node, site)
         _check_constructor_argument(name, hints.get(name), value, instance, node or call, scope)
         instance.arguments[name] = value
         instance.constant_names[name] = scope.instance.constant_names.get(source_name, source_name)
@@ -251,11 +268,22 @@ def _bind_arguments(
             source_name, scope.span(call.func).path
         )
         if isinstance(value, Callback):
-            handlers[name] = source_name
+            handlers[name] = source_name or value.function
         else:
             constants[name] = value
     path = instance.wiring.path if instance.wiring else ""
     instance.wiring = Wiring(path, instance.cls, handlers, constants)
+
+
+def _lambda_callback(
+    node: ast.Lambda, name: str, annotation: object, instance: Instance, site: _InstantiationSite
+) -> Callback:
+    """Turn a lambda into a method of the owner, named like `history_is_correct`."""
+    result = get_args(annotation)[-1]
+    lifted = "_".join(instance.qualified_name(name).split(".")[-2:])
+    has_result = result not in {None, type(None)}
+    function = lift_lambda(node, lifted, site.definition, site.scope, has_result=has_result)
+    return Callback(site.scope.instance, lifted, function)
 
 
 def _stored_parameter(statement: ast.stmt, definition: ast.FunctionDef) -> str | None:
@@ -296,8 +324,15 @@ def _resolve_argument(node: ast.expr, site: _InstantiationSite) -> tuple[object,
     A method of another component is named like `links.send`.
     """
     scope = site.scope
-    if not isinstance(node, ast.Name | ast.Attribute):
-        known = scope.init_arguments
+    owner = scope.instance
+    is_class_constant = (
+        isinstance(node, ast.Attribute)
+        and scope.is_self(node.value)
+        and node.attr in owner.constants
+    )
+    if is_class_constant or not isinstance(node, ast.Name | ast.Attribute):
+        constants = class_constants(owner.cls, owner.constants)
+        known = {**scope.init_arguments, scope.self_name or "": constants}
         value = evaluate_argument(node, site.definition, scope.unit.namespace, known)
         _record_folding(node, scope)
         return MISSING if value is NOT_CONSTANT else value, ""
@@ -307,13 +342,14 @@ def _resolve_argument(node: ast.expr, site: _InstantiationSite) -> tuple[object,
     if isinstance(value, Callback):
         return value, node.attr
     instance = site.scope.resolve_instance(node.value)
-    if instance is None or not callable(getattr(instance.cls, node.attr, None)):
+    method: Any = instance and getattr(instance.cls, node.attr, None)
+    if instance is None or not callable(method):
         return value, node.attr
     if instance is site.scope.instance:
-        return Callback(instance, node.attr), node.attr
+        return Callback(instance, node.attr, method), node.attr
     if not _is_instantiated_before(instance, site):
         return MISSING, node.attr
-    return Callback(instance, node.attr), ast.unparse(node).partition(".")[2]
+    return Callback(instance, node.attr, method), ast.unparse(node).partition(".")[2]
 
 
 def _record_folding(node: ast.expr, scope: Scope) -> None:
@@ -324,9 +360,12 @@ def _record_folding(node: ast.expr, scope: Scope) -> None:
 
 
 def _is_instantiated_before(instance: Instance, site: _InstantiationSite) -> bool:
-    """Return whether a component is instantiated earlier in the same body than `site`."""
+    """Return whether a component is instantiated before `site`, or by an earlier `super()` call."""
     body = site.definition.body
-    return any(each is instance.assignment for each in body[: body.index(site.statement)])
+    earlier = body[: body.index(site.statement)]
+    if instance.declaring_class is site.scope.owner:
+        return instance.assignment in earlier
+    return any(isinstance(each, ast.Expr) and "super" in names_in(each) for each in earlier)
 
 
 def _check_constructor_argument(
@@ -342,29 +381,37 @@ def _check_constructor_argument(
         if error := check_factory(instance.cls, name, annotation, value, span):
             raise LoweringError(error)
     elif origin is Callable:
-        if not isinstance(value, FunctionType) or value.__name__ == "<lambda>":
+        if not isinstance(value, FunctionType):
             _check_callback_signature(name, get_args(annotation), value, instance, node, scope)
     elif origin is Elements and (elements := as_elements(value)) is not None:
         _narrow_to_elements(get_args(annotation)[0], elements, instance, node, scope)
     elif origin is Elements:
         (argument,) = get_args(annotation)
-        expected = instance.type_arguments.get(argument)
         actual = (
             analyse_annotation(value, scope.context, span, bounded=True)
             if is_sort_or_enum(value)
             else None
         )
+        if actual is not None and argument in instance.inferred_variables:
+            fix_type_variable(instance, argument, actual)
+        expected = instance.type_arguments.get(argument)
         if actual is None or (expected is not None and actual != expected):
-            expected_text = format_type(expected) if expected else "a sort"
-            problem = f"is given `{ast.unparse(node)}`, but takes the elements of {expected_text}"
-            hint = "pass the sort that the field's type names"
+            if isinstance(expected, SortType | EnumType):
+                problem = f"but takes the elements of {format_type(expected)}"
+                hint = "pass the sort that the field's type names"
+            else:
+                problem = "which is not a constant collection of its elements"
+                hint = "pass a sort, a literal such as `range(3)`, or a module-level constant"
+            problem = f"is given `{ast.unparse(node)}`, {problem}"
             raise LoweringError(InvalidComponentArgument(name, component, problem, hint, span=span))
+    elif value is not MISSING and (
+        error := check_options(instance.cls, name, annotation, value, node, scope.unit.source)
+    ):
+        raise LoweringError(error)
     elif to_ir_constant(value, scope.context, span) is None:
         problem = f"is given `{ast.unparse(node)}`, which is not a constant"
         hint = "pass a method as `self.method`, a sort, or a module-level constant"
         raise LoweringError(InvalidComponentArgument(name, component, problem, hint, span=span))
-    elif error := check_options(instance.cls, name, annotation, value, span):
-        raise LoweringError(error)
 
 
 def _narrow_to_elements(
@@ -375,12 +422,15 @@ def _narrow_to_elements(
     Raises: `LoweringError` if no type has exactly these values.
     """
     declared = instance.type_arguments.get(variable)
+    if variable in instance.inferred_variables:
+        constant = to_ir_constant([*values], scope.context, scope.span(node))
+        declared = constant and try_element_type(constant[1])
     narrowed = enumerable_hull(values, erase_bounds(declared)) if declared and values else None
     if narrowed is None or cardinality(narrowed) != len({*values}):
         hint = "give it the elements of a sort, consecutive integers, or strings"
         raise LoweringError(UnsupportedCall(instance.cls.__name__, hint, span=scope.span(node)))
     _record_folding(node, scope)
-    instance.type_arguments[variable] = narrowed
+    fix_type_variable(instance, variable, narrowed)
 
 
 def _check_callback_signature(
@@ -393,17 +443,18 @@ def _check_callback_signature(
 ) -> None:
     context, span, component = scope.context, scope.span(node), instance.cls.__name__
     parameter_annotations, result = declared
+    annotations = (
+        cast("list[object]", parameter_annotations)
+        if isinstance(parameter_annotations, list)
+        else []
+    )
     expected_types = [
         erase_bounds(
             analyse_annotation(
                 each, context, span, bounded=False, variables=instance.type_arguments
             )
         )
-        for each in (
-            cast("list[object]", parameter_annotations)
-            if isinstance(parameter_annotations, list)
-            else ()
-        )
+        for each in annotations
     ]
     expected_result = _return_type(result, instance, context, span)
     expected_text = ", ".join(map(format_type, expected_types))
@@ -413,28 +464,32 @@ def _check_callback_signature(
         if isinstance(node, ast.Attribute) and isinstance(node.value, ast.Attribute):
             problem += ", or of a component constructed earlier"
         raise LoweringError(InvalidComponentArgument(name, component, problem, hint, span=span))
-    function = getattr(callback.instance.cls, callback.name)
-    unit, definition = find_definition(function, context, span, callback.name)
-    hints = evaluated_annotations(function, context)
-    parameter_names = [
-        each.arg for each in check_positional_parameters(definition, unit, is_method=True).args[1:]
-    ]
+    unit, definition = find_definition(callback.function, context, span, callback.name)
+    hints = evaluated_annotations(callback.function, context)
+    parameters = check_positional_parameters(definition, unit, is_method=True).args[1:]
+    variables = callback.instance.type_arguments
+    # A parameter without an annotation takes whatever it is given.
     actual_types = [
-        erase_bounds(
-            analyse_annotation(
-                hints.get(each),
-                context,
-                span,
-                bounded=False,
-                variables=callback.instance.type_arguments,
-            )
+        expected
+        if is_open(hints.get(each.arg, Any))
+        else erase_bounds(
+            analyse_annotation(hints[each.arg], context, span, bounded=False, variables=variables)
         )
-        for each in parameter_names
+        for each, expected in zip(parameters, chain(expected_types, repeat(NONE)), strict=False)
     ]
-    if (
-        actual_types != expected_types
-        or _return_type(hints.get("return"), callback.instance, context, span) != expected_result
-    ):
+    for annotation, type_ in zip(annotations, actual_types, strict=False):
+        observe_argument(instance, annotation, type_, context, span)
+    if any(map(is_partial_type, expected_types)):
+        return  # the next round knows the types
+    actual_result = (
+        _return_type(hints["return"], callback.instance, context, span)
+        if "return" in hints
+        else expected_result
+    )
+    if len(parameters) != len(expected_types) and not hints:
+        problem = f"is given `{ast.unparse(node)}`, which takes {len(parameters)} arguments"
+        raise LoweringError(InvalidComponentArgument(name, component, problem, hint, span=span))
+    if actual_types != expected_types or actual_result != expected_result:
         actual_text = ", ".join(map(format_type, actual_types))
         problem = f"is given `{callback.name}`, which takes ({actual_text})"
         if actual_types == expected_types:

@@ -5,13 +5,16 @@ from __future__ import annotations
 import ast
 from copy import copy
 from types import FunctionType
-from typing import Any
+from typing import Any, Final
 
 from modelcheck.frontend.errors.calls import NotAFunction
 from modelcheck.frontend.errors.classes import SourceNotFound, WrongSignature
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, SourceUnit
 from modelcheck.frontend.syntax.traversal import module_classes, walk
 from modelcheck.source.span import SourceFile, Span
+
+GENERATED_DEFINITION: Final = "modelcheck_definition"
+"""The attribute in which a function that the front end generates keeps its `def`."""
 
 
 def find_source_unit(module: str, context: LoweringContext, name: str, span: Span) -> SourceUnit:
@@ -35,6 +38,8 @@ def find_definition(
     if not isinstance(function, FunctionType):
         raise LoweringError(NotAFunction(name, span=span))
     unit = find_source_unit(function.__module__, context, name, span)
+    if GENERATED_DEFINITION in vars(function):
+        return unit, vars(function)[GENERATED_DEFINITION]
     if function.__name__ == "<lambda>":
         line = function.__code__.co_firstlineno
         lambdas = [e for e in walk(unit.tree) if isinstance(e, ast.Lambda) and e.lineno == line]
