@@ -71,8 +71,6 @@ def sweep(request: SweepRequest, observer: ProgressObserver | None = None) -> Sw
     path = resolve_single_target(request.spec).path
     read_source(path, str(path))  # report an unreadable file once, not per cell
     axes, fixed = parse_grid(request.parameters)
-    if not axes:
-        raise ConfigError(NothingToSweep())
     preload_engines()
     start = time.perf_counter()
     cells = tuple(_check_cells(request, axes, fixed, observer))
@@ -81,6 +79,14 @@ def sweep(request: SweepRequest, observer: ProgressObserver | None = None) -> Sw
 
 
 def parse_grid(parameters: RawParameters) -> tuple[tuple[Axis, ...], RawParameters]:
+    """Like `split_ranges`, but raise `ConfigError` (MC329) if there is no range."""
+    axes, fixed = split_ranges(parameters)
+    if not axes:
+        raise ConfigError(NothingToSweep())
+    return axes, fixed
+
+
+def split_ranges(parameters: RawParameters) -> tuple[tuple[Axis, ...], RawParameters]:
     """Split `parameters` into the axes (`NAME=FROM..TO`) and the fixed values.
 
     Raises: `ConfigError` for an invalid range (MC327), too many cells (MC328) or a repeated

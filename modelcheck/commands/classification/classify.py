@@ -34,7 +34,7 @@ from modelcheck.commands.common.spec_runner import (
     run_on_target,
     validate_constraint_names,
 )
-from modelcheck.commands.sweep import parse_grid
+from modelcheck.commands.sweep import split_ranges
 from modelcheck.explicit.options import Options
 from modelcheck.frontend.loader.promises_parameter import PROMISES_PARAMETER
 from modelcheck.ir.types import SortType
@@ -80,7 +80,7 @@ def classify(request: ClassifyRequest, observer: ProgressObserver | None = None)
     Raises: `ConfigError` for an invalid grid (MC117, MC327, MC328) or a folder without specs.
     """
     start = time.perf_counter()
-    axes, fixed = parse_grid(request.parameters)
+    axes, fixed = split_ranges(request.parameters)
     points = [*product(*([(axis.name, value) for value in axis.values] for axis in axes))]
     arguments = [resolve_targets(spec, request.on_note) for spec in dict.fromkeys(request.specs)]
     if len(points) * sum(map(len, arguments)) > 1:

@@ -144,7 +144,7 @@ class _Judge:
         verdict = claim.verdict
         if not isinstance(verdict, Violated):
             return None
-        loop, explanation = verdict.loop, getattr(verdict, "explanation", None)
+        loop, explanation = verdict.loop, verdict.explanation
         return Counterexample(
             verdict.trace.depth,
             self._command(claim, is_lasso=loop is not None),

@@ -134,10 +134,11 @@ def row_notes(row: Row) -> Iterator[str]:
 def _remark(guarantee: GuaranteeResult) -> str | None:
     found = guarantee.counterexample
     if found is not None and found.missing_fairness:
-        marks = " and ".join(
-            f'`{action}` with `fair="{kind}"`' for action, kind in found.missing_fairness
-        )
-        return f"violated only for lack of fairness; declare {marks}"
+        actions: dict[str, list[str]] = {}
+        for action, kind in found.missing_fairness:
+            actions.setdefault(kind, []).append(f"`{action}`")
+        marks = (f'`fair="{kind}"` to {", ".join(names)}' for kind, names in actions.items())
+        return f"violated only for lack of fairness; add {' and '.join(marks)}"
     if guarantee.reason is None:
         return None
     return f"{'trivial' if guarantee.holds else guarantee.verdict.value} ({guarantee.reason})"
