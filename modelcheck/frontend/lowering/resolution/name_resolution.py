@@ -108,9 +108,14 @@ def lower_component_argument(node: ast.expr, name: str, instance: Instance, scop
     if constant is None:
         raise LoweringError(UnsupportedConstant(name, type(obj).__name__, span=span))
     source_name = instance.constant_names.get(name)
-    if not source_name:
-        return Literal(*constant, span=span)
-    return Constant(source_name, *constant, given_in=instance.constant_files[name], span=span)
+    if source_name:
+        return Constant(source_name, *constant, given_in=instance.constant_files[name], span=span)
+    # A default or a `partial` passes no name, but a symmetric element must be a named constant.
+    for module in scope.context.loaded.local_modules() if isinstance(obj, Symmetric) else ():
+        for global_name, value in module.namespace.items():
+            if value is obj:
+                return Constant(global_name, *constant, given_in=module.source.path, span=span)
+    return Literal(*constant, span=span)
 
 
 def lower_global(
