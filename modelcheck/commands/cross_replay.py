@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import Enum
 from typing import TYPE_CHECKING
 
+from modelcheck.commands.common.histories import explain_trace, with_events
 from modelcheck.explicit.cpython.choice_enumeration import use_context
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.liveness.lasso_evaluation import LassoEvaluator
@@ -26,11 +27,11 @@ from modelcheck.semantics.trace import Step
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from modelcheck.commands.common.loader import PreparedSpec
     from modelcheck.frontend.syntax.parameters import ParameterValue
-    from modelcheck.semantics.trace import ProjectedStep
+    from modelcheck.semantics.trace import Binding, ProjectedStep, Trace
 
 
 class ClaimStatus(Enum):
@@ -57,6 +58,8 @@ class CrossReplay:
     result: CrossReplayResult
     claim_status: ClaimStatus | None
     notes: tuple[str, ...]
+    explanation: str | None = None
+    """If the claim is a guarantee that is still violated, why."""
 
 
 def cross_replay(
@@ -72,9 +75,18 @@ def cross_replay(
         raise ConfigError(ReportSpecMismatch(saved.path, saved.spec, module.name))
     steps = adapt_steps(saved, module)
     result = cross_replay_steps(spec.program, steps)
-    status = None if result.refused else _claim_status(spec, saved, result)
+    result = replace(result, trace=with_events(spec, result.trace))
+
+    def binding() -> Binding:
+        return trace_subject(saved, module).binding
+
+    status, explanation = None, None
+    if not result.refused:
+        status = claim_status(spec, saved.name, result.trace, saved.loop, binding)
+    if status is ClaimStatus.VIOLATED and saved.name in module.promises():
+        explanation = explain_trace(spec, saved.name, binding(), result.trace)
     notes = tuple(_parameter_notes(parameters))
-    return CrossReplay(spec, saved.spec, saved.name, steps, result, status, notes)
+    return CrossReplay(spec, saved.spec, saved.name, steps, result, status, notes, explanation)
 
 
 def _parameter_notes(parameters: tuple[ParameterValue, ...]) -> Iterator[str]:
@@ -86,28 +98,32 @@ def _parameter_notes(parameters: tuple[ParameterValue, ...]) -> Iterator[str]:
         yield f"the trace is replayed with {current}; the spec's default is {defaults}"
 
 
-def _claim_status(spec: PreparedSpec, saved: SavedTrace, result: CrossReplayResult) -> ClaimStatus:
-    """Evaluate the saved claim or cover on the replayed trace."""
+def claim_status(
+    spec: PreparedSpec,
+    name: str,
+    trace: Trace,
+    loop: int | None,
+    get_binding: Callable[[], Binding],
+) -> ClaimStatus:
+    """Evaluate a claim or cover on a replayed trace; only a temporal claim needs the binding."""
     module = spec.loaded.module
-    if saved.name not in module.evaluated_claims() and saved.name not in IMPLICIT_CLAIMS:
+    if name not in module.evaluated_claims() and name not in IMPLICIT_CLAIMS:
         return ClaimStatus.UNKNOWN
     machine = TransitionSystem(spec.program)
     with use_context(machine.context):
-        liveness_claims = (*module.temporal, *(() if saved.loop is None else module.refinements))
-        claim = next((each for each in liveness_claims if each.name == saved.name), None)
+        liveness_claims = (*module.temporal, *(() if loop is None else module.refinements))
+        claim = next((each for each in liveness_claims if each.name == name), None)
         if claim is None:
-            is_cover = any(
-                each.name == saved.name for each in module.claims_of_kind(ClaimKind.COVER)
-            )
-            is_hit = SafetyMonitor(machine, saved.name).first_hit_index(result.trace) is not None
+            is_cover = any(each.name == name for each in module.claims_of_kind(ClaimKind.COVER))
+            is_hit = SafetyMonitor(machine, name).first_hit_index(trace) is not None
             if is_cover:
                 return ClaimStatus.REACHED if is_hit else ClaimStatus.MISSED
             return ClaimStatus.VIOLATED if is_hit else ClaimStatus.HOLDS
-        steps = result.trace.steps
+        steps = trace.steps
         if steps[-1].error is not None:
             return ClaimStatus.HOLDS
         states = [machine.instances.intern_values(each.state or ()) for each in steps]
-        loop, binding = saved.loop, trace_subject(saved, module).binding
+        binding = get_binding()
         fits = isinstance(claim, Refinement) or len(binding) == len(claim.parameters)
         if loop is None and fits:
             is_violated = (
@@ -131,6 +147,7 @@ def summarize_cross_replay(replay: CrossReplay, width: int) -> CrossReplaySummar
         rejected=None if refused is None else _explain_rejected_step(replay, refused, width),
         divergence=None if divergence is None else (divergence.step, divergence.fields),
         claim_status=_claim_status_text(replay, module.name),
+        explanation=replay.explanation,
     )
 
 

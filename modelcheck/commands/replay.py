@@ -15,6 +15,7 @@ from modelcheck.commands.common.errors import (
     TraceParameterMismatch,
     UnreadableTrace,
 )
+from modelcheck.commands.common.histories import explain_trace
 from modelcheck.commands.common.loader import (
     PreparedSpec,
     applicable_parameters,
@@ -25,7 +26,7 @@ from modelcheck.commands.common.loader import (
     resolve_single_target,
 )
 from modelcheck.commands.common.spec_runner import validate_claim_names
-from modelcheck.commands.cross_replay import CrossReplay, cross_replay
+from modelcheck.commands.cross_replay import ClaimStatus, CrossReplay, claim_status, cross_replay
 from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.traces.debugger_setup import DebugCall, prepare_claim, prepare_step
@@ -272,6 +273,16 @@ def replay_trace(loaded: LoadedTrace) -> AcceptedTrace | RejectedStep:
     return (
         RejectedStep(loaded.trace.depth, last.action, StateMismatch(changed)) if changed else result
     )
+
+
+def explain_replayed_guarantee(loaded: LoadedTrace, trace: Trace) -> tuple[str, str] | None:
+    """Return the guarantee that a replayed trace, with its events, still violates, and why."""
+    spec, name = loaded.spec, loaded.name
+    if name not in spec.loaded.module.promises():
+        return None
+    status = claim_status(spec, name, trace, loaded.loop, lambda: loaded.binding)
+    text = explain_trace(spec, name, loaded.binding, trace)
+    return (name, text) if text and status is ClaimStatus.VIOLATED else None
 
 
 def explain_disabled_step(

@@ -63,9 +63,11 @@ def command(
     The first step that SPEC does not allow is reported. The trace may come from another class of
     the same protocol, such as a variant.
     """
+    from modelcheck.commands.common.histories import with_events
     from modelcheck.commands.replay import (
         LoadedTrace,
         explain_disabled_step,
+        explain_replayed_guarantee,
         load_or_cross_replay,
         read_trace_file,
         replay_trace,
@@ -99,14 +101,18 @@ def command(
             else result.reason.message
         )
         guard = explain_disabled_step(loaded, result, options.width)
-        emit(rejected_step_text(module, loaded.trace, result.step, reason, options, guard))
+        steps = with_events(loaded.spec, loaded.trace, allowed=result.step)
+        emit(rejected_step_text(module, steps, result.step, reason, options, guard))
         return ExitCode.SAFETY
-    emit(accepted_trace_text(module, result.trace, options, loaded.loop))
+    steps = with_events(loaded.spec, result.trace)
+    violation = explain_replayed_guarantee(loaded, steps)
+    emit(accepted_trace_text(module, steps, options, loaded.loop, violation))
     return ExitCode.HOLDS
 
 
 def _print_external_replay(replay: ExternalReplay, options: RenderOptions) -> int:
     """Print the result of replaying another checker's trace, and return the exit code."""
+    from modelcheck.commands.common.histories import with_events
     from modelcheck.explicit.traces.action_inference import NoMatchingStep, Undecided
     from modelcheck.report.text.replay import (
         accepted_trace_text,
@@ -127,13 +133,14 @@ def _print_external_replay(replay: ExternalReplay, options: RenderOptions) -> in
         target = "the state that closes the loop" if closes_loop else "the recorded state"
         if repetition := result.rounds - closes_loop:
             target += f", in iteration {repetition + 1} of the loop"
+        before = with_events(replay.spec, result.before)
         emit(
             unreachable_state_text(
-                module, result.before, action, result.nearest, result.differing, options, target
+                module, before, action, result.nearest, result.differing, options, target
             )
         )
         return ExitCode.SAFETY
-    emit(accepted_trace_text(module, result.trace, options, result.loop))
+    emit(accepted_trace_text(module, with_events(replay.spec, result.trace), options, result.loop))
     return ExitCode.HOLDS
 
 

@@ -11,16 +11,28 @@ from modelcheck.semantics.results.verdict import PropertyResult, Result, Violate
 
 if TYPE_CHECKING:
     from modelcheck.commands.common.loader import PreparedSpec
-    from modelcheck.semantics.trace import Trace
+    from modelcheck.semantics.trace import Binding, Trace
 
 
-def with_events(spec: PreparedSpec, trace: Trace, numbers: Sequence[int] | None = None) -> Trace:
-    """Return a trace with its events; `numbers` renumbers the steps."""
-    if not spec.loaded.module.histories or not trace.steps:
+def with_events(
+    spec: PreparedSpec,
+    trace: Trace,
+    numbers: Sequence[int] | None = None,
+    *,
+    allowed: int | None = None,
+) -> Trace:
+    """Return a trace with the events of its steps, or of the first `allowed` ones.
+
+    `numbers` renumbers the steps.
+    """
+    prefix = trace.steps[:allowed]
+    if not spec.loaded.module.histories or not prefix:
         return trace
     from modelcheck.explicit.traces.event_recorder import EventRecorder  # seldom needed
 
-    return EventRecorder(spec.program, event_methods(spec.loaded)).with_events(trace, numbers)
+    recorder = EventRecorder(spec.program, event_methods(spec.loaded))
+    recorded = recorder.with_events(replace(trace, steps=prefix), numbers)
+    return replace(trace, steps=(*recorded.steps, *trace.steps[len(prefix) :]))
 
 
 def explain_claim_result(
@@ -35,6 +47,14 @@ def explain_claim_result(
     trace = with_events(spec, verdict.trace, numbers)
     explanation = explain_guarantee(module, result.name, verdict.binding, trace)
     return replace(result, verdict=replace(verdict, trace=trace, explanation=explanation))
+
+
+def explain_trace(spec: PreparedSpec, name: str, binding: Binding, trace: Trace) -> str | None:
+    """Return the sentence for a trace, with its events, that violates the guarantee `name`."""
+    from modelcheck.semantics.guarantees.explanation import explain_guarantee  # seldom needed
+
+    explanation = explain_guarantee(spec.loaded.module, name, binding, trace)
+    return None if explanation is None else explanation.text
 
 
 def explain_result(spec: PreparedSpec, result: Result) -> Result:

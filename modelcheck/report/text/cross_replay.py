@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from modelcheck.report.explanations.violations import wrap_explanation
 from modelcheck.report.terminal.layout import LabeledRows
 from modelcheck.report.terminal.style import Style
 from modelcheck.report.text.replay import Differences, format_step_count
@@ -31,6 +32,7 @@ class CrossReplaySummary:
     rejected: tuple[str, list[str]] | None
     divergence: tuple[int, Differences] | None
     claim_status: str | None
+    explanation: str | None = None
 
 
 def cross_replay_text(module: Typed, summary: CrossReplaySummary, options: RenderOptions) -> str:
@@ -57,6 +59,8 @@ def cross_replay_text(module: Typed, summary: CrossReplaySummary, options: Rende
             )
     if summary.claim_status is not None:
         rows.add("claim", summary.claim_status)
+    if summary.explanation is not None:
+        rows.add_lines("because", wrap_explanation(summary.explanation, rows.text_width))
     if not steps:
         return rows.text()
     table = step_table(module, summary.allowed, options)

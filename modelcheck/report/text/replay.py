@@ -5,7 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.ir.values import format_value
-from modelcheck.report.explanations.violations import format_binding
+from modelcheck.report.explanations.violations import format_binding, wrap_explanation
+from modelcheck.report.terminal.layout import LabeledRows
 from modelcheck.report.terminal.style import Style
 from modelcheck.report.traces.choice_labels import ChoiceLabeler, choice_lines
 from modelcheck.report.traces.state_diff import StateChange, diff_states
@@ -14,6 +15,7 @@ from modelcheck.semantics.interpreter.domains import bounds_violation
 from modelcheck.semantics.interpreter.environment import EvaluationError
 from modelcheck.semantics.interpreter.transition_system import claim_holds
 from modelcheck.semantics.trace import Trace
+from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -31,12 +33,24 @@ _INDENT = 15
 
 
 def accepted_trace_text(
-    module: Typed, trace: Trace, options: RenderOptions, loop: int | None = None
+    module: Typed,
+    trace: Trace,
+    options: RenderOptions,
+    loop: int | None = None,
+    violation: tuple[str, str] | None = None,
 ) -> str:
-    """Return the report on a trace that the spec allows; a lasso loops back to step `loop`."""
-    head = options.paint("allowed", Style.GOOD)
-    table = step_table(module, trace, options, loop=loop)
-    return f"{head}    {format_step_count(trace.depth)} of {module.name}\n\n{table}"
+    """Return the report on a trace that the spec allows; a lasso loops back to step `loop`.
+
+    `violation` is a guarantee that the trace violates, and the reason.
+    """
+    rows = LabeledRows(options)
+    rows.add("allowed", f"{format_step_count(trace.depth)} of {module.name}", Style.GOOD)
+    if violation is not None:
+        name, reason = violation
+        span = module.claim_spans()[name]
+        rows.headline("violated", name, f"{escape_controls(span.path)}:{span.line}", Style.BAD)
+        rows.add_lines("because", wrap_explanation(reason, rows.text_width))
+    return f"{rows.text()}\n\n{step_table(module, trace, options, loop=loop)}"
 
 
 def rejected_step_text(

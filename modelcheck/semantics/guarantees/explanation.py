@@ -30,5 +30,7 @@ def explain_guarantee(
     witnesses = None if history is None else _WITNESSES.get(history.kind, {}).get(guarantee)
     if witnesses is None or trace.steps[0].events is None:
         return None
+    if len(binding) != len(module.evaluated_claims()[name].parameters):  # an edited report
+        return None
     events = [each for step in trace.steps for each in step.events or () if each.history == path]
     return next(witnesses(events, *(value for _, value in binding)), None)
