@@ -131,7 +131,7 @@ def constructed_class(
         factory = _constructor_of(_find_instantiation_site(name, owner, context, span))
     except LoweringError:
         return None
-    return factory and factory.cls
+    return None if factory is None else factory.cls
 
 
 def callback_owners(name: str, owner: Instance, context: LoweringContext, span: Span) -> list[str]:
