@@ -74,7 +74,7 @@ def truths(samples: list[Any]) -> list[bool]:
 def test_each_guarantee_agrees_with_its_definition(
     cls: Any, names: tuple[str, ...], generate: Any, naive: Any
 ) -> None:
-    random, seen = Random(30), Counter[tuple[str, bool]]()
+    random, seen = Random(30), Counter[tuple[str, bool]]()  # noqa: S311  # test data
     for _ in range(example_count(400, 20_000)):
         events, crashed = generate(random), set[int]()
         promises = random.sample(names, random.choice((1, 2, len(names))))
