@@ -15,6 +15,7 @@ from modelcheck.explicit.cpython.codec import Codecs, describe_type_error
 from modelcheck.explicit.cpython.state_proxies import (
     InternTable,
     build_object_layout,
+    counterpart,
     lookalike_subclass,
     make_proxy_class,
     repr_attributes,
@@ -236,13 +237,13 @@ class ChoiceEnumerator:
                 return True
         return False
 
-    def before(self, state: PyObject) -> PyObject:  # a context serves one spec
+    def before(self, state: PyObject) -> PyObject:
         """Implement `old`: return the instance over the source of the current step."""
         if self.previous is None:
             message = "old(...) speaks of the step that is being checked: there is none"
             raise OutsideRunError(message)
         self.has_read_step = True
-        return self.previous
+        return counterpart(state, self.previous)
 
     def happened(self, action: PyObject, first: tuple[PyObject, ...]) -> bool:
         """Return whether the current step is one of `action`, or of any action for `None`."""

@@ -153,6 +153,12 @@ def _component_builder(
     return build_component
 
 
+def counterpart(proxy: PyObject, spec: PyObject) -> PyObject:
+    """Return the part of `spec` that corresponds to `proxy`: a component, or `spec` itself."""
+    path: str = getattr(type(proxy), PATH_ATTRIBUTE, "")
+    return attrgetter(path)(spec) if path else spec
+
+
 def lookalike_subclass(spec_class: type, namespace: dict[str, object]) -> type:
     """Return a subclass with the name, module and docstring of `spec_class`."""
     names = ("__module__", "__qualname__", "__doc__")

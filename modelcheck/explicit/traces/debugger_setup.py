@@ -11,6 +11,7 @@ from modelcheck.explicit.cpython.action_predicates import ActionPredicates
 from modelcheck.explicit.cpython.choice_enumeration import InstanceFactory
 from modelcheck.explicit.cpython.loaded_spec import Program, Runtime
 from modelcheck.explicit.cpython.spec_model import spec_model
+from modelcheck.explicit.cpython.state_proxies import counterpart
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.cpython.value_conversion import PyObject, to_object, to_value
 from modelcheck.explicit.traces.replay import RejectedStep, replay_trace
@@ -150,11 +151,11 @@ class _ReplayContext:
         ordered = sorted(options, key=place_of)
         return next((each for each in ordered if to_value(each) == recorded), ordered[0])
 
-    def before(self, state: PyObject) -> PyObject:  # a context serves one spec
+    def before(self, state: PyObject) -> PyObject:
         if self.previous is None:
             message = "old(...) speaks of a step, and there is none before the initial state"
             raise OutsideRunError(message)
-        return self.previous
+        return counterpart(state, self.previous)
 
     def happened(self, action: PyObject, first: tuple[PyObject, ...]) -> bool:
         if action is None or self.previous is None or self.predicates is None:

@@ -1,4 +1,4 @@
-"""Fold the tests of `self.has_claim("x")` and `self.has_field("x")` in a component's methods."""
+"""Fold the conditions that a component's arguments decide, if it selects its claims or fields."""
 
 from __future__ import annotations
 
@@ -6,6 +6,8 @@ import ast
 
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.syntax.component_arguments import is_selected
+from modelcheck.ir.types import SortType
+from modelcheck.lang import Component
 
 
 def fold_condition(test: ast.expr, scope: Scope) -> bool | ast.expr:
@@ -19,6 +21,14 @@ def fold_condition(test: ast.expr, scope: Scope) -> bool | ast.expr:
         ) if wiring is not None and scope.is_self(receiver):
             answer = is_selected(wiring.cls, wiring.things, selector, name, scope.span(test))
             return answer is True  # a diagnostic was reported with the component's members
+        case ast.Compare(
+            ast.Name(id=name), [ast.NotIn()], [ast.Attribute(value=receiver, attr=argument)]
+        ) if _selects_claims(scope) and scope.is_self(receiver):
+            type_, elements = scope.locals.get(name), scope.instance.arguments.get(argument)
+            is_element = (
+                isinstance(type_, SortType) and scope.context.classes[type_.name] is elements
+            )
+            return False if is_element else test
         case ast.UnaryOp(op=ast.Not(), operand=operand):
             folded = fold_condition(operand, scope)
             return not folded if isinstance(folded, bool) else test
@@ -32,3 +42,7 @@ def fold_condition(test: ast.expr, scope: Scope) -> bool | ast.expr:
             return fold_condition(rest, scope)
         case _:
             return test
+
+
+def _selects_claims(scope: Scope) -> bool:
+    return getattr(scope.instance.cls, "has_claim", Component.has_claim) is not Component.has_claim
