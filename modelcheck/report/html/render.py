@@ -141,6 +141,7 @@ def _trace_json(view: TraceView) -> Markup:
             "arguments": each.arguments,
             "description": each.description,
             "error": each.error,
+            "events": list(each.events),
             "ran": [[number, list(lines)] for number, lines in each.executed],
             "set": _changed_cells(before, each.cells),
         }

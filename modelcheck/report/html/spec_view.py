@@ -218,7 +218,7 @@ def _violation_view(
         timelines = tuple(each for each in timelines if not each.is_condition)
     context = TraceContext(
         _claim_functions(outcome, claim_result.name),
-        violated.binding,
+        violated.binding if explanation is None else (),
         timelines,
         tuple(violating_steps)
         or ((trace.depth,) if loop is None else tuple(_loop_steps(loop.start, trace))),
@@ -226,6 +226,7 @@ def _violation_view(
         None if loop is None else loop.start,
         violated.point_of_no_return,
         () if explanation is None else explanation.events,
+        () if explanation is None else tuple(value for _, value in violated.binding),
     )
     notes = [] if loop is None else [*fairness_lines(module, loop, trace)]
     if loop is not None and (loop.missing or loop.is_unfixable_by_fairness):

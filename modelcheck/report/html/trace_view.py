@@ -26,7 +26,7 @@ from modelcheck.report.processes.line_coverage import executed_lines
 from modelcheck.report.processes.messages import infer_messages
 from modelcheck.report.processes.observed_types import with_observed_types
 from modelcheck.report.traces.choice_labels import ChoiceLabeler, choice_lines
-from modelcheck.report.traces.events import event_text, hidden_fields
+from modelcheck.report.traces.events import event_lines, event_text, hidden_fields
 from modelcheck.report.traces.step_table import format_step
 
 if TYPE_CHECKING:
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
     from modelcheck.ir.module import Typed
     from modelcheck.ir.stmt import Function
-    from modelcheck.ir.values import Atom
+    from modelcheck.ir.values import Atom, Value
     from modelcheck.semantics.events import Event
     from modelcheck.semantics.trace import Binding, Trace
     from modelcheck.source.span import SourceFile
@@ -44,8 +44,8 @@ if TYPE_CHECKING:
 class TraceContext:
     """The claim that a trace is shown for: its `functions`, `binding` and `violating_steps`.
 
-    `fields` are the fields that the headline mentions, and `events` the events; `lost` is as in
-    `Violated`.
+    `fields` are the fields that the headline mentions; `lost` is as in `Violated`. For a
+    guarantee, the headline mentions `events` and `processes`.
     """
 
     functions: tuple[Function, ...]
@@ -56,6 +56,7 @@ class TraceContext:
     loop: int | None = None
     lost: int | None = None
     events: tuple[Event, ...] = ()
+    processes: tuple[Value, ...] = ()
 
 
 def build_trace_view(
@@ -78,7 +79,7 @@ def build_trace_view(
     claims = module.evaluated_claims()
     bundled = {claims[name].span.path for name in module.promises() if name in claims}
     snippets, actors = SnippetTable(sources), infer_actors(module, trace)
-    participants = trace_participants(module, trace, actors)
+    participants = trace_participants(module, trace, actors, context.processes)
     messages = infer_messages(module, trace, actors, participants)
     shown = tuple(each.place for each in paths)
     key_fields = context.fields - {
@@ -100,6 +101,10 @@ def build_trace_view(
             for each in step.events or ()
         }
         cited = [text for each, text in events.items() if each in context.events]
+        others = [text for each, text in events.items() if each not in context.events]
+        keys = (*cited, *(text for field, text in changes if field in key_fields))
+        if step.action is None:  # It has no dot to label.
+            keys, others = (), [*cited, *others]
         step_views.append(
             StepView(
                 lane=None if step.action is None else lane,
@@ -110,9 +115,9 @@ def build_trace_view(
                     if name != by or actor is None
                 ),
                 description=first_paragraph(function.doc),
-                key_changes=(*cited, *(text for field, text in changes if field in key_fields)),
+                key_changes=keys,
                 other_changes=(
-                    *(text for each, text in events.items() if each not in context.events),
+                    *others,
                     *choice_lines(each for each in chosen if each.is_whole),
                     *(text for field, text in changes if field not in key_fields),
                 ),
@@ -124,7 +129,8 @@ def build_trace_view(
                 ),
                 error=step.error,
                 is_fault=action is not None and action.fault,
-                is_cited=bool(cited),
+                events=tuple(event_lines(module, step)),
+                cited=len(cited),
             )
         )
         before, old_cells = state, new_cells

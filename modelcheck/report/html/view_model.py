@@ -44,8 +44,8 @@ class StepView:
 
     `lane` is the actor's, and `arguments` has the other arguments. `executed` has line numbers by
     snippet index. Of the changes to fields that the claim reads, `key_changes` has those that the
-    headline mentions, and `other_changes` the rest. Both start with events; `is_cited` says that
-    the headline mentions one.
+    headline mentions, and `other_changes` the rest. Both start with some of the step's `events`,
+    and the first `cited` changes are the events that the headline mentions.
     """
 
     lane: int | None
@@ -58,7 +58,8 @@ class StepView:
     executed: tuple[tuple[int, tuple[int, ...]], ...]
     error: str | None = None
     is_fault: bool = False
-    is_cited: bool = False
+    events: tuple[str, ...] = ()
+    cited: int = 0
 
 
 @dataclass(frozen=True, slots=True)

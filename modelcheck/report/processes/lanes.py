@@ -38,10 +38,14 @@ class Lane:
 
 
 def trace_participants(
-    module: Module, trace: Trace, actors: Sequence[Atom | None]
+    module: Module, trace: Trace, actors: Sequence[Atom | None], named: Sequence[Value] = ()
 ) -> tuple[Atom, ...]:
-    """Return all elements of the sorts that act or can be faulty, then the sortless processes."""
+    """Return all elements of the sorts that act or can be faulty, then the sortless processes.
+
+    The processes of events and those in `named` count as actors.
+    """
     recorded = {process_lane(each.process) for step in trace.steps for each in step.events or ()}
+    recorded.update(map(process_lane, named))
     actors = [*sorted(recorded, key=lambda each: (len(each.name), each.name)), *actors]
     names = {each.type_name for each in actors if each is not None}
     names |= {sort.name for _, _, sort in fault_fields(module)}

@@ -66,7 +66,10 @@ def _diff_values(path: str, old: Value, new: Value) -> Iterator[StateChange]:
             yield from _diff_bags(path, old, new)
         case tuple(), tuple() if not isinstance(new, Text):
             yield from _diff_sequences(path, old, new)
-        case Record(kind, names, values), Record(other, _, others) if kind == other:
+        case Record(kind, names, values), Record(other, keys, others) if (kind, names) == (
+            other,
+            keys,
+        ):
             for name, old_part, new_part in zip(names, values, others, strict=True):
                 yield from _diff_values(f"{path}{format_selector(name)}", old_part, new_part)
         case _:

@@ -132,6 +132,7 @@ for (const panel of document.querySelectorAll(".body")) {
     }
     side.replaceChildren(
       element("p", "says", step.description),
+      ...(step.events.length ? [element("h3", "", "events"), ...step.events.map(each => element("p", "", element("code", "", each)))] : []),
       ...(step.error ? [element("p", "false", step.error)] : []),
       element("h3", "", i ? "state and changes" : "initial state"),
       ...stateTables(trace, states[Math.max(0, i - 1)], states[i]),
