@@ -1,0 +1,64 @@
+"""The names of sets of guarantees, after Cachin, Guerraoui and Rodrigues."""
+
+from __future__ import annotations
+
+from typing import get_args
+
+import pytest
+
+from modelcheck.guarantees import BroadcastGuarantee, ConsensusGuarantee
+from modelcheck.report.classification.result import GuaranteeResult, GuaranteeVerdict, Row
+from modelcheck.report.classification.textbook_names import textbook_name
+from modelcheck.semantics.results.verdict import Statistics
+
+GUARANTEES = {
+    "BroadcastHistory": get_args(BroadcastGuarantee),
+    "ConsensusHistory": get_args(ConsensusGuarantee),
+    "CallHistory": ("linearizable", "sequentially_consistent"),
+    "Custom": ("a", "b"),
+}
+VERDICTS = {
+    "y": (GuaranteeVerdict.HOLDS, None),
+    "t": (GuaranteeVerdict.HOLDS, "trivial"),
+    "n": (GuaranteeVerdict.VIOLATED, None),
+    "?": (GuaranteeVerdict.INCONCLUSIVE, "limit"),
+}
+
+
+@pytest.mark.parametrize(
+    ("kind", "verdicts", "name"),
+    [
+        ("BroadcastHistory", "yyyyy yy yy", "uniform reliable, causal, totally ordered"),
+        ("BroadcastHistory", "yyyyt yn tt", "reliable, FIFO; not causal"),
+        ("BroadcastHistory", "yyyyn tt tt", "reliable; not uniform reliable"),
+        (
+            "BroadcastHistory",
+            "yyynn nn nn",
+            "best-effort; not reliable, not FIFO, not totally ordered",
+        ),
+        (
+            "BroadcastHistory",
+            "ynyyy tn tt",
+            "not best-effort (violates no_duplication), not causal",
+        ),
+        ("BroadcastHistory", "yyyyt tt yn", "reliable, totally ordered; not prefix-ordered"),
+        ("BroadcastHistory", "yy??? ?n ??", "not causal; otherwise inconclusive"),
+        ("BroadcastHistory", "????? ?? ??", "inconclusive"),
+        ("ConsensusHistory", "yyyyy", "uniform consensus"),
+        ("ConsensusHistory", "yyyny", "consensus; not uniform consensus"),
+        ("ConsensusHistory", "yyyyn", "not consensus (violates termination)"),
+        ("CallHistory", "yy", "linearizable"),
+        ("CallHistory", "ny", "sequentially consistent; not linearizable"),
+        ("CallHistory", "nn", "not sequentially consistent"),
+        ("Custom", "yn", "a; not b"),
+    ],
+)
+def test_a_name_has_the_strongest_level_reached_and_the_weakest_violated(
+    kind: str, verdicts: str, name: str
+) -> None:
+    guarantees = tuple(
+        GuaranteeResult(guarantee, VERDICTS[letter][0], reason=VERDICTS[letter][1])
+        for guarantee, letter in zip(GUARANTEES[kind], verdicts.replace(" ", ""), strict=True)
+    )
+    row = Row("a.py::A", (), "history", kind, guarantees, 0, "", Statistics(1, 1, 0))
+    assert textbook_name(row) == name
