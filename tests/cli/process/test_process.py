@@ -189,6 +189,7 @@ def test_a_piped_report_respects_the_columns_variable(
     [
         "bmc",
         "check",
+        "classify",
         "debug",
         "doc",
         "dump",
