@@ -10,7 +10,7 @@ import pytest
 from support.documents.json_schema import schema_errors
 
 from modelcheck.cli.main import run
-from modelcheck.commands.classification import classify
+from modelcheck.commands.common import engines
 
 POST = '''
 from typing import Final
@@ -245,11 +245,9 @@ def test_a_range_has_a_row_per_value_even_outside_the_assumptions(capsys):
     words = "post.py nested.py::Plain -p N=1..2 --engine python --report markdown"
     assert run(["classify", *words.split()]) == 2
     lines = [" ".join(line.split()) for line in capsys.readouterr().out.splitlines()]
-    assert lines[2:4] == [
-        "| `Post N=1 *` | yes | yes | yes | yes | (yes) | 3 | 3 | yes | yes "
-        "| reliable, totally ordered; not FIFO |",
-        "| `Post N=2` | yes | yes | yes | yes | (yes) | 3 | 3 | 6 | 4 "
-        "| reliable; not FIFO, not totally ordered |",
+    assert [line.replace(" | ", " ") for line in lines[2:4]] == [
+        "| `Post N=1 *` yes yes yes yes (yes) 3 3 yes yes reliable, totally ordered; not FIFO |",
+        "| `Post N=2` yes yes yes yes (yes) 3 3 6 4 reliable; not FIFO, not totally ordered |",
     ]
     assert lines[-1].startswith("- nested.py::Plain N=2 is not classified")
 
@@ -263,16 +261,16 @@ def test_a_page_has_a_table_per_kind_of_history_and_escapes_messages():
 
 
 def test_an_interrupt_keeps_the_finished_rows(classified, monkeypatch: pytest.MonkeyPatch):
-    explore = classify.explore
+    explore = engines._explore_in_python
 
     def interrupt_second(spec, *arguments):
         if ("N", "2") in spec.parameters:
             raise KeyboardInterrupt
         return explore(spec, *arguments)
 
-    monkeypatch.setattr(classify, "explore", interrupt_second)
+    monkeypatch.setattr(engines, "_explore_in_python", interrupt_second)
     result = classified("post.py -p N=1..3 -p MESSAGES=1")
-    assert [row["at"] for row in result["histories"]] == [{"N": 1}]
+    assert [row["name"] for row in result["histories"]] == ["reliable", "inconclusive"]
     assert (result["interrupted"], result["exit_code"]) == (True, 20)
 
 

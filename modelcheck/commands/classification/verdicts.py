@@ -61,7 +61,7 @@ def history_row(outcome: Outcome, history: HistoryField, point: Point, limits: L
         unreached=[each for each in history.covers if history.qualified(each) not in reached],
     )
     guarantees = tuple(
-        judge.guarantee(name, claims[history.qualified(name)]) for name in history.guarantees
+        judge.guarantee(name, claims.get(history.qualified(name))) for name in history.guarantees
     )
     codes = [_EXIT_CODES.get(each.verdict, ExitCode.HOLDS) for each in guarantees]
     if error is not None:
@@ -114,7 +114,11 @@ class _Judge:
         """The unreached covers without which every guarantee is vacuous."""
         return [each for each in self.unreached if each not in _TRIVIAL_UNLESS_REACHED]
 
-    def guarantee(self, name: str, claim: PropertyResult) -> GuaranteeResult:
+    def guarantee(self, name: str, claim: PropertyResult | None) -> GuaranteeResult:
+        """Return the verdict; a search that ended before it began may have no `claim`."""
+        if claim is None:
+            reason = inconclusive_reason_text(self.outcome.result.cutoff or Reason.STOPPED)
+            return GuaranteeResult(name, GuaranteeVerdict.INCONCLUSIVE, reason=reason)
         verdict = claim.verdict
         # A step that raises has no successor, so it can hide a violation or a way out of a loop.
         if isinstance(verdict, Violated) and not (self.has_error and verdict.loop is not None):
