@@ -10,7 +10,7 @@ import pytest
 from support.documents.json_schema import schema_errors
 
 from modelcheck.cli.main import run
-from modelcheck.commands.common import engines
+from modelcheck.explicit.engines import python_engine
 
 POST = '''
 from typing import Final
@@ -261,14 +261,14 @@ def test_a_page_has_a_table_per_kind_of_history_and_escapes_messages():
 
 
 def test_an_interrupt_keeps_the_finished_rows(classified, monkeypatch: pytest.MonkeyPatch):
-    explore = engines._explore_in_python
+    explore = python_engine.explore
 
-    def interrupt_second(spec, *arguments):
-        if ("N", "2") in spec.parameters:
+    def interrupt_second(program, *arguments):
+        if ("N", 2) in program.module.parameters:
             raise KeyboardInterrupt
-        return explore(spec, *arguments)
+        return explore(program, *arguments)
 
-    monkeypatch.setattr(engines, "_explore_in_python", interrupt_second)
+    monkeypatch.setattr(python_engine, "explore", interrupt_second)
     result = classified("post.py -p N=1..3 -p MESSAGES=1")
     assert [row["name"] for row in result["histories"]] == ["reliable", "inconclusive"]
     assert (result["interrupted"], result["exit_code"]) == (True, 20)
