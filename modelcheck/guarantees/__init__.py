@@ -16,11 +16,14 @@ Secure Distributed Programming", Springer 2011.
 from __future__ import annotations
 
 from modelcheck.guarantees.broadcast import BroadcastGuarantee, BroadcastHistory
+from modelcheck.guarantees.calls import CallGuarantee, CallHistory
 from modelcheck.guarantees.consensus import ConsensusGuarantee, ConsensusHistory
 
 __all__ = [
     "BroadcastGuarantee",
     "BroadcastHistory",
+    "CallGuarantee",
+    "CallHistory",
     "ConsensusGuarantee",
     "ConsensusHistory",
 ]

@@ -20,6 +20,7 @@ from modelcheck.frontend.lowering.calls.constructors import lower_plain_construc
 from modelcheck.frontend.lowering.calls.function_arguments import lower_specialised_call
 from modelcheck.frontend.lowering.calls.library.calls import lower_library_call
 from modelcheck.frontend.lowering.calls.method_calls import lower_method_call
+from modelcheck.frontend.lowering.calls.sequential import lower_history_event, lower_sequential_call
 from modelcheck.frontend.lowering.calls.starred_arguments import (
     expand_starred_arguments,
     lower_variadic_call,
@@ -122,7 +123,8 @@ def lower_call_allowing_effects(node: ast.Call, scope: Scope, expected: Type | N
     helper = helper_calls.resolve_helper(node, scope)
     if helper is not None:
         return (
-            lower_specialised_call(helper, node, scope)
+            lower_history_event(helper, node, scope)
+            or lower_specialised_call(helper, node, scope)
             or helper_calls.lower_generator_call(helper, node, scope)
             or helper_calls.lower_helper_call(helper, node, scope)
         )
@@ -196,7 +198,9 @@ def _lower_global_call(node: ast.Call, callee: object, scope: Scope, expected: T
     for primitive, lower in (*INTRINSICS, *BUILTINS):
         if callee is primitive:
             return lower(node, scope, expected)
-    if (result := lower_library_call(callee, node, scope)) is not None:
+    if result := lower_library_call(callee, node, scope) or lower_sequential_call(
+        callee, node, scope
+    ):
         return result
     if (converted := strings.lower_conversion(callee, node, scope)) is not None:
         return converted

@@ -49,7 +49,11 @@ from modelcheck.frontend.lowering.resolution.source_lookup import (
     check_positional_parameters,
     find_definition,
 )
-from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
+from modelcheck.frontend.lowering.resolution.type_analysis import (
+    analyse_annotation,
+    analyse_record_class,
+    is_record_class,
+)
 from modelcheck.frontend.syntax.component_arguments import (
     NOT_CONSTANT,
     Factory,
@@ -380,6 +384,8 @@ def _check_constructor_argument(
     if factory_product(annotation) is not None:
         if error := check_factory(instance.cls, name, annotation, value, span):
             raise LoweringError(error)
+    elif origin is type and isinstance(value, type):
+        instance.type_arguments[get_args(annotation)[0]] = _exact_type(value, scope.context, span)
     elif origin is Callable:
         if not isinstance(value, FunctionType):
             _check_callback_signature(name, get_args(annotation), value, instance, node, scope)
@@ -412,6 +418,12 @@ def _check_constructor_argument(
         problem = f"is given `{ast.unparse(node)}`, which is not a constant"
         hint = "pass a method as `self.method`, a sort, or a module-level constant"
         raise LoweringError(InvalidComponentArgument(name, component, problem, hint, span=span))
+
+
+def _exact_type(cls: type, context: LoweringContext, span: Span) -> Type:
+    """Return the type of the instances of a class, without those of its subclasses."""
+    type_ = analyse_annotation(cls, context, span, bounded=False)
+    return analyse_record_class(cls, context, span) if is_record_class(cls) else type_
 
 
 def _narrow_to_elements(

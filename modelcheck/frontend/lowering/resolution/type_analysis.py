@@ -75,6 +75,7 @@ from modelcheck.frontend.lowering.resolution.record_classes import (
     is_property,
     is_record_base,
 )
+from modelcheck.frontend.lowering.resolution.sequential_types import derived_type
 from modelcheck.frontend.lowering.resolution.source_lookup import find_source_unit
 from modelcheck.frontend.syntax.traversal import module_classes
 from modelcheck.ir.type_relations.accessors import union_members
@@ -109,6 +110,7 @@ from modelcheck.ir.types import (
 )
 from modelcheck.lang import Map, Ordered, Symmetric
 from modelcheck.lang.order import field_names
+from modelcheck.lang.sequential import Operation, Result, State
 from modelcheck.lang.values import GhostMark
 from modelcheck.source.span import Span
 
@@ -302,6 +304,9 @@ class _TypeAnalyser:
             return self._analyse_literal(annotation)
         if origin is Annotated:
             return self.analyse(annotation)
+        if origin in {State, Operation, Result}:
+            record = self.analyse(get_args(annotation)[0])
+            return derived_type(origin, record, self._analyse_at, self.context, self.span)
         if origin is not None:
             return self._analyse_generic(annotation, origin, get_args(annotation))
         if isinstance(annotation, type):
@@ -311,6 +316,9 @@ class _TypeAnalyser:
                 format_annotation(annotation), suggest_annotation(annotation), span=self.span
             )
         )
+
+    def _analyse_at(self, annotation: object, span: Span) -> Type:
+        return analyse_annotation(annotation, self.context, span, bounded=False)
 
     def _analyse_generic(
         self, annotation: object, origin: object, arguments: tuple[object, ...]

@@ -394,10 +394,10 @@ def lower_annotated_assignment(node: ast.AnnAssign, scope: Scope) -> list[Stmt]:
     name = node.target.id
     check_assignable_name(name, scope, node.target)
     span = scope.span(node.annotation)
+    annotation = _evaluate_local_annotation(node.annotation, scope)
+    variables = scope.instance.type_arguments if scope.self_name else None
     type_ = erase_bounds(
-        analyse_annotation(
-            _evaluate_local_annotation(node.annotation, scope), scope.context, span, bounded=False
-        )
+        analyse_annotation(annotation, scope.context, span, bounded=False, variables=variables)
     )
     if node.value is None:
         scope.locals[name] = type_

@@ -1,0 +1,168 @@
+"""Linearizability (Herlihy and Wing, 1990) and sequential consistency (Lamport, 1979)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from typing import Concatenate, Generic, Literal, ParamSpec, TypeAlias, TypeVar
+
+from modelcheck.guarantees.history import History
+from modelcheck.lang import Elements, Ghost, Map, cover, fail, invariant
+from modelcheck.lang.sequential import (
+    Operation,
+    Result,
+    State,
+    apply,
+    initial_state,
+    make_operation,
+    make_result,
+)
+
+P = TypeVar("P")
+S = TypeVar("S")
+A = ParamSpec("A")
+
+CallGuarantee: TypeAlias = Literal["linearizable", "sequentially_consistent"]
+
+
+class CallHistory(History, Generic[P, S]):
+    """Records `call` and `respond` events, and claims that a sequential object explains them.
+
+    A process has at most one pending call. It may or may not have taken effect.
+    """
+
+    processes: Elements[P]
+    sequential: type[S]
+
+    pending: Ghost[dict[P, Operation[S]]]
+    has_response: Ghost[bool]
+    configurations: Ghost[set[tuple[State[S], Map[P, Result[S]]]]]
+    """The final state of each linearization, and the results of the pending calls in it."""
+    completed: Ghost[dict[P, list[tuple[Operation[S], Result[S]]]]]
+    """The calls of each process with their results, until sequential consistency is violated."""
+    is_inconsistent: Ghost[bool]
+
+    def __init__(
+        self, processes: Elements[P], sequential: type[S], promises: Collection[CallGuarantee] = ()
+    ) -> None:
+        """Start with no events, and with the object `sequential()`."""
+        self.processes = processes
+        self.sequential = sequential
+        self.promises = promises
+        self.pending = {}
+        self.has_response = False
+        self.configurations = set()
+        if self.is_promised("linearizable"):
+            self.configurations.add((initial_state(self.sequential), Map({})))
+        self.completed = {p: [] for p in processes}
+        self.is_inconsistent = False
+
+    def has_claim(self, name: str) -> bool:
+        """Claim the promised guarantees, and cover the events without which they are vacuous."""
+        return name in {"some_call", "some_response"} or self.is_promised(name)
+
+    def call(
+        self,
+        process: P,
+        method: Callable[Concatenate[S, A], object],
+        /,
+        *arguments: A.args,
+        **keywords: A.kwargs,
+    ) -> None:
+        """Record that `process` calls a method, as in `call(p, Register.write, 1)`."""
+        self._record_call(process, make_operation(self.sequential, method, arguments, keywords))
+
+    def respond(self, process: P, result: object = None) -> None:
+        """Record that the pending call of `process` returns `result`."""
+        self._record_response(process, make_result(result))
+
+    def _record_call(self, process: P, operation: Operation[S]) -> None:
+        if process in self.pending:
+            fail("this process already has a pending call: `respond` to it first")
+        self.pending[process] = operation
+        if self.is_promised("linearizable"):
+            self._linearize_pending_calls()
+
+    def _record_response(self, process: P, result: Result[S]) -> None:
+        if process not in self.pending:
+            fail("this process has no pending call: record its `call` first")
+        self.has_response = True
+        if self.is_promised("linearizable"):
+            self.configurations = {
+                (state, Map({p: results[p] for p in results if p != process}))
+                for state, results in self.configurations
+                if process in results and results[process] == result
+            }
+        if self.is_promised("sequentially_consistent") and not self.is_inconsistent:
+            if result in self._sequential_results(process):
+                self.completed[process].append((self.pending[process], result))
+            else:
+                self.is_inconsistent = True
+        del self.pending[process]
+
+    def _linearize_pending_calls(self) -> None:
+        """Extend each configuration by every sequence of the pending calls that it lacks."""
+        frontier = set(self.configurations)
+        for _ in range(len(self.pending)):
+            successors: set[tuple[State[S], Map[P, Result[S]]]] = set()
+            for state, results in frontier:
+                for p in self.pending:
+                    if p not in results:
+                        outcome = apply(self.sequential, state, self.pending[p])
+                        if outcome is not None:
+                            successors.add((outcome[0], results | {p: outcome[1]}))
+            frontier = successors - self.configurations
+            self.configurations |= frontier
+
+    def _sequential_results(self, process: P) -> set[Result[S]]:
+        """Return the results of a pending call in the legal interleavings of all completed calls.
+
+        The search is breadth-first. A node is a state, the number of completed calls that each
+        process has made, and the results of the pending calls that have taken effect.
+        """
+        found: set[Result[S]] = set()
+        start = Map(dict.fromkeys(self.processes, 0))
+        end = Map({p: len(self.completed[p]) for p in self.processes})
+        frontier: set[tuple[State[S], Map[P, int], Map[P, Result[S]]]] = set()
+        frontier.add((initial_state(self.sequential), start, Map({})))
+        for _ in range(sum(end.values()) + len(self.pending)):
+            successors: set[tuple[State[S], Map[P, int], Map[P, Result[S]]]] = set()
+            for state, counts, results in frontier:
+                for p in self.processes:
+                    if counts[p] < end[p]:
+                        operation, expected = self.completed[p][counts[p]]
+                        outcome = apply(self.sequential, state, operation)
+                        if outcome is not None and outcome[1] == expected:
+                            successors.add((outcome[0], counts | {p: counts[p] + 1}, results))
+                    elif p in self.pending and p not in results:
+                        outcome = apply(self.sequential, state, self.pending[p])
+                        if outcome is not None:
+                            successors.add((outcome[0], counts, results | {p: outcome[1]}))
+            frontier = set(successors)
+            found |= {r[process] for _, n, r in frontier if n == end and process in r}
+        return found
+
+    def allowed_results(self, process: P, guarantee: CallGuarantee) -> set[Result[S]]:
+        """Return the results of a pending call that would keep a promised guarantee."""
+        if guarantee == "sequentially_consistent":
+            return self._sequential_results(process)
+        return {results[process] for _, results in self.configurations if process in results}
+
+    @invariant
+    def linearizable(self) -> bool:
+        """Each call seems to take effect at one instant between its `call` and its response."""
+        return len(self.configurations) > 0
+
+    @invariant
+    def sequentially_consistent(self) -> bool:
+        """The calls so far seem to take effect in one order that respects that of each process."""
+        return not self.is_inconsistent
+
+    @cover
+    def some_call(self) -> bool:
+        """Some process calls a method."""
+        return self.has_response or len(self.pending) > 0
+
+    @cover
+    def some_response(self) -> bool:
+        """Some call returns."""
+        return self.has_response

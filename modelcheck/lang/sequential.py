@@ -1,0 +1,259 @@
+"""An ordinary mutable class as a sequential specification: a transition function on values.
+
+States, operations and results are hashable, so a search over the orders of concurrent calls can
+keep them in sets.  The front end compiles the same encodings: see `lowering/calls/sequential.py`.
+"""
+
+from __future__ import annotations
+
+import inspect
+from collections import Counter, OrderedDict, defaultdict, deque
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, fields, is_dataclass
+from enum import Enum
+from types import FunctionType
+from typing import Any, Final, Generic, TypeAlias, TypeVar, cast
+
+from modelcheck.lang.intrinsics import Disabled, OutsideRunError, current_run, fail
+from modelcheck.lang.order import class_of, is_a
+from modelcheck.lang.sorts import Sort
+from modelcheck.lang.values import Map
+
+_S = TypeVar("_S")
+_Any: TypeAlias = Any  # an object of the user's program, known only at run time
+_Encoded: TypeAlias = tuple[_Any, ...]
+"""`(value,)` for an immutable value, and otherwise `(kind, contents, *options)`."""
+
+_ATOMS: Final = (type(None), int, float, str, bytes, range, Enum, Sort, type, FunctionType)
+
+
+class State(Generic[_S]):
+    """The type of an object's state: a tuple with an item `(name, *encoded)` for each field."""
+
+
+class Operation(Generic[_S]):
+    """The type of a method call: the tuple of the method's name and all its arguments."""
+
+
+class Result(Generic[_S]):
+    """The type of a method's result, as `make_result` returns it."""
+
+
+def initial_state(cls: Callable[[], _S]) -> State[_S]:
+    """Return the state of a new instance."""
+    return cast("State[_S]", _Encoder().encode_fields(cls()))
+
+
+def make_operation(
+    cls: type[_S],
+    method: Callable[..., object],
+    arguments: Iterable[object],
+    keywords: Mapping[str, object],
+) -> Operation[_S]:
+    """Return the operation that calls `method`, with its defaults and copies of the arguments.
+
+    Raises: `Failure` unless it is a method of `cls` that takes these arguments.
+    """
+    name = getattr(method, "__name__", method)
+    if not is_method(cls, method):
+        names = ", ".join(f"`{cls.__name__}.{each}`" for each in public_methods(cls))
+        fail(f"`{name}` is not a method of the class `{cls.__name__}`: pass one of {names}")
+    signature = inspect.signature(getattr(cls, method.__name__))
+    if any(each.kind in {each.VAR_POSITIONAL, each.VAR_KEYWORD} for each in _parameters(cls, name)):
+        fail(f"`{cls.__name__}.{name}` has `*` or `**` parameters: give each parameter a name")
+    try:
+        bound = signature.bind(None, *arguments, **keywords)
+    except TypeError as error:
+        fail(f"cannot call `{cls.__name__}.{name}`: {error}")
+    bound.apply_defaults()
+    _, *values = bound.arguments.values()
+    return cast("Operation[_S]", (name, *map(_copy, values)))
+
+
+def make_result(value: object) -> Result[_Any]:
+    """Return a hashable form of a result: 0 or 1 for a `bool`, a tuple for a list, and so on."""
+    return cast("Result[_Any]", int(value) if isinstance(value, bool) else _contents(value))
+
+
+def apply(
+    cls: type[_S], state: State[_S], operation: Operation[_S]
+) -> tuple[State[_S], Result[_S]] | None:
+    """Return the next state and the result, or `None` if a `require` in the method blocks it.
+
+    Raises: whatever the method raises; `Failure` if it is not a function of the state.
+    """
+    decoder = _Decoder(is_reversed=False)
+    outcome = _run(decoder.decode_fields(cls, cast("_Encoded", state)), operation)
+    # A state forgets the order of its dicts. As for sets, this check is best effort.
+    if decoder.has_dict_order:
+        instance = _Decoder(is_reversed=True).decode_fields(cls, cast("_Encoded", state))
+        if _run(instance, operation) != outcome:
+            name = f"{cls.__name__}.{cast('_Encoded', operation)[0]}"
+            fail(f"`{name}` depends on the order of a dict: use `sorted` or an `OrderedDict`")
+    return outcome
+
+
+def is_method(cls: type, function: object) -> bool:
+    """Return whether `cls` or one of its bases defines `function` as a plain method."""
+    return isinstance(function, FunctionType) and any(
+        vars(each).get(function.__name__) is function for each in cls.__mro__
+    )
+
+
+def public_methods(cls: type) -> dict[str, FunctionType]:
+    """Return the plain methods whose names have no leading underscore, sorted by name."""
+    members = ((name, inspect.getattr_static(cls, name)) for name in dir(cls) if name[0] != "_")
+    return {name: each for name, each in members if isinstance(each, FunctionType)}
+
+
+def _parameters(cls: type, name: _Any) -> list[inspect.Parameter]:
+    return [*inspect.signature(getattr(cls, name)).parameters.values()][1:]
+
+
+def _run(instance: _S, operation: _Any) -> tuple[State[_S], Result[_S]] | None:
+    name, *arguments = map(_copy, operation)
+    method = getattr(instance, name)
+    code = inspect.unwrap(method.__func__).__code__
+    keyword_only = code.co_varnames[code.co_argcount :][: code.co_kwonlyargcount]
+    count = len(arguments) - len(keyword_only)
+    token = current_run.set(None)  # a choice would belong to the protocol's step
+    try:
+        result = method(
+            *arguments[:count], **dict(zip(keyword_only, arguments[count:], strict=True))
+        )
+    except Disabled:
+        return None
+    except OutsideRunError:
+        fail(f"`{type(instance).__name__}.{name}` must be deterministic: remove its `oneof`")
+    finally:
+        current_run.reset(token)
+    return cast("State[_S]", _Encoder().encode_fields(instance)), make_result(result)
+
+
+def _copy(value: _Any) -> _Any:
+    if _is_immutable(value):
+        return value
+    return _Decoder(is_reversed=False).decode(_Encoder().encode(value))
+
+
+def _contents(value: _Any) -> _Any:
+    if _is_immutable(value):
+        return value
+    if is_a(value, (list, deque, tuple)):
+        return tuple(map(_contents, value))
+    if is_a(value, set):
+        return frozenset(value)
+    if is_a(value, Mapping):
+        return Map({key: _contents(each) for key, each in value.items()})
+    return _Encoder().encode(value)
+
+
+def _is_immutable(value: _Any) -> bool:
+    if is_a(value, _ATOMS):
+        return True
+    if is_a(value, (tuple, frozenset)):
+        return all(map(_is_immutable, value))
+    if is_a(value, Map):
+        return all(map(_is_immutable, value.values()))
+    options = getattr(value, "__dataclass_params__", None)
+    is_frozen = options is not None and options.frozen and options.eq
+    return is_frozen and all(map(_is_immutable, _attributes(value).values()))
+
+
+def _attributes(instance: _Any) -> dict[str, _Any]:
+    cls = class_of(instance)
+    names = [each.name for each in fields(cls)] if is_dataclass(cls) else []
+    for each in cls.__mro__:
+        names += (name for name, slot in vars(each).items() if inspect.ismemberdescriptor(slot))
+    names += getattr(instance, "__dict__", ())
+    return {name: getattr(instance, name) for name in sorted(names) if hasattr(instance, name)}
+
+
+@dataclass(frozen=True)
+class _Nested:
+    """A mutable item of a collection; immutable ones stand for themselves."""
+
+    encoded: _Encoded
+
+
+class _Encoder:
+    """Encodes a tree of mutable objects as nested immutable values."""
+
+    def __init__(self) -> None:
+        self.seen: set[int] = set()
+
+    def encode_fields(self, instance: _Any) -> _Encoded:
+        if class_of(instance).__new__ is not object.__new__:
+            name = class_of(instance).__name__
+            fail(f"cannot copy a `{name}`: use a plain class with built-in collections as fields")
+        return tuple((name, *self.encode(each)) for name, each in _attributes(instance).items())
+
+    def encode(self, value: _Any) -> _Encoded:
+        if _is_immutable(value):
+            return (value,)
+        cls = class_of(value)
+        if id(value) in self.seen:
+            fail(f"the sequential object holds one `{cls.__name__}` in two places: store a copy")
+        self.seen.add(id(value))
+        if cls is set:
+            return "set", frozenset(value)
+        if cls is list:
+            return "list", tuple(map(self._item, value))
+        if cls is tuple:
+            return "tuple", tuple(map(self._item, value))
+        if cls is deque:
+            return "deque", tuple(map(self._item, value)), value.maxlen
+        if cls is OrderedDict:
+            return "OrderedDict", tuple((key, self._item(each)) for key, each in value.items())
+        if cls in {dict, Counter}:
+            return cls.__name__, self._entries(value)
+        if cls is defaultdict:
+            return "defaultdict", self._entries(value), value.default_factory
+        return "object", self.encode_fields(value), cls
+
+    def _item(self, value: object) -> object:
+        return value if _is_immutable(value) else _Nested(self.encode(value))
+
+    def _entries(self, entries: Mapping[object, object]) -> Map[object, object]:
+        return Map({key: self._item(each) for key, each in entries.items()})
+
+
+class _Decoder:
+    """Rebuilds what `_Encoder` encoded, without running a constructor."""
+
+    def __init__(self, *, is_reversed: bool) -> None:
+        self.is_reversed = is_reversed
+        self.has_dict_order = False
+
+    def decode_fields(self, cls: type[_S], state: _Encoded) -> _S:
+        instance = object.__new__(cls)
+        for name, *encoded in state:
+            object.__setattr__(instance, name, self.decode(tuple(encoded)))
+        return instance
+
+    def decode(self, encoded: _Encoded) -> _Any:
+        match encoded:
+            case "set", members:
+                return set(members)
+            case "list" | "tuple" as kind, items:
+                return (list if kind == "list" else tuple)(map(self._item, items))
+            case "deque", items, maxlen:
+                return deque(map(self._item, items), maxlen)
+            case "OrderedDict", pairs:
+                return OrderedDict((key, self._item(each)) for key, each in pairs)
+            case "dict" | "Counter" as kind, entries:
+                return (dict if kind == "dict" else Counter)(self._entries(entries))
+            case "defaultdict", entries, factory:
+                return defaultdict(factory, self._entries(entries))
+            case "object", state, cls:
+                return self.decode_fields(cls, state)
+            case _:
+                return encoded[0]
+
+    def _item(self, item: object) -> _Any:
+        return self.decode(item.encoded) if isinstance(item, _Nested) else item
+
+    def _entries(self, entries: Mapping[object, object]) -> dict[object, _Any]:
+        self.has_dict_order |= len(entries) > 1
+        keys = reversed([*entries]) if self.is_reversed else entries
+        return {key: self._item(entries[key]) for key in keys}
