@@ -16,8 +16,8 @@ from modelcheck.frontend.lowering.core.effects import is_mutable_inside
 from modelcheck.frontend.lowering.core.types.type_merging import merge_types
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import evaluated_annotations
 from modelcheck.frontend.lowering.resolution.open_annotations import is_open
-from modelcheck.frontend.lowering.resolution.source_lookup import find_definition
-from modelcheck.frontend.syntax.traversal import returned_values
+from modelcheck.frontend.lowering.resolution.source_lookup import find_definition, find_source_unit
+from modelcheck.frontend.syntax.traversal import module_classes, returned_values
 from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.types import (
@@ -59,10 +59,12 @@ def derived_type(
     if not isinstance(record, RecordType) or not record.by_class or not record.fields:
         hint = "write the sequential class as a dataclass with at least one field"
         raise LoweringError(UnsupportedType(show_type(record), hint, span=span))
+    cls = context.classes[record.name]
+    span = _class_span(cls, context, span)
     if kind is State:
         entries = (_entry_type(record, *each, span) for each in sorted(record.fields))
         return tuple_type(tuple(entries))
-    methods = method_types(context.classes[record.name], analyse, context, span)
+    methods = method_types(cls, analyse, context, span)
     if kind is Operation:
         calls = ((literal_type([n]), *each.parameters.values()) for n, each in methods.items())
         return _join(map(tuple_type, calls), record, "parameters", span)
@@ -118,6 +120,12 @@ def collection_kind(type_: Type) -> str | None:
             return None if is_mutable_inside(value) else "dict"
         case _:
             return None
+
+
+def _class_span(cls: type, context: LoweringContext, span: Span) -> Span:
+    unit = find_source_unit(cls.__module__, context, cls.__name__, span)
+    nodes = [each for each in module_classes(unit.tree) if each.name == cls.__name__]
+    return unit.source.name_span(nodes[-1]) if nodes else span
 
 
 def _entry_type(record: RecordType, name: str, type_: Type, span: Span) -> Type:
