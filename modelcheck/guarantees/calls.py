@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
-from typing import Concatenate, Generic, Literal, ParamSpec, TypeAlias, TypeVar
+from typing import Concatenate, Final, Generic, Literal, ParamSpec, TypeAlias, TypeVar
 
 from modelcheck.guarantees.history import History
 from modelcheck.lang import Elements, Ghost, Map, cover, fail, invariant
@@ -23,11 +23,18 @@ A = ParamSpec("A")
 
 CallGuarantee: TypeAlias = Literal["linearizable", "sequentially_consistent"]
 
+_NEEDED_BY: Final[dict[str, CallGuarantee]] = {
+    "configurations": "linearizable",
+    "completed": "sequentially_consistent",
+    "is_inconsistent": "sequentially_consistent",
+}
+
 
 class CallHistory(History, Generic[P, S]):
     """Records `call` and `respond` events, and claims that a sequential object explains them.
 
-    A process has at most one pending call. It may or may not have taken effect.
+    A process has at most one pending call. It may or may not have taken effect. A field exists
+    only if a promise needs it.
     """
 
     processes: Elements[P]
@@ -50,15 +57,19 @@ class CallHistory(History, Generic[P, S]):
         self.promises = promises
         self.pending = {}
         self.has_response = False
-        self.configurations = set()
-        if self.is_promised("linearizable"):
-            self.configurations.add((initial_state(self.sequential), Map({})))
-        self.completed = {p: [] for p in processes}
-        self.is_inconsistent = False
+        if self.has_claim("linearizable"):
+            self.configurations = {(initial_state(self.sequential), Map({}))}
+        if self.has_claim("sequentially_consistent"):
+            self.completed = {p: [] for p in processes}
+            self.is_inconsistent = False
 
     def has_claim(self, name: str) -> bool:
         """Claim the promised guarantees, and cover the events without which they are vacuous."""
         return name in {"some_call", "some_response"} or self.is_promised(name)
+
+    def has_field(self, name: str) -> bool:
+        """Store only what the promised guarantees need."""
+        return name not in _NEEDED_BY or self.has_claim(_NEEDED_BY[name])
 
     def call(
         self,
@@ -76,28 +87,36 @@ class CallHistory(History, Generic[P, S]):
         self._record_response(process, make_result(result))
 
     def _record_call(self, process: P, operation: Operation[S]) -> None:
+        if process not in self.processes:
+            fail("the caller is not one of the history's processes")
         if process in self.pending:
             fail("this process already has a pending call: `respond` to it first")
         self.pending[process] = operation
-        if self.is_promised("linearizable"):
+        if self.has_claim("linearizable"):
             self._linearize_pending_calls()
 
     def _record_response(self, process: P, result: Result[S]) -> None:
         if process not in self.pending:
             fail("this process has no pending call: record its `call` first")
         self.has_response = True
-        if self.is_promised("linearizable"):
+        if self.has_claim("linearizable"):
             self.configurations = {
-                (state, Map({p: results[p] for p in results if p != process}))
+                (
+                    state,
+                    Map({p: results[p] for p in self.processes if p in results and p != process}),
+                )
                 for state, results in self.configurations
                 if process in results and results[process] == result
             }
-        if self.is_promised("sequentially_consistent") and not self.is_inconsistent:
-            if result in self._sequential_results(process):
-                self.completed[process].append((self.pending[process], result))
-            else:
-                self.is_inconsistent = True
+        if self.has_claim("sequentially_consistent"):
+            self._complete(process, result)
         del self.pending[process]
+
+    def _complete(self, process: P, result: Result[S]) -> None:
+        if not self.is_inconsistent and result in self._sequential_results(process):
+            self.completed[process].append((self.pending[process], result))
+        else:
+            self.is_inconsistent = True
 
     def _linearize_pending_calls(self) -> None:
         """Extend each configuration by every sequence of the pending calls that it lacks."""
@@ -105,8 +124,8 @@ class CallHistory(History, Generic[P, S]):
         for _ in range(len(self.pending)):
             successors: set[tuple[State[S], Map[P, Result[S]]]] = set()
             for state, results in frontier:
-                for p in self.pending:
-                    if p not in results:
+                for p in self.processes:
+                    if p in self.pending and p not in results:
                         outcome = apply(self.sequential, state, self.pending[p])
                         if outcome is not None:
                             successors.add((outcome[0], results | {p: outcome[1]}))

@@ -143,7 +143,7 @@ def _contents(value: _Any) -> _Any:
         return tuple(map(_contents, value))
     if is_a(value, set):
         return frozenset(value)
-    if is_a(value, Mapping):
+    if is_a(value, Mapping) and not is_a(value, OrderedDict):
         return Map({key: _contents(each) for key, each in value.items()})
     return _Encoder().encode(value)
 

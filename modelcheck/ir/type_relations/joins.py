@@ -21,6 +21,7 @@ from modelcheck.ir.types import (
     BagType,
     IntType,
     IterableType,
+    ListKind,
     ListType,
     MapType,
     NeverType,
@@ -50,7 +51,8 @@ def interval_join(left: Type, right: Type) -> Type:
             return SetType(interval_join(left.element, right.element), frozen=left.frozen)
         case ListType(), ListType():
             bound = max_bound(left.max_length, right.max_length)
-            return ListType(interval_join(left.element, right.element), bound)
+            kind = ListKind.TUPLE if left.kind is right.kind is ListKind.TUPLE else ListKind.LIST
+            return ListType(interval_join(left.element, right.element), bound, kind=kind)
         case MapType(), MapType():
             return MapType(
                 interval_join(left.key, right.key),

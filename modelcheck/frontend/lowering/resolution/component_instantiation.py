@@ -384,8 +384,14 @@ def _check_constructor_argument(
     if factory_product(annotation) is not None:
         if error := check_factory(instance.cls, name, annotation, value, span):
             raise LoweringError(error)
-    elif origin is type and isinstance(value, type):
-        instance.type_arguments[get_args(annotation)[0]] = _exact_type(value, scope.context, span)
+    elif origin is type:
+        if not isinstance(value, type):
+            problem = f"is given `{ast.unparse(node)}`, which is not a class"
+            hint = "pass the name of a class, without calling it"
+            raise LoweringError(InvalidComponentArgument(name, component, problem, hint, span=span))
+        fix_type_variable(
+            instance, get_args(annotation)[0], _exact_type(value, scope.context, span)
+        )
     elif origin is Callable:
         if not isinstance(value, FunctionType):
             _check_callback_signature(name, get_args(annotation), value, instance, node, scope)

@@ -101,9 +101,9 @@ def method_types(
 def result_type(member: Type) -> Type:
     """Return the type that `make_result` gives a value whose type is not a union."""
     match member:
-        case SetType() | MapType():
+        case SetType() | MapType() if collection_kind(member):
             return replace(member, frozen=True)
-        case ListType(element, kind=ListKind.LIST | ListKind.DEQUE):
+        case ListType(element) if collection_kind(member):
             return ListType(element, kind=ListKind.TUPLE)
         case _:
             return INT if member == BOOL else member
