@@ -61,7 +61,7 @@ class Post(Spec):
         return 1 // (self.sent - 1) > 5
 
 
-@variant(breaks="false_and_undefined")
+@variant(breaks="false_and_undefined", parameters={"MESSAGES": 1})
 class Unfair(Post):
     @action
     def receive(self, packet: tuple[int, int]) -> None:
@@ -194,7 +194,8 @@ def test_unpromised_guarantees_are_checked_and_the_specs_own_claims_are_not(clas
 
 
 def test_a_violation_for_lack_of_fairness_says_so_and_an_untested_order_is_trivial(classified):
-    (row,) = classified("post.py::Unfair -p MESSAGES=1")["histories"]
+    base, row = classified("post.py --variant Unfair -p MESSAGES=0..0")["histories"]
+    assert (base["at"], row["at"]) == ({"MESSAGES": 0}, {})
     found = row["guarantees"]["validity"]["counterexample"]
     assert (found["length"], found["loop"], found["shortest"]) == (1, 1, False)
     assert found["missing_fairness"] == {"receive": "weak"}

@@ -26,6 +26,7 @@ from modelcheck.commands.common.loader import (
     load_target,
     resolve_targets,
     select_variants,
+    variant_parameters,
 )
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.common.spec_runner import (
@@ -95,7 +96,8 @@ def classify(request: ClassifyRequest, observer: ProgressObserver | None = None)
                     found[-1].append(each)
     except KeyboardInterrupt:
         is_interrupted = True
-    rows = tuple(each for group in found for each in group if isinstance(each, Row))
+    all_rows = (each for group in found for each in group if isinstance(each, Row))
+    rows = tuple({(each.spec, each.point, each.history): each for each in all_rows}.values())
     unclassified = tuple(each for group in found for each in _errors(group, request.on_note))
     codes = [each.exit_code for each in (*rows, *unclassified)]
     code = worst_exit_code([*codes, ExitCode.INCONCLUSIVE if is_interrupted else ExitCode.HOLDS])
@@ -156,18 +158,18 @@ class _SpecRows:
 def _classify_with_variants(
     request: CheckRequest, point: Point, context: SpecContext
 ) -> Iterator[_SpecRows | RejectedSpec]:
-    target, file, spec = context.target, context.file, context.spec
+    target, file, spec, given = context.target, context.file, context.spec, context.parameters
     if target.class_name is None and spec.is_abstract_base(file.specs):
         return
-    variants = select_variants(target.path, file, spec, request.variant)
-    yield _classify_spec(request, point, context)
-    for variant in variants:
-        parameters = applicable_parameters(context.parameters, variant)
-        own = replace(context, parameters=parameters, spec=variant, start=time.perf_counter())
+    for each in (spec, *select_variants(target.path, file, spec, request.variant)):
+        if each is not spec:
+            parameters = applicable_parameters(given, each)
+            context = replace(context, parameters=parameters, spec=each, start=time.perf_counter())
+        own = variant_parameters(each)  # a variant keeps the values that it sets itself
         try:
-            yield _classify_spec(request, point, own)
+            yield _classify_spec(request, tuple(x for x in point if x[0] not in own), context)
         except (SpecError, ConfigError) as error:
-            yield RejectedSpec(f"{target.path}::{variant.name}", error, is_variant=True)
+            yield RejectedSpec(f"{target.path}::{each.name}", error)
 
 
 def _classify_spec(request: CheckRequest, point: Point, context: SpecContext) -> _SpecRows:

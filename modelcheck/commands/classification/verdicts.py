@@ -17,6 +17,7 @@ from modelcheck.report.classification.result import (
 )
 from modelcheck.report.phrases import command_arguments, inconclusive_reason_text, model_text
 from modelcheck.report.python_tier import python_tier_note
+from modelcheck.report.text.check import unused_parameters_text
 from modelcheck.semantics.results.vacuity import ForcedFault
 from modelcheck.semantics.results.verdict import Inconclusive, Reason, Violated
 from modelcheck.source.exit_codes import ExitCode
@@ -91,6 +92,8 @@ def _model_text(outcome: Outcome) -> str:
 
 def _notes(outcome: Outcome) -> Iterator[str]:
     result = outcome.result
+    if (unused := unused_parameters_text(outcome)) is not None:
+        yield unused
     if result.growth is not None:
         yield result.growth.summary
     if result.cutoff is Reason.CONSTRAINT:
