@@ -13,7 +13,7 @@ class Event:
 
     It is event number `index`, from 0, of step number `step`.  `arguments` follow the process;
     those of a `call` start with the operation's name.  For each guarantee that a response is the
-    first to violate, `allowed` has the results that would have kept it.
+    first to violate, `allowed` has the results that would have kept it, if they can be shown.
     """
 
     step: int

@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 import io
 import sys
-from collections.abc import Collection, Hashable, Sequence
+from collections.abc import Collection, Hashable, Mapping, Sequence
 from contextlib import redirect_stderr, redirect_stdout, suppress
 from copy import deepcopy
 from dataclasses import dataclass, field, replace
@@ -154,16 +154,26 @@ def _allowed_results(
     """Return the results that would keep each guarantee that holds so far."""
     try:
         return {
-            name: [
-                # The history stores Booleans as numbers.
-                bool(each) if isinstance(result, bool) and each in (0, 1) else each
-                for each in history.allowed_results(process, name)
-            ]
+            name: _decoded(history.allowed_results(process, name), result)
             for name in _CALL_GUARANTEES
             if history.is_promised(name) and getattr(history, name)()
         }
     except Exception:  # noqa: BLE001  # `respond` is about to raise the error of the step.
         return {}
+
+
+def _decoded(results: Collection[PyObject], actual: PyObject) -> list[PyObject]:
+    """Undo `make_result`, by analogy with the actual result; return none if one is nested."""
+    decoded: list[PyObject] = []
+    for each in results:
+        items: PyObject = each.values() if isinstance(each, Mapping) else each
+        if isinstance(each, Mapping | tuple) and tuple in map(type, items):
+            return []
+        if isinstance(actual, bool) and each in (0, 1):
+            decoded.append(bool(each))
+        else:
+            decoded.append([*each] if type(each) is tuple and type(actual) is not tuple else each)
+    return decoded
 
 
 def _parameter_types(module: Module) -> dict[str, dict[str, Type]]:

@@ -35,6 +35,8 @@ def _illegal_responses(
             earlier = [e for e in completed if is_real_time or e[0].process == event.process]
             pending[event.process] = event, earlier[-1] if earlier else ()
             continue
+        if event.process not in pending:  # The spec has caught the error.
+            continue
         call, previous = pending.pop(event.process)
         completed.append((call, event))
         allowed = dict(event.allowed).get(guarantee)
