@@ -120,7 +120,7 @@ class EventRecorder:
         return None
 
     def _value(self, obj: PyObject, type_: Type | None) -> Value:
-        """Convert an argument.  Objects that a history cannot tell apart get the same value."""
+        """Convert an argument.  Objects that a history cannot distinguish get the same value."""
         runtime = self._program.runtime
         if runtime is not None:
             value = runtime.value(obj)
@@ -167,7 +167,7 @@ def _decoded(results: Collection[PyObject], actual: PyObject) -> list[PyObject]:
     decoded: list[PyObject] = []
     for each in results:
         items: PyObject = each.values() if isinstance(each, Mapping) else each
-        if isinstance(each, Mapping | tuple) and tuple in map(type, items):
+        if isinstance(each, (Mapping, tuple)) and tuple in map(type, items):
             return []
         if isinstance(actual, bool) and each in (0, 1):
             decoded.append(bool(each))
