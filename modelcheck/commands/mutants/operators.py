@@ -127,7 +127,7 @@ class _MutationFinder:
                     self._add_mutation(MutationKind.QUANTIFIER, node.span, swapped)
             case _:
                 pass
-        if _sends_message(node, self._source.path):
+        if _sends_message(node, self._source.path) and not self._only_records(node):
             text = f"if oneof(bool): {text_at(self._source, node.span)}"
             self._add_mutation(MutationKind.MESSAGE, node.span, text)
         for inner in children(node):
@@ -146,6 +146,10 @@ class _MutationFinder:
             indent = " " * (each.span.column - 1)
             stop = f"if oneof(bool): return\n{indent}{text}"
             self._add_mutation(MutationKind.CRASH, each.span, stop)
+
+    def _only_records(self, node: Node) -> bool:
+        """Return whether `node` is a call that writes only ghosts, such as a history's event."""
+        return isinstance(node, CallStmt) and not self._writes_state(node)
 
     def _writes_state(self, statement: Stmt) -> bool:
         """Return whether `statement` may write a non-ghost field."""

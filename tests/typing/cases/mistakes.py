@@ -8,6 +8,7 @@ from typing import Annotated, NamedTuple
 from annotated_types import Interval, MaxLen
 
 from modelcheck.components import PerfectLinks
+from modelcheck.guarantees import BroadcastHistory, ConsensusHistory
 from modelcheck.lang import (
     Formula,
     Map,
@@ -200,6 +201,24 @@ class Refining(Spec):
     @refines(Mode)  # error: mypy type-var, pyright reportArgumentType
     def of_no_spec(self, abstract: Mode) -> None:
         """An enum is not a spec."""
+
+
+class BadHistories(Spec):
+    """Histories with a misspelt promise, or an event of the wrong type."""
+
+    sent: BroadcastHistory[Process, Message]
+    decided: ConsensusHistory[Process, int]
+
+    @init
+    def start(self) -> None:
+        self.sent = BroadcastHistory(Process, promises=("agreement", "causal"))  # error: mypy arg-type, pyright reportArgumentType
+        self.decided = ConsensusHistory(Process, promises=["fifo_order"])  # error: mypy list-item, pyright reportArgumentType
+        self.inferred = BroadcastHistory[int, str](range(3), {"validity"}, lambda p: p > 0)
+
+    @action
+    def receive(self, p: Process, m: Message) -> None:
+        self.sent.deliver(p, m)
+        self.decided.decide(p, m)  # error: mypy arg-type, pyright reportArgumentType
 
 
 class BadCallbacks(Spec):

@@ -11,6 +11,7 @@ from support.python_tier import depths, violations
 from support.thoroughness import IS_FULL
 
 from modelcheck.commands.common.loader import build_program
+from modelcheck.commands.mutants.operators import find_mutations
 from modelcheck.explicit.engines import native
 from modelcheck.explicit.engines.python_engine import explore
 from modelcheck.explicit.jit.compiler import OptLevel
@@ -261,6 +262,13 @@ class Ordering(S):
     assert reduced.symmetry.group_order == 4
     assert reduced.statistics.distinct == (25 + 5 + 1 + 5) // 4  # Burnside's lemma
     assert reduced.unused_ghosts == ()
+
+
+def test_mutation_testing_leaves_the_events_alone() -> None:
+    file = load({})
+    mutations = find_mutations(lower(file, "S").module, file.source)
+    assert mutations
+    assert not [each for each in mutations if "history" in each.text]
 
 
 # Bad input

@@ -1,0 +1,68 @@
+"""A component's temporal claims, step invariants, covers and fairness work on both tiers."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+from support.python_tier import PRELUDE, violations
+
+from modelcheck.commands.common.loader import build_program
+from modelcheck.explicit.engines.python_engine import explore
+from modelcheck.explicit.options import Options
+from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
+from modelcheck.frontend.pipeline import LoadedSpec, lower
+from modelcheck.frontend.python_tier.declare import declare
+
+SPEC = """\
+class Lamp(Component):
+    on: bool
+    def __init__(self) -> None:
+        self.on = False
+    @action
+    def switch(self) -> None:
+        self.on = VALUE
+    @fair("weak")
+    def switching(self) -> bool:
+        return happened(self.switch)
+    @temporal
+    def lights(self) -> Formula:
+        return eventually(lambda: self.on)
+    @temporal
+    def settles(self) -> Formula:
+        return eventually(always(lambda: self.on == old(self).on))
+    @step_invariant
+    def stays_on(self) -> bool:
+        return self.on or not old(self).on
+    @cover
+    def switched_on(self) -> bool:
+        return self.on and not old(self).on
+class S(Spec):
+    on: bool  # `old(self).on` in the lamp is not this field
+    @init
+    def start(self) -> None:
+        self.on = False
+        self.lamp = Lamp()
+    @final
+    def done(self) -> bool:
+        return True
+"""
+
+
+@pytest.mark.parametrize("tier", [lower, declare])
+@pytest.mark.parametrize(
+    ("value", "violated"),
+    [
+        ("True", set()),
+        ("False", {"lamp.lights"}),
+        ("not self.on", {"lamp.stays_on", "lamp.settles"}),
+    ],
+)
+def test_the_claims_of_a_component_are_about_the_component(
+    tier: Callable[[LoadedFile, str], LoadedSpec], value: str, violated: set[str]
+) -> None:
+    file = load_spec_file(Path("spec.py"), {}, text=PRELUDE + SPEC.replace("VALUE", value))
+    result = explore(build_program(tier(file, "S")), Options(keep_going=True))
+    assert {*violations(result)} == violated
+    assert [each.witness is not None for each in result.covers] == [value != "False"]
