@@ -18,7 +18,7 @@ _ORDINALS: Final = ("first", "second", "third")
 
 def _no_creation(events: Sequence[Event], process: Value) -> Iterator[GuaranteeViolation]:
     for delivery in _select(events, "deliver", process):
-        if not _broadcasts_of(delivery, events):
+        if not _broadcasts_of(delivery, _before(delivery, events)):
             text = f"{process_name(process)} delivered {_cite(delivery)}"
             yield GuaranteeViolation(f"{text}, which no process had broadcast", (delivery,))
 
@@ -64,10 +64,10 @@ def _overtaken_causes(
 ) -> Iterator[GuaranteeViolation]:
     """Yield the deliveries that precede that of a message in an earlier event of the sender."""
     for delivery in _select(events, "deliver", process):
-        for broadcast in _broadcasts_of(delivery, events):
+        for broadcast in _broadcasts_of(delivery, events):  # It may even follow the delivery.
             sender, past = broadcast.process, _before(broadcast, events)
             causes = [each for name in names for each in _select(past, name, sender)]
-            for cause in _undelivered(causes, _before(delivery, events), process):
+            for cause in _undelivered(causes, [*_before(delivery, events), delivery], process):
                 verb = "broadcast" if cause.name == "broadcast" else "delivered"
                 yield GuaranteeViolation(
                     f"{process_name(process)} delivered {_cite(delivery)} before "
@@ -119,9 +119,7 @@ def _before(event: Event, events: Sequence[Event]) -> list[Event]:
 
 def _broadcasts_of(delivery: Event, events: Sequence[Event]) -> list[Event]:
     return [
-        each
-        for each in _before(delivery, events)
-        if each.name == "broadcast" and each.arguments == delivery.arguments
+        each for each in events if each.name == "broadcast" and each.arguments == delivery.arguments
     ]
 
 

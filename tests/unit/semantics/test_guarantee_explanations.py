@@ -13,6 +13,7 @@ from itertools import product
 from typing import Any, get_args
 
 import pytest
+from support.thoroughness import example_count
 
 from modelcheck.guarantees import (
     BroadcastGuarantee,
@@ -24,7 +25,7 @@ from modelcheck.semantics.events import Event
 from modelcheck.semantics.guarantees import broadcast, consensus
 
 PROCESSES = range(3)
-SEQUENCES = 150
+SEQUENCES = example_count(150, 3000)
 
 
 class Log:
@@ -49,8 +50,8 @@ def overtaken(name: str) -> Callable[..., bool]:
         and cause not in log.of("deliver", p, i)
         and log.at(j, name, q, cause)
         and log.at(k, "broadcast", q, m)
-        and again == m
-        and j < k < i
+        and again == m != cause
+        and j < k
     )
 
 
