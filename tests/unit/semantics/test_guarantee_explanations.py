@@ -105,6 +105,10 @@ MEANINGS: dict[str, Callable[..., bool]] = {
         "(step #)": differ_at(number)
         for number, word in enumerate(("first", "second", "third"))
     },
+    "process # delivered message # in position # (step #), but process # delivered message # in "
+    "position # (step #)": lambda log, p, a, n, i, q, b, k, j: (
+        n == k and differ_at(n - 1)(log, p, a, i, q, b, j)
+    ),
     "process # decided # (step #), which no process had proposed": lambda log, p, v, i: (
         log.at(i, "decide", p, v) and v not in log.of("propose", before=i)
     ),
