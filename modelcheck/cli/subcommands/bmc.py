@@ -28,14 +28,13 @@ if TYPE_CHECKING:
 
 _EPILOG = """\b
 Examples:
-  mc init specs/isis --from isis                 copy the example spec
-  mc bmc specs/isis.py --max-depth 8             traces of up to 8 steps
-  mc bmc specs/isis.py::WithoutTieBreak          a variant on its own
-  mc bmc specs/isis.py --variant all             the spec and all its variants
-  mc bmc specs/isis.py -p Receiver=3 --time 60   as deep as a minute allows
-  mc bmc specs/isis.py --property total_order    one claim
-  mc init specs/om --from byzantine_generals_oral
-  mc bmc specs/om.py                             all traces end in time: holds
+  mc init specs/om --from byzantine_generals_oral   copy the example spec
+  mc bmc specs/om.py                    all traces end in time: holds
+  mc bmc specs/om.py --max-depth 2      traces of up to 2 steps
+  mc bmc specs/om.py::ThreeGenerals     a variant on its own
+  mc bmc specs/om.py --variant all      the spec and all its variants
+  mc bmc specs/om.py -p N=5 --time 60   five generals, for at most a minute
+  mc bmc specs/om.py --property ic1     one claim
 
 A claim holds only if no trace of any length violates it, which is shown when all traces end within
 the bound.  Otherwise the exit code is 20, and the report gives the depth that was checked.
