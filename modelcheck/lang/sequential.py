@@ -54,12 +54,16 @@ def make_operation(
 
     Raises: `Failure` unless it is a method of `cls` that takes these arguments.
     """
-    name = getattr(method, "__name__", method)
     if not is_method(cls, method):
         names = ", ".join(f"`{cls.__name__}.{each}`" for each in public_methods(cls))
-        fail(f"`{name}` is not a method of the class `{cls.__name__}`: pass one of {names}")
-    signature = inspect.signature(getattr(cls, method.__name__))
-    if any(each.kind in {each.VAR_POSITIONAL, each.VAR_KEYWORD} for each in _parameters(cls, name)):
+        given = getattr(method, "__qualname__", repr(method))
+        fail(f"`{given}` is not a method of the class `{cls.__name__}`: pass one of {names}")
+    name = method.__name__
+    signature = inspect.signature(getattr(cls, name))
+    if any(
+        each.kind in {each.VAR_POSITIONAL, each.VAR_KEYWORD}
+        for each in signature.parameters.values()
+    ):
         fail(f"`{cls.__name__}.{name}` has `*` or `**` parameters: give each parameter a name")
     try:
         bound = signature.bind(None, *arguments, **keywords)
@@ -104,10 +108,6 @@ def public_methods(cls: type) -> dict[str, FunctionType]:
     """Return the plain methods whose names have no leading underscore, sorted by name."""
     members = ((name, inspect.getattr_static(cls, name)) for name in dir(cls) if name[0] != "_")
     return {name: each for name, each in members if isinstance(each, FunctionType)}
-
-
-def _parameters(cls: type, name: _Any) -> list[inspect.Parameter]:
-    return [*inspect.signature(getattr(cls, name)).parameters.values()][1:]
 
 
 def _run(instance: _S, operation: _Any) -> tuple[State[_S], Result[_S]] | None:

@@ -28,6 +28,7 @@ def export_and_run_tlc(spec: str, module: str, folder: Path) -> TlcResult:
         ("verdicts", "Blink"),
         ("constructs", "Constructs"),
         pytest.param("tuples", "Tuples", marks=pytest.mark.skipif(not IS_FULL, reason="slow")),
+        pytest.param("abd", "Abd", marks=pytest.mark.skipif(not IS_FULL, reason="slow")),
     ],
 )
 def test_tlc_finds_the_same_states_and_no_violation(file: str, name: str, tmp_path: Path) -> None:

@@ -15,7 +15,10 @@ from modelcheck.export.tla.syntax.terms import (
     junction,
     prefix_operation,
 )
-from modelcheck.ir.types import BagType, ListType, MapType, SetType, Type, UnionType
+from modelcheck.ir.bit_width import SATURATION_LIMIT, cardinality
+from modelcheck.ir.type_relations.accessors import item_types
+from modelcheck.ir.types import BagType, ListType, MapType, RecordType, SetType, Type, UnionType
+from modelcheck.ir.values import is_tuple
 
 if TYPE_CHECKING:
     from modelcheck.export.tla.scope import Scope
@@ -49,6 +52,8 @@ def type_constraints(value: Term, type_: Type, total_depth: int, scope: Scope) -
             infix_operation(domain, "=" if total_depth else r"\subseteq", keys, Precedence.COMPARE),
             quantified,
         ]
+    if _has_infinite_map(type_):
+        return _constraints_by_part(value, type_, scope)
     if isinstance(type_, SetType):
         return [
             infix_operation(value, r"\subseteq", values.type_set(type_.element), Precedence.COMPARE)
@@ -80,6 +85,33 @@ def type_constraints(value: Term, type_: Type, total_depth: int, scope: Scope) -
             conjuncts.append(binder(concat(rf"\A {name} \in ", domain.text, " :"), limit))
         return conjuncts
     return [infix_operation(value, r"\in", values.type_set(type_), Precedence.COMPARE)]
+
+
+def _has_infinite_map(type_: Type) -> bool:
+    """Return whether a set or tuple holds a map whose `UNION` of values TLC cannot enumerate."""
+    match type_:
+        case MapType(_, value):
+            return cardinality(value) == SATURATION_LIMIT
+        case SetType(element):
+            return _has_infinite_map(element)
+        case RecordType(name, fields) if is_tuple(name):
+            return any(_has_infinite_map(each) for _, each in fields)
+        case _:
+            return False
+
+
+def _constraints_by_part(value: Term, type_: Type, scope: Scope) -> list[Term]:
+    """Return the constraints on each member of a set, or on each item of a tuple."""
+    if isinstance(type_, SetType):
+        name, scope = scope.fresh_name("e")
+        members = value.parenthesized_for(Precedence.MERGE)
+        inner = junction("/\\", type_constraints(Term(name), type_.element, 0, scope))
+        return [binder(concat(rf"\A {name} \in ", members, " :"), inner)]
+    return [
+        constraint
+        for index, item in enumerate(item_types(type_) or (), start=1)
+        for constraint in type_constraints(apply_function(value, Term(str(index))), item, 0, scope)
+    ]
 
 
 def _total_type_set(type_: Type, total_depth: int, scope: Scope) -> Term:

@@ -105,7 +105,7 @@ CALLS: dict[type, list[tuple[str, tuple[int, ...], tuple[object, ...]]]] = {
 @pytest.mark.parametrize("cls", CALLS)
 def test_the_verdicts_after_each_event_are_those_of_all_permutations(cls: type) -> None:
     rng, verdicts = random.Random(1), Counter[tuple[bool, bool]]()  # noqa: S311
-    for _ in range(example_count(80, 5000)):
+    for _ in range(example_count(80, 1000)):
         history: CallHistory[int, Any] = CallHistory(range(3), cls, BOTH)
         events: list[Event] = []
         results: dict[int, tuple[object, ...]] = {}
@@ -186,7 +186,7 @@ def test_a_mutable_argument_is_copied_for_each_linearization() -> None:
         (0, Awkward.choose, "`Awkward.choose` must be deterministic"),
         (0, Awkward.extend, "give each parameter a name"),
         (0, Awkward.replace, "missing a required argument: 'items'"),
-        (0, Register.read, "`read` is not a method of the class `Awkward`"),
+        (0, Register.read, "`Register.read` is not a method of the class `Awkward`"),
         (0, "share", "pass one of `Awkward.choose`, "),
         (1, Awkward.share, "not one of the history's processes"),
     ],

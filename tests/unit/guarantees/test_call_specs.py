@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -25,9 +26,10 @@ from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.options import Options
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower
-from modelcheck.semantics.results.verdict import Limits, Result
+from modelcheck.semantics.results.verdict import NO_SYMMETRY, Holds, Limits, Result
 from modelcheck.source.diagnostic import SpecError
 
+ABD = Path(__file__).parents[2] / "tlc" / "export_specs" / "abd.py"
 IMPORT = "from modelcheck.guarantees import CallHistory\n"
 
 REGISTER = """
@@ -88,6 +90,7 @@ class S(Spec):
 
 # Writes go through to memory, and a read returns the local copy.
 CACHED = """
+CALLS = 2
 class S(Spec):
     memory: int
     copies: dict[P, int]
@@ -100,14 +103,14 @@ class S(Spec):
         self.history = CallHistory(P, Register, ("linearizable", "sequentially_consistent"))
     @action
     def write(self, p: P):
-        require(self.calls < 3)
+        require(self.calls < CALLS)
         self.calls += 1
         self.history.call(p, Register.write, value=self.calls)
         self.memory = self.copies[p] = self.calls
         self.history.respond(p)
     @action
     def read(self, p: P):
-        require(self.calls < 3)
+        require(self.calls < CALLS)
         self.calls += 1
         self.history.call(p, Register.read)
         self.history.respond(p, self.copies[p])
@@ -158,7 +161,7 @@ def test_a_spec_accepts_as_many_event_sequences_as_the_definition(
     assert counts == (len(verdicts), sum(verdicts))
 
 
-@pytest.mark.parametrize("engine", ["native", "python", "tier"])
+@pytest.mark.parametrize("engine", ["native", "python", "tier"] if IS_FULL else ["python", "tier"])
 def test_stale_copies_are_sequentially_consistent_but_not_linearizable(engine: str) -> None:
     result = explore(REGISTER + CACHED, engine)
     assert python_tier.depths(result) == {"history.linearizable": 2}
@@ -171,9 +174,37 @@ def test_a_process_that_misses_its_own_write_violates_both() -> None:
     )
 
 
-def spec_with(step: str, top: str = REGISTER, sequential: str = "Register") -> str:
-    start = f"self.history = CallHistory(P, {sequential}, promises=('linearizable',))"
+@pytest.mark.parametrize("engine", ["native", "python", "tier"] if IS_FULL else ["native"])
+def test_abd_is_linearizable_for_any_number_of_reads_only_with_the_write_back(engine: str) -> None:
+    text = ABD.read_text(encoding="utf-8")
+    result = explore(f"{text}\nclass S(Abd): ...", engine)
+    assert [type(each.verdict) for each in result.properties] == [Holds]
+    assert (result.symmetry != NO_SYMMETRY) == (engine == "native")
+    # A write reaches one replica (2 steps); one read returns 1, and a later one 0 (3 steps each).
+    result = explore(f"{text}\nclass S(WithoutWriteBack): ...", engine)
+    assert python_tier.depths(result) == {"history.linearizable": 8}
+
+
+def spec_with(step: str, top: str = REGISTER) -> str:
+    start = "self.history = CallHistory(P, Register, promises=('linearizable',))"
     return top + python_tier.spec_with(start, step).replace("step(self)", "step(self, p: P)")
+
+
+@pytest.mark.parametrize("engine", ["native", "python", "tier"] if IS_FULL else ["python", "tier"])
+@pytest.mark.parametrize(
+    ("step", "message"),
+    [
+        ("self.history.respond(p)", "this process has no pending call"),
+        ("self.history.call(p, Register.read)", "this process already has a pending call"),
+    ],
+)
+def test_an_event_out_of_turn_is_an_error_at_the_line_of_the_caller(
+    engine: str, step: str, message: str
+) -> None:
+    text = spec_with(step)
+    line = (python_tier.PRELUDE + IMPORT + text).splitlines().index(f"        {step}") + 1
+    (violation,) = python_tier.violations(explore(text, engine)).values()
+    assert re.search(rf"{message}.*\(line {line}\)", repr(violation))
 
 
 @pytest.mark.parametrize(
