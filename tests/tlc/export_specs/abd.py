@@ -37,10 +37,10 @@ class Abd(Spec):
 
     @init
     def start(self) -> None:
-        self.stored = {r: 0 for r in Replica}
+        self.stored = dict.fromkeys(Replica, 0)
         self.written = 0
-        self.phase = {c: "idle" for c in Client}
-        self.value = {c: 0 for c in Client}
+        self.phase = dict.fromkeys(Client, "idle")
+        self.value = dict.fromkeys(Client, 0)
         self.heard = {c: set() for c in Client}
         self.history = CallHistory(Client, Register, promises=("linearizable",))
 
