@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import Protocol, Self, TypeAlias, TypeVar
+from typing import Any, Protocol, Self, TypeAlias, TypeVar
 
 from modelcheck.lang.defaults import assign_defaults
 
@@ -25,7 +25,7 @@ class Component:
     parameter's name and assign every field that has no default.
     """
 
-    def __new__(cls, *_arguments: object, **_keywords: object) -> Self:
+    def __new__(cls, *_arguments: Any, **_keywords: Any) -> Self:  # noqa: ANN401  # any `__init__`
         """Create a component with its own copy of the data attributes of its class."""
         component = super().__new__(cls)
         names = (name for each in cls.__mro__ for name in vars(each) if not name.startswith("__"))

@@ -27,6 +27,8 @@ CHECKER_EXCEPTIONS: Final = (*REJECTING_EXCEPTIONS, *STOPPING_EXCEPTIONS, StateW
 """Every other exception from spec code is an evaluation error."""
 
 _MAX_OUTPUT_LINES: Final = 20
+_PACKAGE: Final = "modelcheck/"
+_HISTORIES: Final = "modelcheck/guarantees/"
 
 
 class OutputLimiter(io.TextIOBase):
@@ -58,7 +60,10 @@ class Locator:
     """Maps frames to lines of the user's files."""
 
     def __init__(self, sources: Mapping[str, SourceFile]) -> None:
-        self._sources = sources
+        # What goes wrong in a history is caused by its caller.
+        self._sources = {
+            name: each for name, each in sources.items() if not each.path.startswith(_HISTORIES)
+        }
 
     def _span(self, frame: FrameType, line: int) -> Span | None:
         source = self._sources.get(frame.f_code.co_filename)
@@ -77,8 +82,13 @@ class Locator:
         return span
 
     def describe(self, error: BaseException, path: str) -> str:
-        """Format an evaluation error, with its line in the file `path`."""
-        span = self.raised_at(error, path)
+        """Format an evaluation error, with its line in the file `path`.
+
+        For a method of the package, the line of the user's callback is preferred.
+        """
+        span = self.raised_at(error) if path.startswith(_PACKAGE) else None
+        if span is None or span.path.startswith(_PACKAGE):
+            span = self.raised_at(error, path)
         text = format_exception(error)
         if (
             isinstance(error, KeyError)

@@ -17,7 +17,9 @@ from modelcheck.frontend.syntax.component_arguments import (
     as_factory,
     check_factory,
     check_options,
+    elements_error,
     evaluate_argument,
+    selects_claims,
 )
 from modelcheck.lang import Elements
 from modelcheck.lang.sorts import Sort
@@ -70,10 +72,15 @@ def constant_arguments(
     known = {**(known if method.name == "__init__" else {}), method.args.args[0].arg: attributes}
     for name, node in nodes.items():
         if isinstance(node, ast.expr):
-            value = values[name] = evaluate_argument(node, method, module.namespace, known)
+            value = values[name] = evaluate_argument(
+                node, method, module.namespace, known, is_prediction=True
+            )
             annotation, span = _annotation(component, name), module.source.span(node)
             if error := check_factory(component, name, annotation, value, span):
                 report(error)
+            is_listed = isinstance(value, type) or as_elements(value) is not None
+            if get_origin(annotation) is Elements and not is_listed and selects_claims(component):
+                report(elements_error(component, name, node, span))
             if value is NOT_CONSTANT:
                 del values[name]
             elif error := check_options(component, name, annotation, value, node, module.source):

@@ -25,6 +25,7 @@ from modelcheck.frontend.errors.loading import InvalidDecoratorArguments
 from modelcheck.frontend.errors.refinements import InvalidRefinementTarget
 from modelcheck.frontend.loader.abstract_spec import check_parameters_match, load_abstract_module
 from modelcheck.frontend.loader.loader import LoadedFile, find_spec_classes
+from modelcheck.frontend.loader.user_modules import is_component_module
 from modelcheck.frontend.lowering.core.component_instances import Instance
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, Visitors
 from modelcheck.frontend.lowering.core.iterator_locals import inline_iterators
@@ -41,6 +42,7 @@ from modelcheck.frontend.python_tier.instrumentation import instrument, instrume
 from modelcheck.frontend.python_tier.members import MemberCollector, Method
 from modelcheck.frontend.python_tier.observations import find_observations
 from modelcheck.frontend.python_tier.type_hints import HintAnalyser, finite_values, is_compound
+from modelcheck.frontend.syntax.generic_bases import type_variables
 from modelcheck.frontend.syntax.guards.guard_domains import (
     domain_hint,
     find_domains,
@@ -297,11 +299,23 @@ class _Declarer:
             if guard is not None and (guard.is_constant or role not in _STATE_INDEPENDENT):
                 return ParameterDomain(_compile_domain(method, argument, guard.guarded), hint)
             values = finite_values(hint)
-        if values is None and role not in _PARAMETERLESS:
+        if values is None and is_component_module(method.module.name):
+            self._report_open_type(method, argument.arg, text)
+        elif values is None and role not in _PARAMETERLESS:
             help_ = domain_hint(definition, argument.arg, method.site, role)
             span = method.module.source.span(argument)
             self.diagnostics.append(UnboundedParameter(argument.arg, text, help_, span=span))
         return ParameterDomain(tuple(values or ()), hint)
+
+    def _report_open_type(self, method: Method, parameter: str, type_name: str) -> None:
+        """Blame the user's declaration for an unbounded parameter in the package."""
+        if not self.diagnostics:  # or else one of the component's arguments may be the cause
+            name = method.path.partition(".")[0]
+            cls = self.root.components[name].cls
+            variables = ", ".join(getattr(each, "__name__", "") for each in type_variables(cls))
+            hint = f"declare it with finite types, such as sorts: `{name}: {cls.__name__}[{variables}]`"
+            span = self.members.declarations[name]
+            self.diagnostics.append(UnboundedParameter(parameter, type_name, hint, span=span))
 
     def _check_breaks(self) -> None:
         names = [e.qualified_name for e in self.members.methods if e.mark.role in _BREAKABLE]

@@ -17,7 +17,7 @@ from modelcheck.frontend.errors.classes import (
     UnknownDecorator,
     WrongSignature,
 )
-from modelcheck.frontend.errors.components import UnsupportedComponent
+from modelcheck.frontend.errors.components import ComponentNotInstantiated, UnsupportedComponent
 from modelcheck.frontend.loader.execution import UserModule
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
@@ -40,6 +40,7 @@ from modelcheck.frontend.syntax.component_arguments import (
     as_factory,
     class_constants,
     is_selected,
+    selects_claims,
 )
 from modelcheck.frontend.syntax.generic_bases import inherited_variables
 from modelcheck.frontend.syntax.guards.leading_guards import MethodSite
@@ -101,6 +102,8 @@ class MemberCollector:
     fields: list[Field] = field(default_factory=list[Field])
     methods: list[Method] = field(default_factory=list[Method])
     diagnostics: list[Diagnostic] = field(default_factory=list[Diagnostic])
+    declarations: dict[str, Span] = field(default_factory=dict[str, Span])
+    """Where each component is declared, by its path."""
 
     def collect(
         self,
@@ -116,6 +119,7 @@ class MemberCollector:
 
         `constants` are the arguments of its constructor that are known before `@init` runs.
         """
+        self.declarations[path] = span
         classes = [*self._classes_with_source(cls, span)]
         variables = self._type_variables(cls, annotation, given, classes)
         variables = {**variables, **element_hints(cls, constants)}
@@ -222,9 +226,25 @@ class MemberCollector:
                 if isinstance(each, ast.ClassDef) and each.name == base.__name__
             ]
             if module and nodes:
+                self._check_class_attributes(base, module, nodes[-1])
                 yield _Class(base, module, nodes[-1])
             elif issubclass(base, Spec | Component) and base not in {Spec, Component}:
                 self._report(SourceNotFound(base.__name__, span=span))
+
+    def _check_class_attributes(self, cls: type, module: UserModule, node: ast.ClassDef) -> None:
+        """Report a history that the class body constructs, whose claims would be ignored."""
+        for each in node.body:
+            match each:
+                case (
+                    ast.Assign(targets=[ast.Name(id=name)])
+                    | ast.AnnAssign(target=ast.Name(id=name))
+                ) if selects_claims(type(vars(cls).get(name))):
+                    problem = "a class attribute is not part of the state"
+                    hint = f"move it to `@init` or `__init__`, as `self.{name} = ...`"
+                    span = module.source.span(each)
+                    self._report(ComponentNotInstantiated(name, problem, hint, span=span))
+                case _:
+                    pass
 
     def _type_variables(
         self, cls: type[PyObject], annotation: object, given: Variables, classes: list[_Class]

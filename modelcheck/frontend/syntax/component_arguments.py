@@ -7,8 +7,9 @@ from __future__ import annotations
 
 import ast
 import builtins
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping
 from copy import deepcopy
+from enum import Enum
 from functools import partial
 from types import SimpleNamespace
 from typing import Final, Literal, NamedTuple, cast, get_args, get_origin
@@ -17,6 +18,7 @@ from modelcheck.frontend.errors.components import InvalidComponentArgument, Unsu
 from modelcheck.frontend.syntax.guards.leading_guards import names_in
 from modelcheck.lang import Component
 from modelcheck.lang.marks import Role
+from modelcheck.lang.sorts import Sort
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import SourceFile, Span
 from modelcheck.source.spelling import did_you_mean
@@ -73,16 +75,29 @@ def evaluate_argument(
     function: ast.FunctionDef,
     namespace: Mapping[str, object],
     known: Mapping[str, object],
+    *,
+    is_prediction: bool = False,
 ) -> object:
     """Return the value of an expression in `function`, or `NOT_CONSTANT`.
 
-    It may read globals, and the `known` parameters of `function`.
+    It may read globals, the `known` parameters of `function`, and the locals and attributes that
+    the function has assigned once.  Only a prediction trusts those that are mutable.
     """
     local_names = {each.arg for each in ast.walk(function.args) if isinstance(each, ast.arg)}
     local_names -= known.keys()
     for statement in function.body:
-        local_names |= _assigned_names(statement)
+        local_names |= assigned_locals(statement)
     scope = {**vars(builtins), **namespace, **known}
+    for target, source in _earlier_assignments(node, function):
+        value = evaluate_argument(source, function, namespace, known, is_prediction=is_prediction)
+        if value is NOT_CONSTANT or not (is_prediction or isinstance(value, Hashable)):
+            return NOT_CONSTANT
+        if isinstance(target, ast.Attribute):
+            owner = ast.unparse(target.value)
+            scope[owner] = SimpleNamespace(**vars(scope[owner]) | {target.attr: value})
+        else:
+            scope[ast.unparse(target)] = value
+            local_names.remove(ast.unparse(target))
     if any(each in local_names or each not in scope for each in names_in(node)):
         return NOT_CONSTANT
     code = compile(ast.Expression(deepcopy(node)), str(namespace.get("__file__")), "eval")
@@ -94,22 +109,78 @@ def evaluate_argument(
     return NOT_CONSTANT if has_lambda and callable(value) else value
 
 
+def _earlier_assignments(
+    node: ast.expr, function: ast.FunctionDef
+) -> Iterator[tuple[ast.expr, ast.expr]]:
+    """Yield the only assignment to each `x` or `self.x` in `node`, if it precedes `node`."""
+    self_name = function.args.args[0].arg
+    nodes = [*ast.walk(function)]
+    stores = [ast.unparse(e) for e in nodes if isinstance(getattr(e, "ctx", None), ast.Store)]
+    reads = {*names_in(node)}
+    reads |= {
+        ast.unparse(each)
+        for each in ast.walk(node)
+        if isinstance(each, ast.Attribute) and ast.unparse(each.value) == self_name
+    }
+    found: list[tuple[ast.expr, ast.expr]] = []
+    for statement in function.body:
+        if node in ast.walk(statement):
+            break
+        callees = (each.func for each in ast.walk(statement) if isinstance(each, ast.Call))
+        if any(names_in(each) & {self_name, "super"} for each in callees):  # it may assign to them
+            found = [each for each in found if isinstance(each[0], ast.Name)]
+        match statement:
+            case (
+                ast.Assign(targets=[target], value=value)
+                | ast.AnnAssign(target=target, value=value)
+            ) if (
+                value
+                and (text := ast.unparse(target)) in reads - {self_name}
+                and stores.count(text) == 1
+            ):
+                found.append((target, value))
+            case _:
+                pass
+    yield from found
+
+
 def class_constants(cls: type, names: Iterable[str]) -> SimpleNamespace:
     """Return a stand-in for `self` in an argument, which has only these attributes of `cls`."""
     return SimpleNamespace(**{name: getattr(cls, name) for name in names})
 
 
-def _assigned_names(node: ast.AST) -> set[str]:
+def assigned_locals(node: ast.AST) -> set[str]:
+    """Return the names that are assigned in a tree, except by comprehensions."""
     if isinstance(node, ast.Name):
         return {node.id} if isinstance(node.ctx, ast.Store) else set()
     children = (each for each in ast.iter_child_nodes(node) if type(each) is not ast.comprehension)
-    return set[str]().union(*map(_assigned_names, children))
+    return set[str]().union(*map(assigned_locals, children))
 
 
 def as_elements(value: object) -> tuple[object, ...] | None:
     """Return the members of an `Elements` argument that is a built-in collection, not a sort."""
     is_builtin = type(value) in {range, list, tuple, set, frozenset, dict}
     return tuple(cast("Collection[object]", value)) if is_builtin else None
+
+
+def as_sort(value: object) -> object:
+    """Return the sort or enum of which `value` lists all members in order, or else `value`."""
+    elements = as_elements(value) or (None,)
+    cls = type(elements[0])
+    is_whole = issubclass(cls, Sort | Enum) and elements == (*cast("Iterable[object]", cls),)
+    return cls if is_whole else value
+
+
+def elements_error(cls: type, name: str, node: ast.expr, span: Span) -> Diagnostic:
+    """Build the error for an `Elements` argument whose members are not known before `@init`."""
+    problem = f"is given `{ast.unparse(node)}`, which is not a constant collection of its elements"
+    hint = "pass a sort, a literal such as `range(3)`, or a module-level constant"
+    return InvalidComponentArgument(name, cls.__name__, problem, hint, span=span)
+
+
+def selects_claims(cls: object) -> bool:
+    """Return whether `cls` is a component whose arguments decide which claims it has."""
+    return getattr(cls, "has_claim", Component.has_claim) is not Component.has_claim
 
 
 def check_options(

@@ -147,6 +147,12 @@ FORMS = {
     },
     "list": {"promises=PROMISES": 'promises=["agreement", "uniform_agreement"]'},
     "set": {'("agreement", "uniform_agreement")': '{"agreement", "uniform_agreement"}'},
+    "list of a sort": {"(P, promises": "(list(P), promises"},
+    "earlier attribute": {
+        **INTEGERS,
+        "self.history =": "self.n = 2; self.history =",
+        "(range(2), promises": "(range(self.n), promises",
+    },
     "class constant": {"=PROMISES": "=self.OWN", "# members": "OWN = PROMISES"},
 }
 
@@ -198,8 +204,24 @@ def test_a_parameter_can_choose_the_promises() -> None:
     assert {*violations(check(lower(load(edits, UNIFORM="True"), "S")))} == UNIFORM
 
 
-def test_a_lambda_that_captures_a_local_runs_on_the_python_tier() -> None:
-    edits = {"self.history =": "me = self; self.history =", "in self.crashed)": "in me.crashed)"}
+def test_the_claims_that_a_subclass_adds_are_checked() -> None:
+    own = "class Own(BroadcastHistory[P, str]):\n    @invariant\n    def own(self): return False"
+    result = check(lower(load({"# top": own, "= BroadcastHistory(": "= Own("}), "S"))
+    assert {*violations(result)} == {"history.own", *UNIFORM}
+
+
+@pytest.mark.parametrize(
+    "edits",
+    [
+        {"self.history =": "me = self; self.history =", "in self.crashed)": "in me.crashed)"},
+        {
+            "self.history =": "self.all = [*P]; self.history =",
+            "(P, promises": "(self.all, promises",
+        },
+    ],
+    ids=["a lambda captures a local", "the processes are a mutable field"],
+)
+def test_other_arguments_run_on_the_python_tier(edits: dict[str, str]) -> None:
     spec = select_tier(load(edits), "S")
     assert {each.span.path for each in spec.reasons} == {"spec.py"}
     assert {*violations(check(spec))} == UNIFORM
@@ -300,6 +322,17 @@ class TestBadInput:
         assert "already broadcast" in message
         assert message.endswith(f"(line {line})")
 
+    def test_an_error_in_a_callback_is_at_the_callers_line(self, tier: dict[str, str]) -> None:
+        edits = {**tier, **FAULTS, "self.crashed.add(p)": 'self.history.broadcast(p, "hello")'}
+        edits["# members"] = "faults: CrashFaults[P]"
+        line = source(edits).splitlines().index("    @final")
+        message = violations(check(select_tier(load(edits), "S")))["evaluation"].message or ""
+        assert message.endswith(f"(line {line})")
+
+    def test_the_processes_must_be_a_collection(self, tier: dict[str, str]) -> None:
+        error, text = rejection({**tier, "(P, promises": "(2, promises"})
+        assert (error.code, text) == ("MC291", "2")
+
     def test_an_unknown_process_is_an_error(self, tier: dict[str, str]) -> None:
         edits = {
             **tier,
@@ -318,9 +351,11 @@ class TestBadInput:
 @pytest.mark.parametrize(
     ("edits", "code", "underlined"),
     [
+        ({**FAULTS, **ON_PYTHON_TIER}, "MC161", "self.faults"),
         ({"=PROMISES": '="agreement"'}, "MC291", '"agreement"'),
         ({"=PROMISES": "=oneof([PROMISES])"}, "MC291", "oneof([PROMISES])"),
         ({"(P, promises": "(self.got, promises"}, "MC291", "self.got"),
+        ({CONSTRUCTION: "pass", "# members": f"history = {CALL}"}, "MC290", f"history = {CALL}"),
         ({"lambda p:": "lambda p, q:"}, "MC291", "lambda p, q: p not in self.crashed"),
         ({"return True": "return len(self.history.log) > 0"}, "MC146", "log"),
         (

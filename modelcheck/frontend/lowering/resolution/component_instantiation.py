@@ -10,6 +10,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
+from functools import partial
 from inspect import signature
 from itertools import chain, repeat
 from types import FunctionType
@@ -21,6 +22,7 @@ from modelcheck.frontend.errors.components import (
     InvalidComponentArgument,
     UnsupportedComponent,
 )
+from modelcheck.frontend.errors.statements import NestedDefinition
 from modelcheck.frontend.errors.typing import WrongArguments
 from modelcheck.frontend.lowering.core.component_instances import Callback, Instance
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, SourceUnit
@@ -59,9 +61,12 @@ from modelcheck.frontend.syntax.component_arguments import (
     Factory,
     as_elements,
     as_factory,
+    as_sort,
+    assigned_locals,
     check_factory,
     check_options,
     class_constants,
+    elements_error,
     evaluate_argument,
     factory_product,
 )
@@ -265,6 +270,7 @@ def _bind_arguments(
             value, source_name = defaults[name], ""
         else:
             value, source_name = _resolve_argument(node, site)
+        value = as_sort(value) if get_origin(hints.get(name)) is Elements else value
         _check_constructor_argument(name, hints.get(name), value, instance, node or call, scope)
         instance.arguments[name] = value
         instance.constant_names[name] = scope.instance.constant_names.get(source_name, source_name)
@@ -329,17 +335,17 @@ def _resolve_argument(node: ast.expr, site: _InstantiationSite) -> tuple[object,
     """
     scope = site.scope
     owner = scope.instance
-    is_class_constant = (
-        isinstance(node, ast.Attribute)
-        and scope.is_self(node.value)
-        and node.attr in owner.constants
-    )
-    if is_class_constant or not isinstance(node, ast.Name | ast.Attribute):
-        constants = class_constants(owner.cls, owner.constants)
-        known = {**scope.init_arguments, scope.self_name or "": constants}
-        value = evaluate_argument(node, site.definition, scope.unit.namespace, known)
-        _record_folding(node, scope)
-        return MISSING if value is NOT_CONSTANT else value, ""
+    match node:
+        case ast.Name(id=name):
+            is_evaluated = name in assigned_locals(site.definition)
+            if any(getattr(each, "name", None) == name for each in site.definition.body):
+                raise LoweringError(NestedDefinition(name, span=scope.span(node)))
+        case ast.Attribute(value=receiver, attr=name):
+            is_evaluated = scope.is_self(receiver) and name in {*owner.constants, *owner.fields}
+        case _:
+            is_evaluated = True
+    if is_evaluated:
+        return _evaluate(node, site), ""
     value = lookup_qualified(node, scope)
     if not isinstance(node, ast.Attribute):
         return value, ast.unparse(node)
@@ -354,6 +360,28 @@ def _resolve_argument(node: ast.expr, site: _InstantiationSite) -> tuple[object,
     if not _is_instantiated_before(instance, site):
         return MISSING, node.attr
     return Callback(instance, node.attr, method), ast.unparse(node).partition(".")[2]
+
+
+def _evaluate(node: ast.expr, site: _InstantiationSite) -> object:
+    """Return the value of a constant argument, or `MISSING`.
+
+    Raises: `LoweringError` if only the Python tier, which watches it, can treat it as constant.
+    """
+    scope, owner = site.scope, site.scope.instance
+    known = {**scope.init_arguments}
+    known[scope.self_name or ""] = class_constants(owner.cls, owner.constants)
+    evaluate = partial(evaluate_argument, node, site.definition, scope.unit.namespace, known)
+    _record_folding(node, scope)
+    if (value := evaluate()) is not NOT_CONSTANT:
+        return value
+    if evaluate(is_prediction=True) is not NOT_CONSTANT:
+        hint = (
+            f"pass a tuple or a module-level constant for `{ast.unparse(node)}`, which may change"
+        )
+        raise LoweringError(
+            UnsupportedCall(ast.unparse(site.call.func), hint, span=scope.span(node))
+        )
+    return MISSING
 
 
 def _record_folding(node: ast.expr, scope: Scope) -> None:
@@ -408,13 +436,11 @@ def _check_constructor_argument(
             fix_type_variable(instance, argument, actual)
         expected = instance.type_arguments.get(argument)
         if actual is None or (expected is not None and actual != expected):
-            if isinstance(expected, SortType | EnumType):
-                problem = f"but takes the elements of {format_type(expected)}"
-                hint = "pass the sort that the field's type names"
-            else:
-                problem = "which is not a constant collection of its elements"
-                hint = "pass a sort, a literal such as `range(3)`, or a module-level constant"
-            problem = f"is given `{ast.unparse(node)}`, {problem}"
+            if not isinstance(expected, SortType | EnumType):
+                raise LoweringError(elements_error(instance.cls, name, node, span))
+            expected_text = format_type(expected)
+            problem = f"is given `{ast.unparse(node)}`, but takes the elements of {expected_text}"
+            hint = "pass the sort that the field's type names"
             raise LoweringError(InvalidComponentArgument(name, component, problem, hint, span=span))
     elif value is not MISSING and (
         error := check_options(instance.cls, name, annotation, value, node, scope.unit.source)

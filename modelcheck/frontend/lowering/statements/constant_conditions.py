@@ -5,9 +5,8 @@ from __future__ import annotations
 import ast
 
 from modelcheck.frontend.lowering.core.scope import Scope
-from modelcheck.frontend.syntax.component_arguments import is_selected
+from modelcheck.frontend.syntax.component_arguments import is_selected, selects_claims
 from modelcheck.ir.types import SortType
-from modelcheck.lang import Component
 
 
 def fold_condition(test: ast.expr, scope: Scope) -> bool | ast.expr:
@@ -23,7 +22,7 @@ def fold_condition(test: ast.expr, scope: Scope) -> bool | ast.expr:
             return answer is True  # a diagnostic was reported with the component's members
         case ast.Compare(
             ast.Name(id=name), [ast.NotIn()], [ast.Attribute(value=receiver, attr=argument)]
-        ) if _selects_claims(scope) and scope.is_self(receiver):
+        ) if selects_claims(scope.instance.cls) and scope.is_self(receiver):
             type_, elements = scope.locals.get(name), scope.instance.arguments.get(argument)
             is_element = (
                 isinstance(type_, SortType) and scope.context.classes[type_.name] is elements
@@ -42,7 +41,3 @@ def fold_condition(test: ast.expr, scope: Scope) -> bool | ast.expr:
             return fold_condition(rest, scope)
         case _:
             return test
-
-
-def _selects_claims(scope: Scope) -> bool:
-    return getattr(scope.instance.cls, "has_claim", Component.has_claim) is not Component.has_claim
