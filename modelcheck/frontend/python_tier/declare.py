@@ -313,7 +313,7 @@ class _Declarer:
             name = method.path.partition(".")[0]
             cls = self.root.components[name].cls
             variables = ", ".join(getattr(each, "__name__", "") for each in type_variables(cls))
-            hint = f"declare it with finite types, such as sorts: `{name}: {cls.__name__}[{variables}]`"
+            hint = f"declare it with sorts as its types: `{name}: {cls.__name__}[{variables}]`"
             span = self.members.declarations[name]
             self.diagnostics.append(UnboundedParameter(parameter, type_name, hint, span=span))
 

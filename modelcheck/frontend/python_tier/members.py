@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 import inspect
 from collections import Counter
-from collections.abc import Hashable, Iterator, Mapping
+from collections.abc import Collection, Hashable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 from types import FunctionType
@@ -133,22 +133,7 @@ class MemberCollector:
                 attributes.setdefault(name, where)
             if factory := constructed_by_argument(name, sites, constants) or as_factory(value):
                 constructed[name] = factory
-        arguments = inspect.signature(cls.__init__).parameters if path else ()
-        stores = Counter(name for name, _, _ in _assigned_attributes(classes))
-        # A constructor's argument that is assigned again is an ordinary field.
-        hidden = [
-            name
-            for name in attributes
-            if name in arguments
-            and stores[name] <= sum("__init__" in vars(each.cls) for each in classes)
-        ]
-        hidden += [n for n in dir(cls) if isinstance(getattr(cls, n, None), cached_property)]
-        # A new component gets its own copy of each data attribute of its class.
-        hidden += (
-            [n for n in attributes_of(Component.__new__(cls)) if n not in attributes]
-            if path
-            else ()
-        )
+        hidden = _hidden_attributes(cls, path, classes, attributes)
         selections: dict[tuple[str, str], bool] = {}
 
         def ask_component(selector: str, name: str) -> bool:
@@ -314,6 +299,27 @@ class MemberCollector:
 
 def _join(path: str, name: str) -> str:
     return f"{path}.{name}" if path else name
+
+
+def _hidden_attributes(
+    cls: type[PyObject], path: str, classes: list[_Class], attributes: Collection[str]
+) -> list[str]:
+    """Return the attributes that are state but not fields, such as a component's arguments."""
+    arguments = inspect.signature(cls.__init__).parameters if path else ()
+    stores = Counter(name for name, _, _ in _assigned_attributes(classes))
+    # A constructor's argument that is assigned again is an ordinary field.
+    hidden = [
+        name
+        for name in attributes
+        if name in arguments
+        and stores[name] <= sum("__init__" in vars(each.cls) for each in classes)
+    ]
+    hidden += [n for n in dir(cls) if isinstance(getattr(cls, n, None), cached_property)]
+    # A new component gets its own copy of each data attribute of its class.
+    hidden += (
+        [n for n in attributes_of(Component.__new__(cls)) if n not in attributes] if path else ()
+    )
+    return hidden
 
 
 def _definition_of(function: object, module: UserModule) -> ast.FunctionDef | None:

@@ -2,7 +2,7 @@ from __future__ import annotations
 
 from typing import Generic, TypeVar
 
-from modelcheck.lang import Component, Elements, Spec, Symmetric, action, cover, init, require
+from modelcheck.lang import Component, Elements, Spec, Symmetric, action, final, init, require
 
 P = TypeVar("P")
 
@@ -23,7 +23,7 @@ class Counts(Component, Generic[P]):
     def has_spoken(self, p: P) -> bool:
         return p in self.spoken
 
-    @cover
+    @final
     def all_spoken(self) -> bool:  # error: MC293
         return len(self.spoken) == len(self.processes)
 
