@@ -8,7 +8,7 @@ from typing import Annotated, NamedTuple
 from annotated_types import Interval, MaxLen
 
 from modelcheck.components import PerfectLinks
-from modelcheck.guarantees import BroadcastHistory, ConsensusHistory
+from modelcheck.guarantees import BroadcastHistory, CallHistory, ConsensusHistory
 from modelcheck.lang import (
     Formula,
     Map,
@@ -219,6 +219,34 @@ class BadHistories(Spec):
     def receive(self, p: Process, m: Message) -> None:
         self.sent.deliver(p, m)
         self.decided.decide(p, m)  # error: mypy arg-type, pyright reportArgumentType
+
+
+class Cell:
+    """A sequential class."""
+
+    value: int = 0
+
+    def write(self, value: int) -> None:
+        self.value = value
+
+
+class BadCalls(Spec):
+    """A history with a misspelt promise, or a call that does not fit its class."""
+
+    history: CallHistory[Process, Cell]
+
+    @init
+    def start(self) -> None:
+        self.history = CallHistory(Process, Cell, promises=("linearisable",))  # error: mypy arg-type, pyright reportArgumentType
+
+    @action
+    def write(self, p: Process) -> None:
+        self.history.call(p, Cell.write, 1)
+        self.history.call(p, Cell.write, value=1)
+        self.history.call(p, Cell.write, "one")  # error: mypy arg-type, pyright reportArgumentType
+        self.history.call(p, Cell.write)  # error: mypy call-arg, pyright reportCallIssue
+        self.history.call(p, BadCalls.start)  # error: mypy arg-type, pyright reportArgumentType
+        self.history.respond(p)
 
 
 class BadCallbacks(Spec):
