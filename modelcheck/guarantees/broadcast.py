@@ -116,7 +116,7 @@ class BroadcastHistory(History, Generic[P, M]):
         """Claim the promised guarantees, and cover the events without which they are vacuous."""
         if name == "some_broadcast":
             return self.has_field("sent")
-        is_added = name not in vars(BroadcastHistory)  # by a subclass
+        is_added = not hasattr(BroadcastHistory, name)  # by a subclass
         return is_added or name == "some_delivery" or self.is_promised(name)
 
     def has_field(self, name: str) -> bool:

@@ -65,7 +65,7 @@ class CallHistory(History, Generic[P, S]):
 
     def has_claim(self, name: str) -> bool:
         """Claim the promised guarantees, and cover the events without which they are vacuous."""
-        is_added = name not in vars(CallHistory)  # by a subclass
+        is_added = not hasattr(CallHistory, name)  # by a subclass
         return is_added or name in {"some_call", "some_response"} or self.is_promised(name)
 
     def has_field(self, name: str) -> bool:

@@ -75,7 +75,7 @@ class ConsensusHistory(History, Generic[P, V]):
 
     def has_claim(self, name: str) -> bool:
         """Claim the promised guarantees, and cover a decision, without which they are vacuous."""
-        is_added = name not in vars(ConsensusHistory)  # by a subclass
+        is_added = not hasattr(ConsensusHistory, name)  # by a subclass
         return is_added or name == "some_decision" or self.is_promised(name)
 
     def has_field(self, name: str) -> bool:

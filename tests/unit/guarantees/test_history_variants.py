@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from support.engines import explore_native
 from support.python_tier import depths, violations
+from support.thoroughness import IS_FULL
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.engines.python_engine import explore
@@ -160,10 +161,9 @@ def test_all_engines_find_the_shortest_violation_of_each_invariant() -> None:
     selected = frozenset({*shortest, "broadcast.pairwise_total_order"})  # needs four events
     options = Options(keep_going=True, properties=selected)
     program = build_program(lower(loaded(), "Anything"))
-    results = [
-        explore(program, options),
-        explore_native(program, options, 1, (OptLevel.NONE,)),
-        explore(build_program(declare(loaded(), "Anything")), options),
-    ]
-    assert [depths(each) for each in results] == [shortest] * 3
+    declared = build_program(declare(loaded(), "Anything"))
+    results = [explore(program, options), explore(declared, options)]
+    if IS_FULL:
+        results.append(explore_native(program, options, 1, (OptLevel.NONE,)))
+    assert [depths(each) for each in results] == [shortest] * len(results)
     assert len({each.statistics for each in results}) == 1
