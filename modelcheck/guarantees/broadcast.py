@@ -180,6 +180,9 @@ class BroadcastHistory(History, Generic[P, M]):
         ):
             self.causality_violated_at.add(process)
 
+    def _delivered_before(self, process: P, first: M, second: M) -> bool:
+        return self.log[process].index(first) < self.log[process].index(second)
+
     def _was_broadcast(self, message: M) -> bool:
         if self.has_field("sent"):
             return any(message in self.sent[p] for p in self.processes)
@@ -237,12 +240,11 @@ class BroadcastHistory(History, Generic[P, M]):
         """Correct processes that deliver the same two messages do so in the same order."""
         if not (self.is_correct(process) and self.is_correct(other)):
             return True
-        first, second = self.log[process], self.log[other]
         return not any(
-            first.index(a) < first.index(b) and second.index(a) > second.index(b)
-            for a in first
-            for b in first
-            if a in second and b in second
+            self._delivered_before(process, m1, m2) and self._delivered_before(other, m2, m1)
+            for m1 in self.log[process]
+            for m2 in self.log[process]
+            if m1 in self.log[other] and m2 in self.log[other]
         )
 
     @invariant

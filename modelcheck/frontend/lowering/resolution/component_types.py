@@ -76,7 +76,7 @@ def _bind_base_type_arguments(
 
 
 def fix_type_variable(instance: Instance, variable: object, type_: Type) -> None:
-    """Give a variable, and those of the base classes that stand for it, its final type."""
+    """Set the final type of a variable, and of those of the base classes that stand for it."""
     key = instance.inferred_variables.get(variable)
     aliases = [each for each, other in instance.inferred_variables.items() if other == key]
     for each in aliases:
