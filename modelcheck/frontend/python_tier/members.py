@@ -49,7 +49,7 @@ from modelcheck.ir.module import Field
 from modelcheck.ir.opaque import OPAQUE
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.marks import MARK, Mark, Role
-from modelcheck.lang.order import is_a
+from modelcheck.lang.order import class_of, is_a
 from modelcheck.lang.sorts import Sort
 from modelcheck.runtime.description import ObjectDescription, TypeHint
 from modelcheck.runtime.structure import PyObject, attributes_of
@@ -223,7 +223,7 @@ class MemberCollector:
                 case (
                     ast.Assign(targets=[ast.Name(id=name)])
                     | ast.AnnAssign(target=ast.Name(id=name))
-                ) if selects_claims(type(vars(cls).get(name))):
+                ) if selects_claims(class_of(vars(cls).get(name))):
                     problem = "a class attribute is not part of the state"
                     hint = f"move it to `@init` or `__init__`, as `self.{name} = ...`"
                     span = module.source.span(each)
@@ -237,7 +237,7 @@ class MemberCollector:
         """Bind the type variables of a generic component and of its bases."""
         variables: dict[object, TypeHint] = {}
         bases = (base for each in cls.__mro__ for base in vars(each).get("__orig_bases__", ()))
-        namespace = classes[-1].module.namespace if classes else {}
+        namespace = classes[-1].module.namespace if classes else dict[str, object]()
         for alias, scope in ((annotation, given), *((base, variables) for base in bases)):
             parameters = getattr(get_origin(alias), "__parameters__", ())
             hints = [self.hints.analyse(each, namespace, scope) for each in get_args(alias)]

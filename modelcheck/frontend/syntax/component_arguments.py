@@ -200,7 +200,7 @@ def check_options(
         example = value if value in options else options[0]
         problem, hint = "is not a collection", f'write a tuple: `{name}=("{example}",)`'
         return InvalidComponentArgument(name, cls.__name__, problem, hint, span=span)
-    given = cast("Collection[object]", value) if is_collection else (value,)
+    given = cast("Collection[object]", value if is_collection else (value,))
     for each in sorted(given, key=repr):
         if each not in options:
             names = [*map(str, options)]
