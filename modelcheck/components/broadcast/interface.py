@@ -44,10 +44,9 @@ BroadcastFactory: TypeAlias = Callable[..., Broadcast[Any, Any]]
 class Layer(Broadcast[P, M]):
     """A broadcast that is built on another, `lower`, to which it leaves crashes and quiescence.
 
-    A subclass redeclares `lower` with the type of its packets, and constructs it by calling `over`.
+    A subclass redeclares `lower` with the type of its packets, and constructs it in `__init__`.
     """
 
-    over: BroadcastFactory
     lower: Broadcast[P, Any]
 
     def crash(self, process: P) -> None:
