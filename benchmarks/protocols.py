@@ -52,6 +52,7 @@ GROUPS: Final = {
         "sequencer_total_order",
         "leader_total_order",
         "isis",
+        "broadcast_layers",
     ),
     "replicated data": ("g_counter", "g_set", "two_phase_set", "election_voter"),
     "consensus, commit": ("consensus_vote", "two_phase_commit", "paxos", "raft"),

@@ -15,6 +15,9 @@ from support.nearby_states import LazyStateSpace
 
 SPECS: Final = find_specs(Path(__file__).parents[2] / "specs")
 
+BOUNDED_SPECS: Final = [each for each in SPECS if each.stem != "broadcast_layers"]
+"""The specs that have an SMT encoding and a TLA+ export: the layers send unbounded integers."""
+
 BY_SPEC: Final = pytest.mark.parametrize(
     "path",
     [pytest.param(each, id=each.stem, marks=pytest.mark.xdist_group(each.stem)) for each in SPECS],

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.spec_library import SPECS, load_cached_file, main_spec_name, variant_names
+from support.spec_library import BOUNDED_SPECS, load_cached_file, main_spec_name, variant_names
 from support.thoroughness import IS_FULL
 
 from modelcheck.commands.bmc import run_bmc
@@ -88,7 +88,7 @@ def verdict_names(result: Result) -> dict[str, str]:
 
 CLASSES = [
     (path, name)
-    for path in SPECS
+    for path in BOUNDED_SPECS
     if path.parent.name == "specs"
     for name in (main_spec_name(path), *(variant_names(path)[: None if IS_FULL else 1]))
     if name == main_spec_name(path) or path.stem in DEPTHS.keys() - WITHOUT_VARIANTS

@@ -23,7 +23,7 @@ from support.nearby_states import (
 from support.oracles.semantics_comparison import DisagreementError
 from support.oracles.smt_comparison import SmtComparison, first_states_with_steps, states_by_depth
 from support.spec_library import (
-    SPECS,
+    BOUNDED_SPECS,
     cached_state_space,
     lower_cached_spec,
     main_spec_name,
@@ -63,7 +63,9 @@ UNENCODABLE_REASONS: Final = (
     "elements that may be missing",  # such a list has a quadratic encoding
 )
 
-every_spec = pytest.mark.parametrize("path", SPECS, ids=[path.stem for path in SPECS])
+every_spec = pytest.mark.parametrize(
+    "path", BOUNDED_SPECS, ids=[path.stem for path in BOUNDED_SPECS]
+)
 INT_ENCODINGS: Final = (BitVectorEncoding(), UnboundedIntEncoding())
 """Outside a thorough run, specs alternate between these, and every other variant is skipped."""
 
@@ -80,7 +82,7 @@ def assert_encoding_agrees(
 @every_spec
 def test_the_encoding_of_a_spec_has_its_states_and_steps(path: Path) -> None:
     spec = cached_state_space(path, main_spec_name(path))
-    for encoding in INT_ENCODINGS if IS_FULL else [INT_ENCODINGS[SPECS.index(path) % 2]]:
+    for encoding in INT_ENCODINGS if IS_FULL else [INT_ENCODINGS[BOUNDED_SPECS.index(path) % 2]]:
         assert_encoding_agrees(spec.module, encoding, spec.first_states(POOL_SIZE), STATES)
 
 
