@@ -281,3 +281,65 @@ def test_bad_input_is_a_usage_error(classified, capsys):
     assert "MC373" in capsys.readouterr().err
     assert run(["check", "post.py", "-p", "History.promises=fifo_order"]) == 2
     assert "expected `all` or `finite`" in capsys.readouterr().err
+
+
+REGISTER = '''
+from dataclasses import dataclass
+from typing import Final
+
+from modelcheck import Spec, action, init, require
+from modelcheck.guarantees import CallHistory
+
+DEFECT: Final = 0
+
+
+@dataclass
+class Register:
+    value: int = 0
+
+    def write(self, value: int) -> None:
+        self.value = value
+
+    def read(self) -> int:
+        return self.value
+
+
+class Cached(Spec):
+    """Process 0 writes 1 and process 1 reads, forever.  Defect 1 reads 0, and defect 2 reads 2."""
+
+    value: int
+    reads: int
+    history: CallHistory[int, Register]
+
+    @init
+    def start(self) -> None:
+        self.value = self.reads = 0
+        self.history = CallHistory(range(2), Register)
+
+    @action
+    def write(self) -> None:
+        require(DEFECT != 1 or self.value == 0)
+        self.history.call(0, Register.write, 1)
+        self.value = 1
+        self.history.respond(0)
+
+    @action
+    def read(self) -> None:
+        require(DEFECT != 1 or self.reads == 0)
+        self.reads = 1
+        self.history.call(1, Register.read)
+        self.history.respond(1, (self.value, 0, 2)[DEFECT])
+'''
+
+
+def test_calls_that_never_end_are_classified_in_a_finite_search(classified):
+    Path("register.py").write_text(REGISTER, encoding="utf-8")
+    result = classified("register.py -p DEFECT=0..2 --max-states 100")
+    assert [(row["name"], summary(row)) for row in result["histories"]] == [
+        ("linearizable", {}),
+        ("sequentially consistent; not linearizable", {"linearizable": 2}),
+        ("not sequentially consistent", {"linearizable": 1, "sequentially_consistent": 1}),
+    ]
+    assert result["exit_code"] == 0
+    found = result["histories"][2]["guarantees"]["linearizable"]["counterexample"]
+    assert "-p History.promises=all" in found["command"]

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.commands.classification.errors import NoHistory
 from modelcheck.commands.classification.history_fields import HistoryField, find_histories
-from modelcheck.commands.classification.verdicts import history_row
+from modelcheck.commands.classification.verdicts import history_row, with_promises
 from modelcheck.commands.common.check_request import CheckRequest, NoteCallback, ignore_note
 from modelcheck.commands.common.engine_options import DEFAULT_ENGINE_OPTIONS, EngineOptions
 from modelcheck.commands.common.engines import explore, preload_engines
@@ -37,7 +37,6 @@ from modelcheck.commands.common.spec_runner import (
 )
 from modelcheck.commands.sweep import split_ranges
 from modelcheck.explicit.options import Options
-from modelcheck.frontend.loader.promises_parameter import PROMISES_PARAMETER
 from modelcheck.ir.types import SortType
 from modelcheck.report.classification.result import (
     Classification,
@@ -130,7 +129,7 @@ def _classify_isolated(
     parameters = (*((name, str(value)) for name, value in point), *fixed)
     check_request = CheckRequest(
         str(target.path),
-        _with_promises(parameters, "finite"),
+        with_promises(parameters, "finite"),
         request.limits,
         variant=request.variant,
         engine_options=request.engine_options,
@@ -196,13 +195,9 @@ def _classify_spec(request: CheckRequest, point: Point, context: SpecContext) ->
 
 
 def _with_all_promises(context: SpecContext) -> SpecContext:
-    parameters = _with_promises(context.parameters, "all")
+    parameters = with_promises(context.parameters, "all")
     file, (spec,) = load_target(replace(context.target, class_name=context.spec.name), parameters)
     return replace(context, parameters=parameters, file=file, spec=spec)
-
-
-def _with_promises(parameters: RawParameters, value: str) -> RawParameters:
-    return tuple({**dict(parameters), PROMISES_PARAMETER: value}.items())
 
 
 def _search(
@@ -234,7 +229,7 @@ def _search(
 
     outcome = compute_outcome(context, search, regardless=True)
     if all(each.kind != "CallHistory" for each in histories):  # the same model, in a plainer word
-        outcome = replace(outcome, parameters=_with_promises(outcome.parameters, "all"))
+        outcome = replace(outcome, parameters=with_promises(outcome.parameters, "all"))
     rows = tuple(history_row(outcome, each, point, request.limits) for each in histories)
     return _SpecRows(rows, Reason.INTERRUPTED in {outcome.result.stopped, outcome.result.cutoff})
 

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from modelcheck.commands.classification.history_fields import HistoryField
+    from modelcheck.manifests.parameters import RawParameters
     from modelcheck.report.results.outcome import Outcome
     from modelcheck.report.results.sweep import Point
     from modelcheck.semantics.results.verdict import Limits, PropertyResult
@@ -83,6 +84,11 @@ def history_row(outcome: Outcome, history: HistoryField, point: Point, limits: L
         error=None if error is None else judge.counterexample(error),
         notes=tuple(_notes(outcome)),
     )
+
+
+def with_promises(parameters: RawParameters, value: str) -> RawParameters:
+    """Return `parameters` with this value for `History.promises`."""
+    return tuple({**dict(parameters), PROMISES_PARAMETER: value}.items())
 
 
 def _model_text(outcome: Outcome) -> str:
@@ -162,10 +168,13 @@ class _Judge:
 
     def _command(self, claim: PropertyResult, *, is_lasso: bool) -> str:
         """Return the `mc check` command that finds the counterexample to `claim` again."""
-        words = ["mc check", command_arguments(self.outcome), f"--property {claim.name}"]
+        outcome = self.outcome
+        needs_whole_search = is_lasso or (self.has_error and claim.kind is not ClaimKind.EVALUATION)
+        if not needs_whole_search:  # it ends at the violation, even if the model is infinite
+            outcome = replace(outcome, parameters=with_promises(outcome.parameters, "all"))
+        words = ["mc check", command_arguments(outcome), f"--property {claim.name}"]
         if not all(each.holds for each in self.outcome.result.assumptions):
             words.append("--regardless")
-        needs_whole_search = is_lasso or (self.has_error and claim.kind is not ClaimKind.EVALUATION)
         if needs_whole_search:
             limits = {"--max-depth": self.limits.depth, "--max-states": self.limits.states}
             words += [f"{option} {limit}" for option, limit in limits.items() if limit is not None]
