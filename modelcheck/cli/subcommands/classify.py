@@ -35,10 +35,11 @@ if TYPE_CHECKING:
 
 _EPILOG = """\b
 Examples:
-  mc classify mine.py                    the guarantees of one spec
-  mc classify mine.py other.py::Lazy     a matrix
-  mc classify mine.py --variant all      with a row for each variant
-  mc classify mine.py -p N=3..4          with a row for each value
+  mc init mine --from broadcast_layers      copy the example spec
+  mc classify mine.py::Causal               the guarantees of one spec
+  mc classify mine.py::Eager mine.py::Fifo  a matrix
+  mc classify mine.py --variant all         with a row for each variant
+  mc classify mine.py::Eager -p F=0..1      with a row for each value
 
 Limits apply to each model.  The spec's own claims and its deadlocks are not checked.
 
