@@ -21,7 +21,15 @@ from modelcheck.commands.init import starter_files
 
 ROOT = Path(__file__).parents[3]
 DOCS = ROOT / "docs"
-GUIDES = ("tutorial.md", "language.md", "cookbook.md", "manifests.md", "byzantine.md", "layers.md")
+GUIDES = (
+    "tutorial.md",
+    "language.md",
+    "cookbook.md",
+    "manifests.md",
+    "byzantine.md",
+    "layers.md",
+    "guarantees.md",
+)
 PAGES = [ROOT / "README.md", *(DOCS / name for name in GUIDES)]
 
 _BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)

@@ -25,7 +25,7 @@ def fold_condition(test: ast.expr, scope: Scope) -> bool | ast.expr:
         ) if selects_claims(scope.instance.cls) and scope.is_self(receiver):
             type_, elements = scope.locals.get(name), scope.instance.arguments.get(argument)
             is_element = (
-                isinstance(type_, SortType) and scope.context.classes[type_.name] == elements
+                isinstance(type_, SortType) and elements is scope.context.classes[type_.name]
             )
             return False if is_element else test
         case ast.UnaryOp(op=ast.Not(), operand=operand):
