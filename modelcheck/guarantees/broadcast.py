@@ -84,7 +84,7 @@ class BroadcastHistory(History, Generic[P, M]):
     def __init__(
         self,
         processes: Elements[P],
-        promises: Collection[BroadcastGuarantee] = (),
+        promises: Collection[BroadcastGuarantee] | tuple[BroadcastGuarantee, ...] = (),
         is_correct: Callable[[P], bool] = never_fails,
     ) -> None:
         """Start with no events; `is_correct(p)` returns whether `p` has not failed so far."""

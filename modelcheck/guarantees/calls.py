@@ -49,7 +49,10 @@ class CallHistory(History, Generic[P, S]):
     is_inconsistent: Ghost[bool]
 
     def __init__(
-        self, processes: Elements[P], sequential: type[S], promises: Collection[CallGuarantee] = ()
+        self,
+        processes: Elements[P],
+        sequential: type[S],
+        promises: Collection[CallGuarantee] | tuple[CallGuarantee, ...] = (),
     ) -> None:
         """Start with no events, and with the object `sequential()`."""
         self.processes = processes

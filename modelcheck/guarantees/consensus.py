@@ -54,7 +54,7 @@ class ConsensusHistory(History, Generic[P, V]):
     def __init__(
         self,
         processes: Elements[P],
-        promises: Collection[ConsensusGuarantee] = (),
+        promises: Collection[ConsensusGuarantee] | tuple[ConsensusGuarantee, ...] = (),
         is_correct: Callable[[P], bool] = never_fails,
     ) -> None:
         """Start with no events; `is_correct(p)` returns whether `p` has not failed so far."""

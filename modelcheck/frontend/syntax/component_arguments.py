@@ -188,6 +188,14 @@ def check_options(
 ) -> Diagnostic | None:
     """Check an argument that is annotated as a `Literal`, or as a collection of one."""
     span = source.span(node)
+    match get_args(annotation):
+        # mypy takes a tuple of one string for a `Collection[Literal[...]]` only in this union.
+        case (collection, other) if get_origin(other) is tuple and get_args(other)[:1] == get_args(
+            collection
+        ):
+            annotation = collection
+        case _:
+            pass
     is_collection = get_origin(annotation) is not Literal
     literal = next(iter(get_args(annotation)), None) if is_collection else annotation
     origin = get_origin(annotation)

@@ -214,6 +214,7 @@ class BadHistories(Spec):
         self.sent = BroadcastHistory(Process, promises=("agreement", "causal"))  # error: mypy arg-type, pyright reportArgumentType
         self.decided = ConsensusHistory(Process, promises=["fifo_order"])  # error: mypy list-item, pyright reportArgumentType
         self.inferred = BroadcastHistory[int, str](range(3), {"validity"}, lambda p: p > 0)
+        self.single = ConsensusHistory[int, int](range(3), promises=("validity",))
 
     @action
     def receive(self, p: Process, m: Message) -> None:
