@@ -176,9 +176,10 @@ def _classify_spec(request: CheckRequest, point: Point, context: SpecContext) ->
     found = _search(request, point, context)
     rows, is_interrupted = [*found.rows], found.is_interrupted
     for index, row in enumerate(rows):
-        if row.kind != "CallHistory" or any(each.name == _SEQUENTIAL for each in row.guarantees):
+        results = {each.name: each for each in row.guarantees}
+        linearizable = results.get("linearizable")
+        if row.kind != "CallHistory" or linearizable is None or _SEQUENTIAL in results:
             continue
-        linearizable = next(each for each in row.guarantees if each.name == "linearizable")
         if linearizable.verdict is not GuaranteeVerdict.VIOLATED:  # it implies the other
             implied = replace(linearizable, name=_SEQUENTIAL)
             rows[index] = replace(row, guarantees=(*row.guarantees, implied))

@@ -29,6 +29,7 @@ GUIDES = (
     "byzantine.md",
     "layers.md",
     "guarantees.md",
+    "classify.md",
 )
 PAGES = [ROOT / "README.md", *(DOCS / name for name in GUIDES)]
 
