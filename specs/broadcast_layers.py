@@ -1,4 +1,4 @@
-"""The stackable broadcast components, from best-effort to total order, and what each guarantees.
+"""Broadcast layers stack, from best-effort to total order, and each has its own guarantees.
 
 One application runs over each layer of `modelcheck.components.broadcast`, and claims every
 guarantee of a `BroadcastHistory`. The spec stacks FIFO order on a sequencer, which provides them

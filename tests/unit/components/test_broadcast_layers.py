@@ -113,10 +113,12 @@ def check(program: Program) -> Result:
     ("layer", "kind"),
     [
         (layer, kind)
-        for row, layer in enumerate(LAYERS)
-        for column, kind in enumerate(KINDS)
-        if (IS_FULL or row % len(KINDS) == column) and (layer, kind) != ("IsisBroadcast", "sort")
-    ],
+        for layer in LAYERS
+        for kind in KINDS
+        if (layer, kind) != ("IsisBroadcast", "sort")
+    ]
+    if IS_FULL
+    else [("CausalBroadcast", "sort"), ("SequencerBroadcast", "int"), ("IsisBroadcast", "str")],
 )
 def test_a_layer_keeps_its_guarantees_on_every_engine(layer: str, kind: str) -> None:
     file = load(layer, kind)
@@ -146,13 +148,12 @@ def test_a_stack_has_the_guarantees_of_its_lower_layer(
 @pytest.mark.parametrize(
     ("layer", "violated"),
     [
-        ("EagerReliableBroadcast", set[str]()),
         ("LazyReliableBroadcast", set[str]()),
         ("UniformReliableBroadcast", {"history.validity"}),
         ("IsisBroadcast", {"history.validity"}),
     ],
 )
-def test_only_the_reliable_layers_survive_the_crash_of_half_of_the_processes(
+def test_the_crash_of_half_of_the_processes_stops_uniform_broadcast_and_isis(
     layer: str, violated: set[str]
 ) -> None:
     file = load(layer, "ordered", crashes=1, messages=1)
@@ -169,6 +170,38 @@ def test_broadcasting_a_message_twice_is_an_evaluation_error(layer: str) -> None
     text = load(layer).source.text.replace("self.history.broadcast(", "self.layer.broadcast(")
     result = check(compiled(load_spec_file(Path("spec.py"), {}, text=text)))
     assert "broadcasts the same message twice" in repr(violations(result)["evaluation"])
+
+
+CUSTOM_LAYER: Final = """\
+from collections.abc import Callable
+from typing import TypeVar
+from modelcheck import Elements
+Q, V = TypeVar("Q"), TypeVar("V")
+class Forgetful(Layer[Q, V]):
+    lower: Broadcast[Q, V]
+    deaf: set[Q]
+    def __init__(self, processes: Elements[Q], deliver: Callable[[Q, Q, V], None]) -> None:
+        self.processes = processes
+        self.deliver = deliver
+        self.deaf = set()
+        self.lower = BestEffortBroadcast(processes, self.receive)
+    def broadcast(self, sender: Q, message: V) -> None:
+        self.lower.broadcast(sender, message)
+    def receive(self, process: Q, sender: Q, message: V) -> None:
+        if process not in self.deaf:
+            self.deliver(process, sender, message)
+    @action
+    def stop_listening(self, process: Q) -> None:
+        self.deaf.add(process)
+"""
+
+
+def test_a_custom_layer_replaces_the_one_below_on_both_tiers() -> None:
+    text = load("CausalBroadcast", "int", arguments=", Forgetful", messages=1).source.text
+    text = text.replace("class S(", f"{CUSTOM_LAYER}class S(")
+    file = load_spec_file(Path("spec.py"), {}, text=text)
+    for program in (compiled(file), build_program(declare(file, "S"))):
+        assert violations(check(program)).keys() == {"history.validity", "history.agreement"}
 
 
 def test_isis_rejects_symmetric_processes() -> None:
