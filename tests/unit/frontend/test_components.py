@@ -205,6 +205,23 @@ def test_a_component_may_be_passed_a_method_of_another(tmp_path: Path) -> None:
     assert len(lost.witness.steps[-1].choices) == 2
 
 
+def test_components_may_be_declared_in_the_reverse_order_of_construction(tmp_path: Path) -> None:
+    links, faults = (
+        "    links: PerfectLinks[Process, Message]\n",
+        "    faults: CrashFaults[Process]\n",
+    )
+    history = "        self.history = BroadcastHistory(Process, is_correct=self.faults.is_up)\n"
+    text = (
+        CRASHES.replace(
+            links + faults, f"    history: BroadcastHistory[Process, int]\n{faults}{links}"
+        )
+        .replace(LOSES, LOSES + history)
+        .replace("\nMOST", "from modelcheck.guarantees import BroadcastHistory\n\nMOST")
+    )
+    components = lower_source(tmp_path, text).components
+    assert {each.path for each in components} == {"history", "faults", "links"}
+
+
 LINKS_CONSTRUCTION = "        self.links = PerfectLinks(Process, deliver=self.heard)\n"
 LOSES = "stop=self.links.lose_some)\n"
 

@@ -246,10 +246,17 @@ class _MemberCollector:
                 self._collect_class(cls, unit, node)
         self._collect_undeclared_fields()
         collected: dict[str, Members] = {}
-        for name, (_, span) in self.components.items():
-            for each in (*callback_owners(name, self.instance, self.context, span), name):
-                if each in self.components and each not in collected:
-                    collected[each] = self._collect_component(each, enclosing)
+        pending = dict(self.components)
+
+        def collect_after_owners(name: str) -> None:
+            if name in pending:
+                _, span = pending.pop(name)
+                for each in callback_owners(name, self.instance, self.context, span):
+                    collect_after_owners(each)
+                collected[name] = self._collect_component(name, enclosing)
+
+        for name in self.components:
+            collect_after_owners(name)
         nested = [collected[name] for name in self.components]
         methods = filter(self._is_selected, self.methods.values())
         return Members(
