@@ -23,12 +23,14 @@ def infer_actors(module: Module, trace: Trace) -> tuple[Atom | None, ...]:
     """Return the process that takes each step, or `None` for a step without one.
 
     If no parameter names the actor, it is the only sort element that the body mentions, or else the
-    receiver of a message among the arguments, or else the process of its events. An actor declared
-    by name is an element of `NO_SORT`.
+    receiver of a message among the arguments, or else the process of its events, or else its first
+    argument if that is a process of a history. An actor declared by name is an element of
+    `NO_SORT`.
     """
     actors: list[Atom | None] = []
     senders: dict[StateItem, Atom | None] = {}
     before, previous_items = None, collection_items(module, None)
+    process_parameters = _process_parameters(trace)
     for step in trace.steps:
         items = collection_items(module, step.state)
         added = items - previous_items
@@ -42,7 +44,8 @@ def infer_actors(module: Module, trace: Trace) -> tuple[Atom | None, ...]:
                 module, step, {each: senders[each] for each in previous_items}
             )
         if actor is None and step.action is not None:
-            actor = _event_process(step)
+            named = (value for name, value in step.arguments[:1] if name in process_parameters)
+            actor = _event_process(step) or next(map(process_lane, named), None)
         actors.append(actor)
         senders |= dict.fromkeys(added, actor)
         before, previous_items = step.state, items
@@ -53,6 +56,20 @@ def _event_process(step: Step) -> Atom | None:
     """Return the process of the step's events, if they all have the same one."""
     processes = {process_lane(each.process) for each in step.events or ()}
     return processes.pop() if len(processes) == 1 else None
+
+
+def _process_parameters(trace: Trace) -> set[str]:
+    """Return the names of first parameters that always have the process of their step's events.
+
+    An `int` or a `str` may be anything, so only the name tells that `crash(p)` is taken by `p`.
+    """
+    matches: dict[str, bool] = {}
+    for step in trace.steps:
+        if step.events and step.arguments and not isinstance(step.arguments[0][1], Atom):
+            name, value = step.arguments[0]
+            is_process = any(each.process == value for each in step.events)
+            matches[name] = matches.get(name, True) and is_process
+    return {name for name, is_process in matches.items() if is_process}
 
 
 def _declared_actor(module: Module, step: Step) -> Atom | None:

@@ -133,6 +133,24 @@ class Vote(Spec):
         require(p not in self.decided)
         self.decided.add(p)
         self.node.votes.decide(p, oneof([0, 1]))
+
+
+class Woken(Spec):
+    is_awake: bool = False
+
+    @init
+    def start(self) -> None:
+        self.history = ConsensusHistory[int, int](range(2), promises=("validity",))
+
+    @action
+    def wake(self, p: int) -> None:
+        require(p == 1)
+        self.is_awake = True
+
+    @action
+    def decide(self, p: int) -> None:
+        require(p == 0 and self.is_awake)
+        self.history.decide(p, 7)
 """
 CAUSAL: Final = (
     "process 2 delivered Message([1, 1]) (step {}) before Message([1]), which process 1 had "
@@ -238,6 +256,12 @@ def test_the_diagram_highlights_exactly_the_events_of_the_sentence(script: Outco
     ]
     assert re.findall("<b class=cited>(.*?)</b>", page) == ["broadcasts Message([1, 1])"]
     assert "<b>broadcasts Message([1])</b>" in page
+
+
+def test_a_step_without_events_is_in_the_lane_of_its_integer_process(path: Path) -> None:
+    page = to_check_result(outcome_of(path, "Woken")).report("html")
+    assert ">process 1<" in page
+    assert ">others<" not in page
 
 
 def test_a_subclass_in_a_component_keeps_the_explanations_that_it_inherits(vote: Outcome) -> None:
