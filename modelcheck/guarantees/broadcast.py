@@ -280,6 +280,11 @@ class BroadcastHistory(History, Generic[P, M]):
         return any(len(self.delivered[p]) > 1 for p in self.processes)
 
     @cover
+    def some_reply(self) -> bool:
+        """Some process broadcasts after it has delivered the message of another."""
+        return any(not self.causes[m] <= self.sent[p] for p in self.processes for m in self.sent[p])
+
+    @cover
     def some_failure(self) -> bool:
         """Some process fails."""
         return not all(self.is_correct(p) for p in self.processes)

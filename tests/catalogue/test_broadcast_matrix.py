@@ -93,7 +93,7 @@ def test_the_matrix_and_the_independent_counts_match_the_manifest(name: str) -> 
     expected = dict(model.variants).get(name, model.expected)
     violated = {claim.removeprefix("history."): length for claim, length in expected.violated}
     shown = {
-        each: "loop" if cell.endswith("+") else int(cell)
+        each: "loop" if each in UNIFORM else int(cell)
         for each, cell in zip(GUARANTEES, documented_rows()[name], strict=False)
         if "yes" not in cell
     }

@@ -197,10 +197,18 @@ def test_a_violation_for_lack_of_fairness_says_so_and_an_untested_order_is_trivi
     base, row = classified("post.py --variant Unfair -p MESSAGES=0..0")["histories"]
     assert (base["at"], row["at"]) == ({"MESSAGES": 0}, {})
     found = row["guarantees"]["validity"]["counterexample"]
-    assert (found["length"], found["loop"], found["shortest"]) == (1, 1, False)
+    assert (found["length"], found["loop"], found["shortest"]) == (1, 1, True)
     assert found["missing_fairness"] == {"receive": "weak"}
     assert row["guarantees"]["causal_order"]["reason"] == "no process delivers two messages"
     assert row["name"] == "not best-effort (violates validity)"
+
+
+def test_fifo_order_from_a_single_sender_is_not_called_causal(classified):
+    ordered = "require(packet in self.network and (packet[0], packet[1] - 1) not in self.network)"
+    Path("post.py").write_text(POST.replace("require(packet in self.network)", ordered), "utf-8")
+    (row,) = classified("post.py")["histories"]
+    assert row["name"] == "reliable, FIFO, totally ordered"
+    assert row["guarantees"]["causal_order"]["trivial"]
 
 
 @pytest.mark.parametrize(
@@ -281,6 +289,59 @@ def test_bad_input_is_a_usage_error(classified, capsys):
     assert "MC373" in capsys.readouterr().err
     assert run(["check", "post.py", "-p", "History.promises=fifo_order"]) == 2
     assert "expected `all` or `finite`" in capsys.readouterr().err
+
+
+DETOUR = '''
+from modelcheck import Spec, action, init, require
+from modelcheck.guarantees import ConsensusHistory
+
+CYCLE = 0
+
+
+class Detour(Spec):
+    """Process 0 is left undecided after 5 steps, and process 1 after 4, unless there is a cycle."""
+
+    at: int
+
+    @init
+    def start(self) -> None:
+        self.at = 0
+        self.history = ConsensusHistory[int, int](range(2))
+        self.history.propose(0, 7)
+
+    @action(fair="weak")
+    def decide(self, p: int) -> None:
+        require(p in range(2) and self.at == 0)
+        self.history.decide(p, 7)
+        self.at = 4 - p
+
+    @action(fair="weak")
+    def advance(self) -> None:
+        require(1 <= self.at < 7)
+        self.at += 1
+
+    @action(fair="weak")
+    def retreat(self) -> None:
+        require(CYCLE > 0 and self.at == CYCLE)
+        self.at -= 1
+'''
+
+
+@pytest.mark.parametrize("engine", ["python", "native"])
+def test_a_lasso_is_the_shortest_of_all_processes(capsys, engine: str):
+    Path("detour.py").write_text(DETOUR, encoding="utf-8")
+    assert run(["classify", "detour.py", "--engine", engine, "--json"]) == 0
+    (row,) = json.loads(capsys.readouterr().out)["histories"]
+    found = row["guarantees"]["termination"]["counterexample"]
+    assert (found["length"], found["shortest"]) == (4, True)
+    assert found["explanation"].startswith("process 1, which is correct, never decides")
+
+
+def test_a_lasso_is_not_called_shortest_if_a_counterexample_has_a_cycle(classified):
+    Path("detour.py").write_text(DETOUR, encoding="utf-8")
+    (row,) = classified("detour.py -p CYCLE=4")["histories"]
+    found = row["guarantees"]["termination"]["counterexample"]
+    assert (found["length"], found["loop"], found["shortest"]) == (3, 1, False)
 
 
 REGISTER = '''

@@ -36,6 +36,7 @@ _ORDERS: Final = ("fifo_order", "causal_order", "pairwise_total_order", "total_o
 _TRIVIAL_UNLESS_REACHED: Final = {
     "two_deliveries": (_ORDERS, "no process delivers two messages"),
     "two_broadcasts": (("fifo_order",), "no process broadcasts two messages"),
+    "some_reply": (("causal_order",), "no process broadcasts after it delivers another's message"),
     "some_failure": (("uniform_agreement",), "no process fails"),
 }
 """For each optional cover, the guarantees that are not tested without it, and why."""
@@ -164,6 +165,7 @@ class _Judge:
             None if loop is None else loop.start,
             verdict.message if explanation is None else explanation.text,
             () if loop is None or loop.is_missing_vacuous else loop.missing,
+            is_shortest=loop is None or loop.is_shortest,
         )
 
     def _command(self, claim: PropertyResult, *, is_lasso: bool) -> str:

@@ -57,9 +57,7 @@ class LivenessViolation:
         oracle = _LassoPathOracle(
             machine, context.graph, self.lasso, context.finder.stem_dag(self.lasso)
         )
-        steps = best_trace(
-            SpecModel(machine), len(self.lasso.states) - self.lasso.is_stuttering, oracle
-        )
+        steps = best_trace(SpecModel(machine), self.lasso.length, oracle)
         if steps is None:  # its initial state is beyond the beam
             return self.counterexample(context)
         taken = steps[: len(self.lasso.states)]  # without the step that closes the cycle

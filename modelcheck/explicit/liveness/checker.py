@@ -68,6 +68,9 @@ if TYPE_CHECKING:
 _MAX_ACTIVE_CONSTRAINTS: Final = 40
 """The most active constraints that carry over from one binding to the next."""
 
+_MIN_CYCLE_STEPS: Final = 2
+"""The state graph has no self-loops."""
+
 _WEAK_SAMPLE: Final = 8
 _STRONG_SAMPLE: Final = 1000
 """The number of an SCC's states in which `_has_fair_run` looks for enabled constraints."""
@@ -186,13 +189,17 @@ def _check_temporal_claims(
     A violation is yielded twice: as found, and then with the best counterexample, which supersedes
     it.
     """
-    has_bodies = context.machine.program.module.has_bodies
+    module = context.machine.program.module
+    has_bodies = module.has_bodies
     for claim in claims:
         try:
             outcome = _check_claim(context, claim, find_prefix=completeness.cutoff is not None)
             if not isinstance(outcome, NoLasso | Violated):
                 yield _temporal_result(claim, outcome.counterexample(context))
-                outcome = outcome.best_counterexample(context)
+                if options.picks_best_traces and claim.name in module.promises():
+                    outcome = _shortest_lasso(context, claim, outcome, completeness)
+                else:
+                    outcome = outcome.best_counterexample(context)
             if options.needs_fairness:
                 outcome = _add_fairness_analysis(context, claim, outcome, completeness)
             elif options.suggests_fairness and isinstance(outcome, Violated):
@@ -346,22 +353,56 @@ def _check_claim(
     return shortest or NoLasso(context.fairness.kinds_by_name(used_fairness))
 
 
+def _shortest_lasso(
+    context: LivenessContext, claim: Temporal, best: LivenessViolation, completeness: Completeness
+) -> Violated:
+    """Return the shortest of the lassos of all bindings, with or without a cycle.
+
+    The finder minimises only lassos that stutter, so the result is known to be a shortest one if
+    no counterexample has a cycle, or if no cycle can be shorter.
+    Cost: as for a claim that holds.
+    """
+    machine, has_cycle = context.machine, False
+    bindings = claim_bindings(claim.head, machine.program)
+    for arguments in filter(context.finder.is_representative_binding, bindings):
+        instance = TemporalInstance(machine, claim, arguments, context.start)
+        constraints: list[FairnessConstraint] = []
+        lassos = [_find_fair_lasso(context, instance, constraints, set())]
+        if lassos[0] is not None and lassos[0].is_stuttering:
+            lassos.append(_find_fair_lasso(context, instance, constraints, set(), needs_cycle=True))
+        for lasso in filter(None, lassos):
+            has_cycle |= not lasso.is_stuttering
+            if lasso.length < best.lasso.length:
+                binding = machine.to_binding(claim.parameters, arguments)
+                best = LivenessViolation(instance, lasso, binding)
+    # The stems are read from the product of the latest search.
+    _find_fair_lasso(context, best.instance, [], set(), needs_cycle=not best.lasso.is_stuttering)
+    found = best.best_counterexample(context)
+    if found.loop is None or completeness.cutoff is not None:
+        return found
+    is_shortest = not has_cycle or best.lasso.length <= _MIN_CYCLE_STEPS
+    return replace(found, loop=replace(found.loop, is_shortest=is_shortest))
+
+
 def _find_fair_lasso(
     context: LivenessContext,
     instance: TemporalInstance,
     constraints: list[FairnessConstraint],
     used_fairness: set[str],
+    *,
+    needs_cycle: bool = False,
 ) -> StateLasso | None:
     """Return a lasso that violates `instance` and is fair to all constraints, if any.
 
     `constraints` has the active constraints, and is extended as needed. The names of those that
-    rule out a lasso are added to `used_fairness`.
+    rule out a lasso are added to `used_fairness`.  With `needs_cycle`, the lasso must not stutter.
 
     Raises: `InternalError` if the reference semantics rejects the lasso.
     """
     reached, fairness = context.graph, context.fairness
+    find = context.finder.find_cycle if needs_cycle else context.finder.find
     while True:
-        answer = context.finder.find(instance, constraints, fairness)
+        answer = find(instance, constraints, fairness)
         lasso = answer.lasso
         if lasso is None:
             used_fairness |= answer.blocking

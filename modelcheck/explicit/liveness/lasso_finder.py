@@ -78,6 +78,16 @@ class LassoFinder(Protocol):
         """
         ...
 
+    def find_cycle(
+        self,
+        instance: TemporalInstance,
+        constraints: Sequence[FairnessConstraint],
+        fairness: FairnessEvaluator,
+        /,
+    ) -> LassoResult:
+        """Return a lasso as in `find`, but only one that does not stutter."""
+        ...
+
     def fair_states(
         self,
         instance: TemporalInstance,
@@ -153,6 +163,18 @@ class ReferenceLassoFinder:
             fairness_masks(kinds, labelled), cache(may_stutter)
         )
         return LassoResult(lasso, frozenset(blocking))
+
+    def find_cycle(
+        self,
+        instance: TemporalInstance,
+        constraints: Sequence[FairnessConstraint],
+        fairness: FairnessEvaluator,
+    ) -> LassoResult:
+        """Return a violating lasso that does not stutter: see `LassoFinder`."""
+        labelled = LabelledStateGraph(self._reached, instance, fairness, constraints)
+        kinds: tuple[FairKind, ...] = tuple(each.kind for each in constraints)
+        check = self._emptiness_check(instance)
+        return LassoResult(check.find_fair_cycle(fairness_masks(kinds, labelled)), frozenset())
 
     def fair_states(
         self,

@@ -76,7 +76,7 @@ def _counterexample_json(counterexample: Counterexample | None) -> Json:
         return None
     return {
         "length": counterexample.length,
-        "shortest": counterexample.loop is None,
+        "shortest": counterexample.is_shortest,
         "loop": counterexample.loop,
         "explanation": counterexample.explanation,
         "missing_fairness": dict(counterexample.missing_fairness),

@@ -28,8 +28,7 @@ _LEGEND: Final = {
     "(yes)": "holds trivially",
     "[yes]": "holds within the constraints",
     "N": "violated; the shortest counterexample has N steps",
-    "N+": "violated by a trace of N steps that then stops or repeats forever; "
-    "a shorter one may exist",
+    "N+": "violated by a counterexample of N steps; a shorter one may exist",
     "-": "vacuous",
     "?": "inconclusive",
 }
@@ -93,7 +92,7 @@ def cell_text(guarantee: GuaranteeResult) -> str:
 
 def _symbol(guarantee: GuaranteeResult) -> str:
     if guarantee.counterexample is not None:
-        return "N" if guarantee.counterexample.loop is None else "N+"
+        return "N" if guarantee.counterexample.is_shortest else "N+"
     return "(yes)" if guarantee.is_trivial else _SYMBOLS[guarantee.verdict]
 
 
@@ -109,10 +108,11 @@ def legend(result: Classification) -> list[tuple[str, str]]:
 def length_text(counterexample: Counterexample) -> str:
     """Describe the length of a counterexample, and whether it is the shortest."""
     steps = steps_text(counterexample.length)
-    if counterexample.loop is None:
-        return f"{steps} (shortest trace)"
-    end = "stops" if counterexample.loop == counterexample.length else "loops"
-    return f"{steps}, then {end} (may not be the shortest)"
+    if counterexample.loop is not None:
+        steps += ", then stops" if counterexample.loop == counterexample.length else ", then loops"
+    return (
+        f"{steps} ({'shortest trace' if counterexample.is_shortest else 'may not be the shortest'})"
+    )
 
 
 def row_notes(row: Row) -> Iterator[str]:

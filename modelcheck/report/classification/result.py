@@ -29,8 +29,8 @@ class GuaranteeVerdict(Enum):
 class Counterexample:
     """A summary of a counterexample, and the command that prints it.
 
-    `loop` is the step at which the cycle of a lasso starts.  Only a trace without one is known to
-    be a shortest one.  The guarantee would hold with the `missing_fairness`, if there is any.
+    `loop` is the step at which the cycle of a lasso starts.  Without `is_shortest`, a shorter one
+    may exist.  The guarantee would hold with the `missing_fairness`, if there is any.
     """
 
     length: int
@@ -38,6 +38,7 @@ class Counterexample:
     loop: int | None = None
     explanation: str | None = None
     missing_fairness: tuple[tuple[str, FairKind], ...] = ()
+    is_shortest: bool = True
 
 
 @dataclass(frozen=True)

@@ -159,7 +159,8 @@ class LassoLoop:
     fairness constraint.  On request, `missing` is a minimal set of action fairness under which the
     claim would hold; `is_unfixable_by_fairness` means that there is none.  With
     `is_missing_vacuous`, the claim would hold only because no fair behaviour within the constraints
-    would exercise it.
+    would exercise it.  `is_shortest` means that no fair lasso with fewer steps violates the claim;
+    it is computed only for the guarantees of histories.
     """
 
     start: int
@@ -167,6 +168,7 @@ class LassoLoop:
     missing: tuple[tuple[str, FairKind], ...] = ()
     is_unfixable_by_fairness: bool = False
     is_missing_vacuous: bool = False
+    is_shortest: bool = False
 
 
 @dataclass(frozen=True, slots=True)

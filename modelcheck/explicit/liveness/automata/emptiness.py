@@ -45,8 +45,12 @@ class EmptinessCheck:
         if ends:
             stem = product.stem(ends[0])
             return StateLasso(tuple(map(product.state, stem)), len(stem) - 1, tuple(ends))
-        fair_scc = nearest_fair_scc(product, fair)
-        return None if fair_scc is None else lasso_in_scc(product, fair, *fair_scc)
+        return self.find_fair_cycle(fair)
+
+    def find_fair_cycle(self, fair: FairnessMasks) -> StateLasso | None:
+        """Return a lasso as in `find_fair_lasso`, but only one that does not stutter."""
+        fair_scc = nearest_fair_scc(self._product, fair)
+        return None if fair_scc is None else lasso_in_scc(self._product, fair, *fair_scc)
 
     def fair_states(
         self, fair: FairnessMasks, may_stutter: Callable[[int], bool], size: int

@@ -68,6 +68,11 @@ class StateLasso:
         """Whether the lasso stutters in its last state."""
         return self.loop == len(self.states) - 1
 
+    @property
+    def length(self) -> int:
+        """The number of steps, with one pass of the cycle."""
+        return len(self.states) - self.is_stuttering
+
 
 def label_lasso(lasso: StateLasso, graph: FairGraph) -> Lasso:
     """Return the labelled positions of a lasso, on which LTL and fairness are defined.

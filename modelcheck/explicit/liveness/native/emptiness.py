@@ -322,10 +322,7 @@ class NativeProduct:
         self, fair: FairnessMasks, kernel: LivenessKernel, call: InterruptibleCall
     ) -> StateLasso | None:
         """Return a fair accepting lasso, if there is one; see `automata.emptiness.find_lasso`."""
-        self.context[LivenessField.ACTIVE_MASK], self.context[LivenessField.WEAK_MASK] = (
-            fair.all_constraints,
-            fair.weak,
-        )
+        self._activate(fair)
         end = self._next_terminal_node(0, kernel, call)
         if end != NOT_FOUND:
             states, after = (
@@ -337,19 +334,25 @@ class NativeProduct:
                 ends.append(end)
                 end = self._next_terminal_node(end + 1, kernel, _call_directly)
             return StateLasso(tuple(states), len(states) - 1, tuple(ends))
+        return self.find_fair_cycle(fair, kernel, call)
+
+    def find_fair_cycle(
+        self, fair: FairnessMasks, kernel: LivenessKernel, call: InterruptibleCall
+    ) -> StateLasso | None:
+        """Return a lasso as in `find_fair_lasso`, but only one that does not stutter."""
+        self._activate(fair)
         fair_scc = self._nearest_fair_scc(fair, kernel, call)
-        if fair_scc is None:
-            return None
-        return lasso_in_scc(_CycleView(self), fair, *fair_scc)
+        return None if fair_scc is None else lasso_in_scc(_CycleView(self), fair, *fair_scc)
+
+    def _activate(self, fair: FairnessMasks) -> None:
+        self.context[LivenessField.ACTIVE_MASK] = fair.all_constraints
+        self.context[LivenessField.WEAK_MASK] = fair.weak
 
     def fair_states(
         self, fair: FairnessMasks, size: int, kernel: LivenessKernel, call: InterruptibleCall
     ) -> list[int] | None:
         """Return up to `size` states of the cycle's SCC, without building a lasso."""
-        self.context[LivenessField.ACTIVE_MASK], self.context[LivenessField.WEAK_MASK] = (
-            fair.all_constraints,
-            fair.weak,
-        )
+        self._activate(fair)
         end = self._next_terminal_node(0, kernel, call)
         if end != NOT_FOUND:
             return [self.state(end)]

@@ -100,6 +100,19 @@ class NativeLassoFinder:
         named = (name for n, name in enumerate(self._predicates.names) if blocking >> n & 1)
         return LassoResult(lasso, frozenset(named))
 
+    def find_cycle(
+        self,
+        instance: TemporalInstance,
+        constraints: Sequence[FairnessConstraint],
+        fairness: FairnessEvaluator,
+    ) -> LassoResult:
+        """Return a violating lasso that does not stutter: see `LassoFinder`."""
+        lasso = self._product_for(instance).find_fair_cycle(
+            self._activate_fairness(constraints, fairness), self._kernel, self._call
+        )
+        self._graph.raise_if_bailed_out()
+        return LassoResult(lasso, frozenset())
+
     def fair_states(
         self,
         instance: TemporalInstance,
