@@ -39,8 +39,9 @@ class FifoBroadcast(Layer[P, M]):
 
     def broadcast(self, sender: P, message: M) -> None:
         """Broadcast a message with the sender's next sequence number."""
-        self.lower.broadcast(sender, (self.sent[sender], message))
-        self.sent[sender] += 1
+        number = self.sent[sender]
+        self.sent[sender] += 1  # first: the layer below may deliver at once, causing a broadcast
+        self.lower.broadcast(sender, (number, message))
 
     def receive(self, process: P, sender: P, packet: tuple[int, M]) -> None:
         """Queue a message, and deliver those of its sender that are next in sequence."""
@@ -83,8 +84,8 @@ class CausalBroadcast(Layer[P, M]):
     def broadcast(self, sender: P, message: M) -> None:
         """Broadcast a message with the number of its causes from each process."""
         clock = Map({**self.delivered[sender], sender: self.sent[sender]})
+        self.sent[sender] += 1  # first, as in `FifoBroadcast`
         self.lower.broadcast(sender, (clock, message))
-        self.sent[sender] += 1
 
     def receive(self, process: P, sender: P, packet: tuple[Map[P, int], M]) -> None:
         """Queue a message, and deliver, in any order, those whose causes are delivered."""

@@ -204,6 +204,20 @@ def test_a_custom_layer_replaces_the_one_below_on_both_tiers() -> None:
         assert violations(check(program)).keys() == {"history.validity", "history.agreement"}
 
 
+@pytest.mark.parametrize("layer", ["FifoBroadcast", "CausalBroadcast"])
+def test_a_message_may_be_broadcast_while_the_layer_below_delivers_at_once(layer: str) -> None:
+    request = "self.lower.broadcast(sender, message)"
+    immediate = CUSTOM_LAYER.partition("    @action")[0].replace("Forgetful", "Immediate")
+    immediate = immediate.replace(request, f"{request}; self.deliver(sender, sender, message)")
+    immediate = immediate.replace("process not in self.deaf", "process != sender")
+    text = load(layer, arguments=", Immediate").source.text
+    text = text.replace("class S(", f"{immediate}class S(").replace("p != sender", "p == sender")
+    first, second = "self.layer.broadcast(p, self.count)", "self.history.broadcast(p, self.count)"
+    text = text.replace(f"{first}\n        {second}", f"{second}\n        {first}")
+    program = build_program(declare(load_spec_file(Path("spec.py"), {}, text=text), "S"))
+    assert violations(check(program)) == {}
+
+
 def test_isis_rejects_symmetric_processes() -> None:
     with pytest.raises(SpecError, match="Peer"):
         compiled(load("IsisBroadcast"))
