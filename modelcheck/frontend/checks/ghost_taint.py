@@ -53,22 +53,29 @@ def check_ghost_flow(module: Module) -> tuple[Diagnostic, ...]:
     ghosts = frozenset(each.name for each in module.fields if each.ghost)
     if not ghosts:
         return ()
-    analysis = _TaintAnalysis(ghosts)
+    with_state = {_owner(each.name) for each in module.fields if not each.ghost}
+    analysis = _TaintAnalysis(ghosts, frozenset(map(_owner, ghosts)) - with_state - {""})
     for function in transition_functions(module):
         for parameter in function.parameters:
             if parameter.domain is not None:
                 analysis.require_untainted(
                     parameter.domain, {}, "a parameter's domain depends on it here"
                 )
-        analysis.function = function.name
+        analysis.call_stack = [function.name]
         analysis.analyse_block(function.body, {}, None)
         analysis.return_taint = None
     return tuple(dict.fromkeys(analysis.diagnostics))
 
 
+def _owner(name: str) -> str:
+    """Return the path of the component that has a field or method; it is empty for the spec."""
+    return name.rpartition(".")[0]
+
+
 @dataclass
 class _TaintAnalysis:
     ghosts: frozenset[str]
+    observers: frozenset[str]
     diagnostics: list[Diagnostic] = field(default_factory=list[Diagnostic])
     result_taint: _TaintSource | None = None
     """The taint of the current helper's result."""
@@ -76,8 +83,8 @@ class _TaintAnalysis:
     """The taint of a `break` or `continue`, which controls the rest of the current loop."""
     return_taint: _TaintSource | None = None
     """The taint of a `return`, which controls the rest of the current body."""
-    function: str = ""
-    """The qualified name of the function that is being analysed."""
+    call_stack: list[str] = field(default_factory=list[str])
+    """The qualified names of the function that is being analysed and of its callers."""
 
     def analyse_block(
         self, body: tuple[Stmt, ...], taint: _Taint, control: _TaintSource | None
@@ -95,13 +102,16 @@ class _TaintAnalysis:
         if source is not None:
             self._report(source, usage)
 
-    def _is_precondition(self, control: _TaintSource) -> bool:
-        """Return whether a component's method fails because of a ghost of its own.
+    def _is_in_observer(self) -> bool:
+        """Return whether a component that has only ghost fields, such as a history, is running.
 
-        That is reported as an error of the caller, so it cannot hide a behaviour.
+        It may reject what it is told. That is an evaluation error, so it cannot hide a behaviour.
         """
-        component = control.name.rpartition(".")[0]
-        return bool(component) and component == self.function.rpartition(".")[0]
+        return any(_owner(each) in self.observers for each in self.call_stack)
+
+    def _is_precondition(self, control: _TaintSource) -> bool:
+        """Return whether a component's method fails because of a ghost of its own."""
+        return _owner(control.name) == _owner(self.call_stack[-1]) != ""
 
     def _report(self, source: _TaintSource | None, usage: str) -> None:
         if source is not None:
@@ -122,7 +132,7 @@ class _TaintAnalysis:
                 return taint
             case Fail(is_limit=True):
                 return taint
-            case Fail() if control and self._is_precondition(control):
+            case Fail() if control and (self._is_precondition(control) or self._is_in_observer()):
                 return taint
             case Fail():
                 self._report(control, "it decides whether the step fails")
@@ -197,12 +207,13 @@ class _TaintAnalysis:
             source = self._find_taint_source(argument, taint)
             if source is not None:
                 parameter_taint[parameter.name] = source
-        outer = (self.result_taint, self.loop_exit_taint, self.return_taint, self.function)
-        self.function = call.function.name
+        outer = (self.result_taint, self.loop_exit_taint, self.return_taint)
+        self.call_stack.append(call.function.name)
         self.result_taint, self.loop_exit_taint, self.return_taint = None, None, None
         self.analyse_block(call.function.body, parameter_taint, control)
         result = self.result_taint
-        self.result_taint, self.loop_exit_taint, self.return_taint, self.function = outer
+        self.result_taint, self.loop_exit_taint, self.return_taint = outer
+        self.call_stack.pop()
         return result
 
     def _check_choices(self, expr: Expr, taint: _Taint) -> None:

@@ -207,6 +207,13 @@ def test_an_event_out_of_turn_is_an_error_at_the_line_of_the_caller(
     assert re.search(rf"{message}.*\(line {line}\)", repr(violation))
 
 
+@pytest.mark.parametrize("engine", ["native", "python", "tier"] if IS_FULL else ["python"])
+def test_a_failed_assertion_in_a_sequential_method_is_an_evaluation_error(engine: str) -> None:
+    top = REGISTER.replace("self.value = value", "assert self.value == 0; self.value = value")
+    step = "self.history.call(p, Register.write, 1);;self.history.respond(p)"
+    assert python_tier.depths(explore(spec_with(step, top), engine)) == {"evaluation": 2}
+
+
 @pytest.mark.parametrize(
     ("old", "new", "hint"),
     [
