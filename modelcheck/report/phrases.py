@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.ir.claims import ClaimKind
@@ -9,10 +10,12 @@ from modelcheck.ir.types import SortType
 from modelcheck.ir.values import MapValue, Record, format_value
 from modelcheck.semantics.results.verdict import Method, Reason, Violated
 from modelcheck.source.quoting import escape_controls, shell_quote
+from modelcheck.source.span import Span
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from modelcheck.ir.module import Module
     from modelcheck.ir.values import Value
     from modelcheck.report.results.outcome import Outcome
     from modelcheck.semantics.results.verdict import PropertyResult
@@ -32,12 +35,20 @@ def claim_location(outcome: Outcome, claim_result: PropertyResult) -> str:
     spans = outcome.module.claim_spans()
     name = claim_result.name
     if isinstance(claim_result.verdict, Violated) and claim_result.kind is ClaimKind.EVALUATION:
-        last = claim_result.verdict.trace.steps[-1].action
-        body = outcome.module.init if last is None else outcome.module.action(last).function
-        spans["evaluation"] = body.span
+        spans["evaluation"] = failed_step_span(outcome.module, claim_result.verdict)
         name = claim_result.verdict.raising_claim or name
     span = spans.get(name)
     return f"{escape_controls(span.path)}:{span.line}" if span is not None and span.line else ""
+
+
+def failed_step_span(module: Module, error: Violated) -> Span:
+    """Return the span of the action that raised; for a bundled one, the line of its callback."""
+    last = error.trace.steps[-1].action
+    span = module.init.span if last is None else module.action(last).function.span
+    cited = re.search(r"\(line (\d+)\)$", error.message or "")
+    if cited is None or error.raising_claim or not span.path.startswith("modelcheck/"):
+        return span
+    return Span(module.init.span.path, int(cited[1]), 1, int(cited[1]), 1)
 
 
 def model_text(outcome: Outcome) -> str:

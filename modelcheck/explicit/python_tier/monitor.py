@@ -59,7 +59,8 @@ class OutputLimiter(io.TextIOBase):
 class Locator:
     """Maps frames to lines of the user's files."""
 
-    def __init__(self, sources: Mapping[str, SourceFile]) -> None:
+    def __init__(self, sources: Mapping[str, SourceFile], spec_path: str) -> None:
+        self._spec_path = spec_path
         # What goes wrong in a history is caused by its caller.
         self._sources = {
             name: each for name, each in sources.items() if not each.path.startswith(_HISTORIES)
@@ -84,11 +85,9 @@ class Locator:
     def describe(self, error: BaseException, path: str) -> str:
         """Format an evaluation error, with its line in the file `path`.
 
-        For a method of the package, the line of the user's callback is preferred.
+        For a method of the package, it is the line of the callback in the spec's file.
         """
-        span = self.raised_at(error) if path.startswith(_PACKAGE) else None
-        if span is None or span.path.startswith(_PACKAGE):
-            span = self.raised_at(error, path)
+        span = self.raised_at(error, self._spec_path if path.startswith(_PACKAGE) else path)
         text = format_exception(error)
         if (
             isinstance(error, KeyError)

@@ -55,7 +55,7 @@ class StepRunner:
     def __init__(self, description: SpecDescription) -> None:
         self.instances = GenericInstances(description)
         self.options = Options(self.instances.heap)
-        self.locator = Locator(description.sources)
+        self.locator = Locator(description.sources, description.init.span.path)
         self.output = OutputLimiter()
         self.control = description.control
         self.control.has_default_dicts = description.observations.has_default_dicts

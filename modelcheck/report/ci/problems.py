@@ -15,7 +15,12 @@ from modelcheck.report.docstring_summaries import (
     first_paragraph,
 )
 from modelcheck.report.explanations.vacuity import untested_message, vacuity_span
-from modelcheck.report.phrases import inconclusive_reason_text, steps_text, violation_title
+from modelcheck.report.phrases import (
+    failed_step_span,
+    inconclusive_reason_text,
+    steps_text,
+    violation_title,
+)
 from modelcheck.report.python_tier import python_tier_note
 from modelcheck.report.traces.events import event_lines, visible_changes
 from modelcheck.report.traces.step_table import format_step
@@ -166,8 +171,7 @@ def _violation_span(outcome: Outcome, claim_result: PropertyResult) -> Span:
     if span is not None:
         return span
     if claim_result.kind is ClaimKind.EVALUATION and isinstance(claim_result.verdict, Violated):
-        last = claim_result.verdict.trace.steps[-1].action
-        return module.init.span if last is None else module.action(last).function.span
+        return failed_step_span(module, claim_result.verdict)
     return module.span
 
 
