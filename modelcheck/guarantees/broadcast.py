@@ -262,7 +262,9 @@ class BroadcastHistory(History, Generic[P, M]):
 
     @cover
     def some_delivery(self) -> bool:
-        """Some process delivers a message."""
+        """Some process delivers a message; for FIFO or causal order, one that was broadcast."""
+        if self.has_claim("fifo_order") or self.has_claim("causal_order"):
+            return any(self._was_broadcast(m) for p in self.processes for m in self.delivered[p])
         if self.has_field("delivered"):
             return any(len(self.delivered[p]) > 0 for p in self.processes)
         return self.has_delivery

@@ -134,18 +134,18 @@ class MemberCollector:
             if factory := constructed_by_argument(name, sites, constants) or as_factory(value):
                 constructed[name] = factory
         hidden = _hidden_attributes(cls, path, classes, attributes)
+        fields: dict[str, TypeHint] = {}
         selections: dict[tuple[str, str], bool] = {}
 
         def ask_component(selector: str, name: str) -> bool:
             if not path or getattr(cls, selector) is getattr(Component, selector):
                 return True
-            answer = is_selected(cls, constants, selector, name, span)
+            answer = is_selected(cls, constants, selector, name, span, fields)
             if not isinstance(answer, bool):
                 self._report(answer)
             selections[selector, name] = answer is True
             return answer is True
 
-        fields: dict[str, TypeHint] = {}
         nested: dict[str, tuple[Factory, object, Span]] = {}
         for name, (owner, declared, where) in attributes.items():
             component = constructed.get(name) or as_factory(get_origin(declared) or declared)

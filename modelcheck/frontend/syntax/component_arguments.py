@@ -11,6 +11,7 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, 
 from copy import deepcopy
 from enum import Enum
 from functools import partial
+from inspect import get_annotations, unwrap
 from types import SimpleNamespace
 from typing import Final, Literal, NamedTuple, cast, get_args, get_origin
 
@@ -188,6 +189,8 @@ def check_options(
 ) -> Diagnostic | None:
     """Check an argument that is annotated as a `Literal`, or as a collection of one."""
     span = source.span(node)
+    if "Literal" not in repr(annotation):
+        annotation = _inherited_annotation(cls, name) or annotation
     match get_args(annotation):
         # mypy takes a tuple of one string for a `Collection[Literal[...]]` only in this union.
         case (collection, other) if get_origin(other) is tuple and get_args(other)[:1] == get_args(
@@ -223,13 +226,34 @@ def check_options(
     return None
 
 
+def _inherited_annotation(cls: type, name: str) -> object:
+    """Return how the base class that selects the claims of `cls` annotates an argument, if any."""
+    base = next((each for each in cls.__mro__ if "has_claim" in vars(each)), cls)
+    if base is cls or "__init__" not in vars(base):
+        return None
+    try:
+        return get_annotations(vars(base)["__init__"], eval_str=True).get(name)
+    except NameError:  # imported only for type checkers
+        return None
+
+
 def is_selected(
-    cls: type[Component], arguments: Mapping[str, object], selector: str, name: str, span: Span
+    cls: type[Component],
+    arguments: Mapping[str, object],
+    selector: str,
+    name: str,
+    span: Span,
+    fields: Collection[str] = (),
 ) -> bool | Diagnostic:
     """Call `has_claim` or `has_field` of a component that has only these constant arguments.
 
     Return a diagnostic if that does not decide it.
     """
+    # A field's default is a class attribute, so reading it would not raise.
+    for each in unwrap(getattr(cls, selector)).__code__.co_names:
+        if each in fields and each not in arguments:
+            problem = f"`{cls.__name__}` selects its claims by the field `{each}`, which may change"
+            return UnsupportedComponent(problem, f"test `self.{each}` in the claims", span=span)
     component = object.__new__(cls)
     vars(component).update(arguments)
     try:

@@ -14,6 +14,7 @@ from modelcheck.explicit.options import Options
 from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
 from modelcheck.frontend.pipeline import LoadedSpec, lower
 from modelcheck.frontend.python_tier.declare import declare
+from modelcheck.source.diagnostic import SpecError
 
 SPEC = """\
 class Lamp(Component):
@@ -66,3 +67,13 @@ def test_the_claims_of_a_component_are_about_the_component(
     result = explore(build_program(tier(file, "S")), Options(keep_going=True))
     assert {*violations(result)} == violated
     assert [each.witness is not None for each in result.covers] == [value != "False"]
+
+
+@pytest.mark.parametrize("tier", [lower, declare])
+def test_a_field_with_a_default_cannot_switch_claims_off(
+    tier: Callable[[LoadedFile, str], LoadedSpec],
+) -> None:
+    selector = "    on: bool = False\n    def has_claim(self, name: str) -> bool: return self.on\n"
+    text = SPEC.replace("    on: bool\n", selector).replace("VALUE", "True")
+    with pytest.raises(SpecError, match="selects its claims by the field `on`"):
+        tier(load_spec_file(Path("spec.py"), {}, text=PRELUDE + text), "S")

@@ -21,6 +21,7 @@ from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
 from modelcheck.frontend.pipeline import LoadedSpec, lower
 from modelcheck.frontend.python_tier.declare import declare
 from modelcheck.frontend.tiers import select_tier
+from modelcheck.report.phrases import failed_step_span
 from modelcheck.semantics.results.verdict import Result
 from modelcheck.source.diagnostic import Diagnostic, SpecError
 
@@ -90,6 +91,13 @@ class Wrapper(Component, Generic[T]):
         self.inner.broadcast(p, m)
     def deliver(self, p: T, m: str) -> None:
         self.inner.deliver(p, m)
+"""
+OWN_CONSTRUCTOR = """\
+class Own(BroadcastHistory[P, str]):
+    def __init__(self, processes: Elements[P], promises: tuple[str, ...]):
+        self.processes = processes
+        self.promises = promises
+        super().__init__(processes, promises)
 """
 NESTED = {"= BroadcastHistory(P": "= Wrapper(P", "# top": WRAPPER}
 FAULTS = {
@@ -198,6 +206,11 @@ class Derived(S):
     assert {*violations(result)} == UNIFORM
 
 
+def test_a_ghost_counter_can_identify_the_messages() -> None:
+    edits = {"# members": "n: Ghost[int] = 0", "self.sender = p": "self.sender = p; self.n += 1"}
+    assert {*violations(check(lower(load({**edits, '"hello"': "self.n"}), "S")))} == UNIFORM
+
+
 def test_a_parameter_can_choose_the_promises() -> None:
     edits = {"promises=PROMISES": "promises=PROMISES if UNIFORM else PROMISES[:1]"}
     assert {*violations(check(lower(load(edits), "S")))} == set()
@@ -303,6 +316,13 @@ def test_a_spec_that_never_delivers_misses_a_cover(tier: Tier) -> None:
     assert [(e.name, e.witness) for e in result.covers] == [("history.some_delivery", None)]
 
 
+def test_an_order_that_holds_because_no_delivery_matches_a_broadcast_misses_a_cover() -> None:
+    edits = {"=PROMISES": "=['causal_order']", 'deliver(p, "hello")': 'deliver(p, (p, "hello"))'}
+    result = check(lower(load(edits), "S"))
+    assert violations(result) == {}
+    assert [each.name for each in result.covers if not each.witness] == ["history.some_delivery"]
+
+
 @pytest.mark.parametrize("tier", [{}, ON_PYTHON_TIER], ids=["compiled", "python"])
 class TestBadInput:
     def test_an_unknown_promise_is_underlined_and_the_known_ones_are_listed(
@@ -326,8 +346,11 @@ class TestBadInput:
         edits = {**tier, **FAULTS, "self.crashed.add(p)": 'self.history.broadcast(p, "hello")'}
         edits["# members"] = "faults: CrashFaults[P]"
         line = source(edits).splitlines().index("    @final")
-        message = violations(check(select_tier(load(edits), "S")))["evaluation"].message or ""
-        assert message.endswith(f"(line {line})")
+        spec = select_tier(load(edits), "S")
+        error = violations(check(spec))["evaluation"]
+        assert (error.message or "").endswith(f"(line {line})")
+        span = failed_step_span(spec.module, error)
+        assert (span.path, span.line) == ("spec.py", line)
 
     def test_the_processes_must_be_a_collection(self, tier: dict[str, str]) -> None:
         error, text = rejection({**tier, "(P, promises": "(2, promises"})
@@ -349,10 +372,38 @@ class TestBadInput:
 
 
 @pytest.mark.parametrize(
+    ("edits", "history"),
+    [
+        ({"self.got.add(p)": "h = self.history; self.got.add(p)"}, "h"),
+        (NESTED, "self.history.inner"),
+        ({**NESTED, "self.got.add(p)": "w = self.history; self.got.add(p)"}, "w.inner"),
+        (
+            {"# top": "class Own(BroadcastHistory): ...", "= BroadcastHistory(": "= Own("},
+            "self.history",
+        ),
+    ],
+    ids=["alias", "nested", "alias of the owner", "subclass"],
+)
+def test_the_python_tier_finds_a_guard_that_reads_a_history_indirectly(
+    edits: dict[str, str], history: str
+) -> None:
+    guard = {"self.got.add(p)": f"self.got.add(p); require(not {history}.delivered[p])"}
+    text = source({**ON_PYTHON_TIER, **edits}).replace(*guard.popitem())
+    with pytest.raises(SpecError) as raised:
+        select_tier(load_spec_file(Path("spec.py"), {}, text=text), "S")
+    assert [each.code for each in raised.value.diagnostics] == ["MC192"]
+
+
+@pytest.mark.parametrize(
     ("edits", "code", "underlined"),
     [
         ({**FAULTS, **ON_PYTHON_TIER}, "MC161", "self.faults"),
         ({"=PROMISES": '="agreement"'}, "MC291", '"agreement"'),
+        (
+            {"# top": OWN_CONSTRUCTOR, CALL: "Own(P, ('agreement', 'uniform'))"},
+            "MC291",
+            "'uniform'",
+        ),
         ({"=PROMISES": "=oneof([PROMISES])"}, "MC291", "oneof([PROMISES])"),
         ({"(P, promises": "(self.got, promises"}, "MC291", "self.got"),
         ({CONSTRUCTION: "pass", "# members": f"history = {CALL}"}, "MC290", f"history = {CALL}"),

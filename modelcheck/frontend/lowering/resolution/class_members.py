@@ -273,7 +273,7 @@ class _MemberCollector:
         wiring = self.instance.wiring
         if wiring is None:
             return True
-        answer = is_selected(wiring.cls, wiring.things, selector, name, self.span)
+        answer = is_selected(wiring.cls, wiring.things, selector, name, self.span, self.fields)
         if not isinstance(answer, bool):
             self.context.report(answer)
         return answer is True
