@@ -2,22 +2,34 @@
 
 Removing a step also removes the later steps that it enabled. In the result every step is necessary:
 without any one of them, the oracle rejects the trace.
+
+The replays of different candidates usually reach the same state at the same step, and agree from
+there on.  Memoising on that pair makes a pass over the trace linear rather than quadratic.
 """
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, TypeAlias
+from itertools import islice
+from typing import TYPE_CHECKING, Final, Protocol, TypeAlias
 
 from modelcheck.explicit.cpython.value_conversion import to_value
 from modelcheck.explicit.model import INIT_ACTION, StepError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Hashable, Iterable, Iterator
 
     from modelcheck.explicit.cpython.choice_enumeration import InternedState
-    from modelcheck.explicit.cpython.transition_system import Transition, TransitionSystem
+    from modelcheck.explicit.cpython.transition_system import Outcome, Transition, TransitionSystem
+    from modelcheck.ir.values import Value
     from modelcheck.semantics.trace import Trace
+
+_Label: TypeAlias = "tuple[int, tuple[Value, ...], tuple[Value, ...]]"
+"""The action id, arguments and choices of a step."""
+
+_MAX_DISABLED_RUN: Final = 8
+"""After so many disabled steps in a row, a replay looks up the next enabled one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,8 +50,19 @@ class Subtrace:
         return Subtrace(self.step_numbers[:position], self.transitions[: position + 1], position)
 
 
-ReductionTest: TypeAlias = "Callable[[Subtrace], Subtrace | None]"
-"""The oracle: returns the prefix of a subtrace that shows the result, or `None`."""
+class ReductionTest(Protocol):
+    """The part of an oracle that delta debugging needs."""
+
+    def witness_prefix(self, subtrace: Subtrace, /) -> Subtrace | None:
+        """Return the prefix that violates the claim or reaches the cover, or `None`."""
+        ...
+
+    def observe(self, before: InternedState, outcome: Outcome, /) -> Hashable:
+        """Return all that `witness_prefix` depends on in a step outside a lasso's cycle.
+
+        Repeating an observation must not change whether there is a witness.
+        """
+        ...
 
 
 class TraceReducer:
@@ -52,12 +75,20 @@ class TraceReducer:
     def __init__(self, machine: TransitionSystem, trace: Trace, loop: int | None = None) -> None:
         """Take a trace; for a lasso, the cycle starts after step `loop`."""
         self._machine = machine
-        self._steps = trace.steps
         self.length = trace.depth
         self._loop = trace.depth if loop is None else loop
-        self._action_ids = {
+        self.is_lasso = loop is not None
+        action_ids = {
             each.name: action_id for action_id, each in enumerate(machine.program.module.actions)
         }
+        self.labels: list[_Label] = [
+            (
+                action_ids.get(each.action or "", INIT_ACTION),
+                tuple(value for _, value in each.arguments),
+                each.choices,
+            )
+            for each in trace.steps
+        ]
         first = trace.steps[0].state
         self._start = next(
             each for each in machine.initial_transitions() if machine.to_step(each).state == first
@@ -66,14 +97,14 @@ class TraceReducer:
 
     def replay_all(self) -> Subtrace:
         """Replay all steps that change the state."""
-        return self.replay_steps(range(1, len(self._steps)))
+        return self.replay_steps(range(1, len(self.labels)))
 
     def reductions(self, subtrace: Subtrace, oracle: ReductionTest) -> Iterator[Subtrace]:
         """Yield ever smaller subtraces that the oracle accepts; the last is 1-minimal.
 
         Yield nothing if `subtrace` is 1-minimal already. Requires: the oracle accepts it.
 
-        Cost: quadratic in its length.
+        Cost: O(n log n), plus O(n) for each subtrace yielded, if the replays merge; else O(n^2).
         """
         size = max(1, len(subtrace.step_numbers) // 2)
         while True:
@@ -99,17 +130,21 @@ class TraceReducer:
             position = last[ends[position + 1]]
         if len(kept) == subtrace.stem:
             return None
-        return oracle(self.replay_steps((*kept, *subtrace.step_numbers[subtrace.stem :])))
+        cycle = subtrace.step_numbers[subtrace.stem :]
+        return oracle.witness_prefix(self.replay_steps((*kept, *cycle)))
 
     def _remove_chunk(
         self, subtrace: Subtrace, size: int, oracle: ReductionTest
     ) -> Subtrace | None:
         """Remove one chunk of `size` steps, trying late ones first; `None` if none can go."""
         step_numbers = subtrace.step_numbers
+        candidates = _CandidateFilter(self, subtrace, oracle)
         for end in range(len(step_numbers), 0, -size):
-            reduced = oracle(
-                self.replay_steps((*step_numbers[: max(0, end - size)], *step_numbers[end:]))
-            )
+            start = max(0, end - size)
+            if not candidates.admit(start, end):
+                continue
+            replayed = self.replay_steps((*step_numbers[:start], *step_numbers[end:]))
+            reduced = oracle.witness_prefix(replayed)
             if reduced is not None:
                 return reduced
         return None
@@ -122,34 +157,157 @@ class TraceReducer:
             before = taken[-1][3]
             if isinstance(before, StepError):
                 break
-            transition = self._cached_transition(before, step_number)
+            transition = self.replay_step(before, step_number)
             if transition is not None:
                 kept.append(step_number)
                 taken.append(transition)
         return Subtrace(tuple(kept), tuple(taken), sum(each <= self._loop for each in kept))
 
-    def first_dependent_step(self, subtrace: Subtrace, step_number: int) -> int | None:
-        """Return the first step of a subtrace that drops out if this step is removed."""
-        others = [each for each in subtrace.step_numbers if each != step_number]
-        kept = set(self.replay_steps(others).step_numbers)
-        return next((each for each in others if each not in kept), None)
+    def first_dependent_steps(self, subtrace: Subtrace) -> Iterator[int | None]:
+        """Yield for each step of a subtrace the first step that drops out if it is removed."""
+        numbers = subtrace.step_numbers
+        memo: dict[tuple[Outcome, int], int | None] = {}
+        for removed in range(len(numbers)):
+            state, dropped = subtrace.transitions[removed][3], None
+            visited: list[tuple[Outcome, int]] = []
+            for index in range(removed + 1, len(numbers)):
+                if (state, index) in memo:
+                    dropped = memo[state, index]
+                    break
+                visited.append((state, index))
+                transition = (
+                    None
+                    if isinstance(state, StepError)
+                    else self.replay_step(state, numbers[index])
+                )
+                if transition is None:
+                    dropped = numbers[index]
+                    break
+                state = transition[3]
+            memo.update(dict.fromkeys(visited, dropped))
+            yield dropped
 
-    def _cached_transition(self, state: InternedState, step_number: int) -> Transition | None:
+    def replay_step(self, state: InternedState, step_number: int) -> Transition | None:
+        """Return the transition with this step's arguments and choices, if it changes the state."""
         key = state, step_number
         if key not in self._cache:
-            self._cache[key] = self._replay_step(state, step_number)
+            label = self.labels[step_number]
+            transition = self._machine.find_transition(*label, state)
+            is_step = (
+                transition is not None
+                and transition[3] != state
+                and tuple(map(to_value, transition[2])) == label[2]
+            )
+            self._cache[key] = transition if is_step else None
         return self._cache[key]
 
-    def _replay_step(self, state: InternedState, step_number: int) -> Transition | None:
-        """Return the transition with this step's arguments and choices, if it is enabled."""
-        step = self._steps[step_number]
-        action_id = self._action_ids.get(step.action or "", INIT_ACTION)
-        wanted = tuple(value for _, value in step.arguments)
-        transition = self._machine.find_transition(action_id, wanted, step.choices, state)
-        if (
-            transition is None
-            or transition[3] == state
-            or tuple(map(to_value, transition[2])) != step.choices
-        ):
+    def enabled_labels(self, state: InternedState, limit: int) -> list[_Label] | None:
+        """Return the labels of the steps that change a state; `None` beyond `limit` steps."""
+        transitions = list(islice(self._machine.successors(state), limit + 1))
+        if len(transitions) > limit:
             return None
-        return transition
+        return [
+            (action_id, tuple(map(to_value, arguments)), tuple(map(to_value, choices)))
+            for action_id, arguments, choices, outcome in transitions
+            if outcome != state
+        ]
+
+
+class _CandidateFilter:
+    """Rules out removals from a subtrace without replaying all of its steps.
+
+    A candidate is summarised by the oracle's observations of its stem, without repetitions, and in
+    a lasso by the state where the stem ends.  Candidates with equal summaries get the same answer.
+    Sequences of observations are hash-consed from the end; the empty one has the id 0.
+    """
+
+    def __init__(self, reducer: TraceReducer, subtrace: Subtrace, oracle: ReductionTest) -> None:
+        self._reducer = reducer
+        self._subtrace = subtrace
+        self._oracle = oracle
+        self._sequences: dict[tuple[Hashable, int], int] = {}
+        self._heads: list[Hashable] = [object()]
+        self._suffixes: dict[tuple[Outcome, int, int], tuple[int, Outcome]] = {}
+        self._prefixes: dict[tuple[int, int], int] = {}
+        self._admitted: set[tuple[int, Outcome | None]] = set()
+        self._indexes: dict[_Label, list[int]] = {}
+        for index, number in enumerate(subtrace.step_numbers):
+            self._indexes.setdefault(reducer.labels[number], []).append(index)
+
+    def admit(self, start: int, end: int) -> bool:
+        """Return whether the oracle must be asked about removing the steps `start:end`.
+
+        Requires: the oracle rejected every candidate admitted so far.
+        """
+        subtrace = self._subtrace
+        state, stem = subtrace.transitions[start][3], subtrace.stem
+        if start >= stem:  # the cycle must still close
+            _, last = self._replay_suffix(state, end, len(subtrace.step_numbers))
+            return last == subtrace.transitions[stem][3]
+        if end > stem:
+            return True
+        suffix, last = self._replay_suffix(state, end, stem)
+        summary = self._prepend_prefix(start, suffix), last if self._reducer.is_lasso else None
+        is_new = summary not in self._admitted
+        self._admitted.add(summary)
+        return is_new
+
+    def _replay_suffix(self, state: Outcome, index: int, stop: int) -> tuple[int, Outcome]:
+        """Replay the steps `index:stop`; return their observations and the last outcome."""
+        path: list[tuple[InternedState, int, Outcome]] = []
+        while (state, index, stop) not in self._suffixes:
+            step = None if isinstance(state, StepError) else self._next_step(state, index, stop)
+            if step is None or isinstance(state, StepError):
+                self._suffixes[state, index, stop] = 0, state
+            else:
+                path.append((state, index, step[1]))
+                index, state = step[0] + 1, step[1]
+        sequence, last = self._suffixes[state, index, stop]
+        for before, first, outcome in reversed(path):
+            sequence = self._prepend(before, outcome, sequence)
+            self._suffixes[before, first, stop] = sequence, last
+        return sequence, last
+
+    def _next_step(self, state: InternedState, start: int, stop: int) -> tuple[int, Outcome] | None:
+        """Return the index and outcome of the first of the steps `start:stop` that is enabled."""
+        for index in self._possible_indexes(state, start, stop):
+            transition = self._reducer.replay_step(state, self._subtrace.step_numbers[index])
+            if transition is not None:
+                return index, transition[3]
+        return None
+
+    def _possible_indexes(self, state: InternedState, start: int, stop: int) -> Iterator[int]:
+        """Yield, in order, indexes that include the first enabled one of `start:stop`."""
+        middle = min(start + _MAX_DISABLED_RUN, stop)
+        yield from range(start, middle)
+        labels = self._reducer.enabled_labels(state, stop - middle) if middle < stop else None
+        if labels is None:
+            yield from range(middle, stop)
+            return
+        firsts: list[int] = []
+        for label in labels:
+            indexes = self._indexes.get(label, [])
+            position = bisect_left(indexes, middle)
+            firsts += indexes[position : position + 1]
+        yield from sorted(each for each in firsts if each < stop)
+
+    def _prepend_prefix(self, length: int, sequence: int) -> int:
+        """Prepend the observations of the subtrace's first `length` steps."""
+        transitions = self._subtrace.transitions
+        visited: list[tuple[int, int]] = []
+        while length and (length, sequence) not in self._prefixes:
+            visited.append((length, sequence))
+            sequence = self._prepend(transitions[length - 1][3], transitions[length][3], sequence)
+            length -= 1
+        sequence = self._prefixes.get((length, sequence), sequence)
+        self._prefixes.update(dict.fromkeys(visited, sequence))
+        return sequence
+
+    def _prepend(self, before: Outcome, outcome: Outcome, sequence: int) -> int:
+        head = None if isinstance(before, StepError) else self._oracle.observe(before, outcome)
+        if head == self._heads[sequence]:
+            return sequence
+        if (head, sequence) not in self._sequences:
+            self._sequences[head, sequence] = len(self._heads)
+            self._heads.append(head)
+        return self._sequences[head, sequence]

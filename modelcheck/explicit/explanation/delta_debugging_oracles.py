@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Protocol
 
+from modelcheck.explicit.explanation.delta_debugging import ReductionTest
 from modelcheck.explicit.explanation.liveness_avoidability import LivenessViability
 from modelcheck.explicit.explanation.safety_avoidability import SafetyViability
 from modelcheck.explicit.liveness.lasso_evaluation import LassoEvaluator
@@ -17,25 +18,24 @@ from modelcheck.semantics.results.verdict import PropertyResult, Violated
 from modelcheck.source.diagnostic import InternalError
 
 if TYPE_CHECKING:
+    from collections.abc import Hashable
+
     from modelcheck.explicit.claim_hits import Hit
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
     from modelcheck.explicit.cpython.parameter_domains import Arguments
-    from modelcheck.explicit.cpython.transition_system import TransitionSystem
+    from modelcheck.explicit.cpython.transition_system import Outcome, TransitionSystem
     from modelcheck.explicit.explanation.delta_debugging import Subtrace
     from modelcheck.explicit.explanation.point_of_no_return import Viability
     from modelcheck.ir.temporal import Temporal
     from modelcheck.semantics.trace import Binding, Trace
 
 
-class Oracle(Protocol):
+class Oracle(ReductionTest, Protocol):
     """Evaluates a claim or cover on subtraces."""
 
     @property
     def viability(self) -> Viability | None:
         """The test for the point of no return, or `None` if there can be none."""
-        ...
-
-    def witness_prefix(self, subtrace: Subtrace, /) -> Subtrace | None:
-        """Return the prefix that violates the claim or reaches the cover, or `None`."""
         ...
 
     def property_result(self, subtrace: Subtrace, trace: Trace, /) -> PropertyResult:
@@ -66,6 +66,10 @@ class SafetyOracle:
         )
         position = next(hits, None)
         return None if position is None else subtrace.prefix(position)
+
+    def observe(self, before: InternedState, outcome: Outcome) -> Hashable:
+        """Return whether the step violates the claim or reaches the cover."""
+        return self._monitor.check_step(before, outcome) is not None
 
     def _hit_at(self, subtrace: Subtrace, position: int) -> Hit | None:
         before = subtrace.transitions[position - 1][3] if position else None
@@ -105,6 +109,10 @@ class BadPrefixOracle:
         length = self._evaluator.bad_prefix_length(states) if states else None
         return None if length is None else subtrace.prefix(length)
 
+    def observe(self, before: InternedState, outcome: Outcome) -> Hashable:
+        """Return the propositions that are true after the step."""
+        return None if isinstance(outcome, StepError) else self._evaluator.label(before, outcome)
+
     def property_result(self, subtrace: Subtrace, trace: Trace) -> PropertyResult:
         """Return the violation that the subtrace shows."""
         return PropertyResult(self._name, ClaimKind.TEMPORAL, Violated(trace, self._binding))
@@ -137,6 +145,10 @@ class LivenessOracle:
     def witness_prefix(self, subtrace: Subtrace) -> Subtrace | None:
         """Return the subtrace if it is a fair lasso that violates the claim."""
         return None if self._violation(subtrace) is None else subtrace
+
+    def observe(self, before: InternedState, outcome: Outcome) -> Hashable:
+        """Return the propositions that are true after the step."""
+        return None if isinstance(outcome, StepError) else self._evaluator.label(before, outcome)
 
     def _violation(self, subtrace: Subtrace) -> Violated | None:
         states = [each[3] for each in subtrace.transitions if not isinstance(each[3], StepError)]

@@ -114,7 +114,7 @@ class _PartialExplanation:
     """Whether the search for the point of no return has finished."""
 
     def compute(self, machine: TransitionSystem, reducer: TraceReducer, oracle: Oracle) -> None:
-        for each in reducer.reductions(self.subtrace, oracle.witness_prefix):
+        for each in reducer.reductions(self.subtrace, oracle):
             self.subtrace = each
         self.is_smallest = True
         if oracle.viability is None:
@@ -146,8 +146,7 @@ def _build_analysis(
         ),
         original_length=reducer.length,
         necessary_steps=tuple(
-            NecessaryStep(each, reducer.first_dependent_step(subtrace, each))
-            for each in subtrace.step_numbers
+            map(NecessaryStep, subtrace.step_numbers, reducer.first_dependent_steps(subtrace))
         ),
         is_minimal=work.is_smallest,
         point_of_no_return=lost,

@@ -84,8 +84,9 @@ def find_point_of_no_return(
     for position in range(len(transitions), 0, -1):
         if position > len(states):  # the last step raises
             continue
+        del states[position:]
         try:
-            if not viability.is_viable(states[:position]):
+            if not viability.is_viable(states):
                 continue
         except ViabilityUnknown:
             if position == len(transitions):

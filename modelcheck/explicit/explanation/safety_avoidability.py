@@ -77,8 +77,7 @@ class SafetyViability:
 
         Raises: `ViabilityUnknown`.
         """
-        *others, last = states
-        before = others[-1] if others else None
+        before, last = states[-2] if len(states) > 1 else None, states[-1]
         if self._monitor.check_step(before, last) is not None:
             return False
         if self._monitor.excludes_step_or_state(before, last):

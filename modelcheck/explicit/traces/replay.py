@@ -11,6 +11,14 @@ from modelcheck.semantics.trace import Binding, Step, Trace, state_diff
 
 
 @dataclass(frozen=True, slots=True)
+class _Path:
+    """A linked list of transitions."""
+
+    earlier: _Path | None
+    last: Transition
+
+
+@dataclass(frozen=True, slots=True)
 class UnknownAction:
     """The model has no action of this name."""
 
@@ -160,21 +168,26 @@ def replay_trace(model: Model, trace: Trace) -> AcceptedTrace | RejectedStep:
 def replay_transitions(model: Model, trace: Trace) -> tuple[Transition, ...] | RejectedStep:
     """Like `replay_trace`, but return the model's own transitions."""
     with model.activate():
-        paths: list[tuple[Transition, ...]] = [()]
+        paths: list[_Path | None] = [None]
         for index, step in enumerate(trace.steps):
-            extended: dict[ModelState, tuple[Transition, ...]] = {}
+            extended: dict[ModelState, _Path] = {}
             reasons: list[RejectionReason] = []
             for path in paths:
-                matches = _match_step(model, path[-1][3] if path else None, step)
+                matches = _match_step(model, path.last[3] if path else None, step)
                 if isinstance(matches, list):
                     for transition in matches:
-                        extended.setdefault(transition[3], (*path, transition))
+                        extended.setdefault(transition[3], _Path(path, transition))
                 else:
                     reasons.append(matches)
             if not extended:
                 return RejectedStep(index, step.action, reasons[0])
-            paths = list(extended.values())
-        return paths[0]
+            paths = [*extended.values()]
+    transitions: list[Transition] = []
+    rest = paths[0]
+    while rest is not None:
+        transitions.append(rest.last)
+        rest = rest.earlier
+    return tuple(reversed(transitions))
 
 
 def _match_step(

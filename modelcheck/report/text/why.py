@@ -101,7 +101,7 @@ def _operand_diff_lines(
 
 
 def _required_steps_text(analysis: TraceAnalysis) -> str:
-    kept = [each.number for each in analysis.necessary_steps]
+    kept = {each.number for each in analysis.necessary_steps}
     total = analysis.original_length
     if total == 0:
         return "no steps: the initial state suffices"

@@ -55,7 +55,7 @@ def satisfies(formula: Formula, lasso: Lasso, at: int = 0) -> bool:
 def truth_by_position(formula: Formula, lasso: Lasso) -> list[bool]:
     """Return the formula's truth value at each position.
 
-    Cost: O(formula size * positions^2).
+    Cost: O(formula size * positions).
     """
     positions = range(len(lasso.positions))
     match formula:
@@ -63,10 +63,12 @@ def truth_by_position(formula: Formula, lasso: Lasso) -> list[bool]:
             return [bool(position.truths >> number & 1) for position in lasso.positions]
         case Always(of=of):
             inner = truth_by_position(of, lasso)
-            return [all(inner[j] for j in _suffix_positions(i, lasso)) for i in positions]
+            last_false = max((j for j in positions if not inner[j]), default=-1)
+            return [last_false not in _suffix_positions(i, lasso) for i in positions]
         case Eventually(of=of):
             inner = truth_by_position(of, lasso)
-            return [any(inner[j] for j in _suffix_positions(i, lasso)) for i in positions]
+            last_true = max((j for j in positions if inner[j]), default=-1)
+            return [last_true in _suffix_positions(i, lasso) for i in positions]
         case Implies(first=first, then=then):
             premise, conclusion = truth_by_position(first, lasso), truth_by_position(then, lasso)
             return [not premise[i] or conclusion[i] for i in positions]
