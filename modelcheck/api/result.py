@@ -137,6 +137,21 @@ class Figures:
 
 
 @dataclass(frozen=True)
+class Slowdown:
+    """A reason why part of a check ran in the Python engine, or without symmetry reduction.
+
+    The attributes are those of an entry of `slowdowns` in the JSON report.
+    """
+
+    effects: tuple[str, ...]
+    reason: str
+    help: str | None
+    path: str | None
+    line: int | None
+    steps: int
+
+
+@dataclass(frozen=True)
 class CheckResult:
     """The result of a check; true exactly when `mc check` would exit with 0.
 
@@ -146,6 +161,8 @@ class CheckResult:
     claims that hold vacuously, and `vacuous` is the part of it that concerns fairness: no fair
     behaviour exercises the claim, or fairness forces a fault.  `not_compiled` lists the lines that
     are outside the compiled subset; if there are any, `note` says what that means for the check.
+    `slowdowns` lists whatever else left compiled code or turned symmetry reduction off, and
+    `slow_path_share` is the fraction of the generated steps that took the slow path.
     """
 
     spec: str
@@ -167,6 +184,8 @@ class CheckResult:
     _outcome: bytes = field(compare=False, repr=False)
     vacuous: tuple[str, ...] = ()
     not_compiled: tuple[Finding, ...] = ()
+    slowdowns: tuple[Slowdown, ...] = ()
+    slow_path_share: float = 0.0
 
     def __bool__(self) -> bool:
         """Return whether the spec and all checked variants passed."""

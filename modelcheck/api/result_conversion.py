@@ -15,6 +15,7 @@ from modelcheck.api.result import (
     Figures,
     Record,
     Run,
+    Slowdown,
     Step,
     Value,
 )
@@ -23,6 +24,7 @@ from modelcheck.ir.values import Record as RecordValue
 from modelcheck.lang.values import Map
 from modelcheck.report.explanations.vacuity import vacuity_line
 from modelcheck.report.python_tier import python_tier_note
+from modelcheck.report.slowdowns import result_notes, slow_path_steps
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Violated
 
 if TYPE_CHECKING:
@@ -31,6 +33,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.values import Value as IRValue
     from modelcheck.report.results.outcome import Outcome
     from modelcheck.semantics.events import Event as RecordedEvent
+    from modelcheck.semantics.results.slowdown import Slowdown as RecordedSlowdown
     from modelcheck.semantics.results.verdict import PropertyResult
     from modelcheck.semantics.trace import Binding, Trace
     from modelcheck.source.diagnostic import Diagnostic
@@ -63,7 +66,7 @@ def to_check_result(outcome: Outcome, variants: Iterable[Outcome] = ()) -> Check
         figures=Figures(figures.distinct, figures.generated, figures.depth),
         complete=result.complete,
         engine=outcome.engine,
-        note="; ".join(filter(None, (None if note is None else note.text, result.note))) or None,
+        note="; ".join([*([] if note is None else [note.text]), *result_notes(outcome)]) or None,
         untested=tuple(vacuity_line(each, module, outcome.sources) for each in result.untested),
         breaks=None if outcome.declared is None else outcome.declared.breaks,
         twins=tuple(to_check_result(each) for each in variants),
@@ -71,7 +74,15 @@ def to_check_result(outcome: Outcome, variants: Iterable[Outcome] = ()) -> Check
         _outcome=pickle.dumps(outcome),
         vacuous=tuple(vacuity_line(each, module, outcome.sources) for each in vacuous),
         not_compiled=tuple(map(to_finding, outcome.not_compiled)),
+        slowdowns=tuple(map(_convert_slowdown, result.slowdowns)),
+        slow_path_share=slow_path_steps(result) / max(1, figures.generated),
     )
+
+
+def _convert_slowdown(slowdown: RecordedSlowdown) -> Slowdown:
+    cause, effects = slowdown.cause, tuple(each.value for each in slowdown.effects)
+    place = cause.span.path or None, cause.span.line or None
+    return Slowdown(effects, cause.reason, cause.help, *place, slowdown.steps)
 
 
 def to_finding(diagnostic: Diagnostic) -> Finding:

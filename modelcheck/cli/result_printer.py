@@ -21,6 +21,7 @@ from modelcheck.report.dead_stores import DeadStore, dead_stores
 from modelcheck.report.formats import join_reports, render_outcome
 from modelcheck.report.no_verdict import NoVerdict, NoVerdictReason
 from modelcheck.report.python_tier import python_tier_note
+from modelcheck.report.slowdowns import result_notes
 from modelcheck.report.terminal.layout import RenderOptions
 from modelcheck.report.terminal.progress import ProgressLine
 from modelcheck.report.text.check import unused_parameters_text, verdict_line
@@ -104,7 +105,8 @@ class Reporter:
                                 each, self.writer.file_format, self.writer.render_options.for_file()
                             )
                         )
-                    self._print_note_once(each.result.note)
+                    for note in result_notes(each):
+                        self._print_note_once(note)
                     self._print_note_once(unused_parameters_text(each))
                     self._print_warnings(each)
                     self._print_outcome(each)

@@ -27,6 +27,7 @@ from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.python_tier import python_tier_note
 from modelcheck.report.results.outcome import OverallVerdict
 from modelcheck.report.results.sweep import Axis, Cell, CellVerdict, Point, Sweep
+from modelcheck.report.slowdowns import slowdown_notes
 from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Reason, Violated
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.exit_codes import ExitCode
@@ -177,7 +178,9 @@ def _cell_from_outcome(point: Point, outcome: Outcome) -> Cell:
         reason=outcome.reason if outcome.verdict is OverallVerdict.INCONCLUSIVE else None,
         figures=result.statistics,
         seconds=outcome.seconds.total,
-        note=None if note is None else f"{outcome.module.name} is {note.text}",
+        note=next(iter(slowdown_notes(outcome)), None)
+        if note is None
+        else f"{outcome.module.name} is {note.text}",
     )
 
 

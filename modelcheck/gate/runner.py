@@ -53,6 +53,7 @@ from modelcheck.report.docstring_summaries import claim_docstring, first_paragra
 from modelcheck.report.python_tier import python_tier_note
 from modelcheck.report.results.gate import GateResult, GateRow
 from modelcheck.report.results.outcome import Outcome
+from modelcheck.report.slowdowns import result_notes
 from modelcheck.semantics.results.holds_within import relative_to_constraints
 from modelcheck.semantics.results.verdict import Limits, Reason, Result, Violated
 from modelcheck.source.diagnostic import ConfigError
@@ -141,7 +142,7 @@ def run_job(job: Job, limits: Limits, workers: int | None) -> GateRow:
         return _rejected_row(job, unreduced)
     ((spec, orbits),) = reduced
     expected = job.expected
-    notes = [] if unreduced.result.note is None else [unreduced.result.note]
+    notes = result_notes(unreduced)
     if (note := python_tier_note(unreduced)) is not None and expected.holds is not None:
         notes.append(f"`{job.spec}` is {note.text}")
     if note is not None:

@@ -17,6 +17,7 @@ from modelcheck.report.classification.result import (
 )
 from modelcheck.report.phrases import command_arguments, inconclusive_reason_text, model_text
 from modelcheck.report.python_tier import python_tier_note
+from modelcheck.report.slowdowns import slowdown_notes
 from modelcheck.report.text.check import unused_parameters_text
 from modelcheck.semantics.results.vacuity import ForcedFault
 from modelcheck.semantics.results.verdict import Inconclusive, Reason, Violated
@@ -109,6 +110,7 @@ def _notes(outcome: Outcome) -> Iterator[str]:
         yield f"to accept the constraints as bounds, add `{options}`"
     if (note := python_tier_note(outcome)) is not None:
         yield f"{note.summary}: {note.cause}"
+    yield from slowdown_notes(outcome)
 
 
 @dataclass(frozen=True)

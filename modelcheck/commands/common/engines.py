@@ -14,6 +14,7 @@ from modelcheck.explicit.limits import STOP_EXCEPTIONS, ProgressObserver, stop_r
 from modelcheck.explicit.store.memory import Region
 from modelcheck.host.build_id import build_id
 from modelcheck.host.resources import usable_cpus
+from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
 from modelcheck.semantics.results.verdict import Result
 from modelcheck.source.diagnostic import ConfigError
 
@@ -43,7 +44,7 @@ def explore(
 ) -> Result:
     """Run an exhaustive search of `spec` with the selected engine.
 
-    If `auto` falls back to Python, the result's note says why. Running out of memory or an
+    If `auto` falls back to Python, the result's `slowdowns` say why. Running out of memory or an
     interrupt before the search starts gives an empty, inconclusive result.
     Raises: `ConfigError` (MC303) if the native engine is required but cannot be used; `SpecError`
     if that is because the spec is outside the compiled subset.
@@ -63,23 +64,29 @@ def run_simulation(
     from modelcheck.explicit.engines.simulation import simulate  # slow to load
 
     program, names = spec.program, options.properties
-    is_refined = any(names is None or each.name in names for each in program.module.refinements)
-    if (
-        options.runs * options.max_length < _MIN_NATIVE_SIMULATION_STEPS
-        or is_refined
-        or spec.loaded.reasons
-        or native_unavailable_reason()
-    ):
+    if options.runs * options.max_length < _MIN_NATIVE_SIMULATION_STEPS or spec.loaded.reasons:
         return simulate(program, options, observer)
+    for each in program.module.refinements:
+        if names is None or each.name in names:
+            reason, fix = (
+                "compiled simulation checks no refinement",
+                "select other claims with `--property`",
+            )
+            return _in_python(
+                simulate(program, options, observer), Cause(reason, fix, each.function.span)
+            )
+    if unavailable := native_unavailable_reason():
+        return _in_python(simulate(program, options, observer), Cause(unavailable))
     from modelcheck.explicit.abi.fallback_exceptions import Unsupported
     from modelcheck.explicit.engines.native_simulation import simulate_natively
 
     native, start = native_options(EngineOptions()), time.monotonic()
     try:
         return simulate_natively(program, options, native, observer)
-    except Unsupported:
+    except Unsupported as unsupported:
         remaining = options.limits.remaining_after(time.monotonic() - start)
-        return simulate(program, replace(options, limits=remaining), observer)
+        result = simulate(program, replace(options, limits=remaining), observer)
+        return _in_python(result, _located_cause(unsupported, spec))
 
 
 def first_compiled_module(spec: PreparedSpec) -> Typed:
@@ -163,14 +170,27 @@ def _explore_with_fallback(
             (outcome, None) if isinstance(outcome, str) else (outcome.message, outcome.hint)
         )
         raise ConfigError(NoNativeEngine(spec.spec, reason, *([] if hint is None else [hint])))
-    # Omit the spec's name if the machine is the cause, so that the note is printed only once.
-    action = "explores" if unavailable else f"explores {spec.spec}"
-    note = (
-        f"the python engine {action}: "
-        f"{outcome if isinstance(outcome, str) else outcome.message_with_hint}"
-    )
+    cause = Cause(outcome) if isinstance(outcome, str) else _located_cause(outcome, spec)
     remaining = replace(options, limits=options.limits.remaining_after(time.monotonic() - start))
-    return replace(_explore_in_python(spec, remaining, observer), note=note)
+    result = _explore_in_python(spec, remaining, observer)
+    return _in_python(result, cause, loses_symmetry=_uses_symmetry(spec, engine_options))
+
+
+def _located_cause(unsupported: Unsupported, spec: PreparedSpec) -> Cause:
+    """Return the cause, at `@init` if it has no line of its own."""
+    unsupported.set_span(spec.program.module.init.span)
+    return unsupported.cause
+
+
+def _uses_symmetry(spec: PreparedSpec, engine_options: EngineOptions) -> bool:
+    from modelcheck.explicit.symmetry.group import symmetry_group  # slow to load
+
+    return engine_options.uses_symmetry and symmetry_group(spec.program.module).order > 1
+
+
+def _in_python(result: Result, cause: Cause, *, loses_symmetry: bool = False) -> Result:
+    effects = (Effect.PYTHON_ENGINE, *([Effect.NO_SYMMETRY] if loses_symmetry else []))
+    return replace(result, slowdowns=(Slowdown(cause, effects),))
 
 
 def _explore_in_python(
@@ -208,7 +228,8 @@ def _explore_natively(
             remaining = replace(
                 options, limits=options.limits.remaining_after(time.monotonic() - start)
             )
-            return _explore_in_python(spec, remaining, observer)
+            cause = replace(_located_cause(unsupported, spec), is_error=True)
+            return _in_python(_explore_in_python(spec, remaining, observer), cause)
         return unsupported
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from modelcheck.semantics.results.slowdown import Cause
 from modelcheck.source.span import NO_SPAN, Span
 
 
@@ -33,9 +34,9 @@ class Unsupported(Exception):  # control flow, not an error in the spec
         return self.reason if self.span == NO_SPAN else f"{self.reason}, in line {self.span.line}"
 
     @property
-    def message_with_hint(self) -> str:
-        """The message followed by the hint, if any."""
-        return self.message if self.hint is None else f"{self.message}; {self.hint}"
+    def cause(self) -> Cause:
+        """The reason, the hint and the location, for a result."""
+        return Cause(self.reason, self.hint, self.span)
 
 
 class NeedsReferenceEngine(Exception):  # control flow, not an error in the search

@@ -10,6 +10,7 @@ from modelcheck.explicit.codegen.llvm.emitter import Block, FunctionEmitter, LLV
 from modelcheck.explicit.codegen.lowering import expressions
 from modelcheck.explicit.codegen.lowering.context import LoweringContext
 from modelcheck.ir.module import Module
+from modelcheck.semantics.results.slowdown import Cause
 
 
 @dataclass(frozen=True, eq=False)
@@ -17,7 +18,7 @@ class CompilationUnit:
     """A spec, its state layout and the LLVM module that receives its functions.
 
     See `LoweringContext` for `is_thorough`. `prefix` keeps the symbols of an abstract spec apart
-    from those of the spec that refines it.
+    from those of the spec that refines it. See `FunctionEmitter` for `sites`.
     """
 
     spec: Module
@@ -25,6 +26,7 @@ class CompilationUnit:
     module: LLVMObject
     is_thorough: bool
     prefix: str = ""
+    sites: list[Cause] | None = None
 
     def begin_function(
         self, function: LLVMObject, bailout_status: int, disabled_status: int, choices: Value = None
@@ -42,6 +44,9 @@ class CompilationUnit:
         llvm.IRBuilder(bailout_block).ret(llvm.Constant(result, bailout_status))
         llvm.IRBuilder(disabled_block).ret(llvm.Constant(result, disabled_status))
         emitter = FunctionEmitter(llvm.IRBuilder(start), entry, bailout_block, disabled_block)
+        emitter.sites = self.sites
+        if self.sites is not None and self.layout.slots:  # code without a line copies the state
+            emitter.span = max(self.layout.slots, key=lambda slot: slot.width).field.span
         return LoweringContext(emitter, expressions.emit_expr, choices, self.is_thorough), start
 
 

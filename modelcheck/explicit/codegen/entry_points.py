@@ -9,6 +9,8 @@ Actions and claims are separate modules, because variants and mutants mostly sha
 `expand` writes the packed successors of a state and their action ids, and returns their count:
 -1 if `capacity` is too small, -2 if the Python engine must expand the state.  `judge` returns one
 bit per claim (see `ClaimEmitter`); bit 63 hands the state to the Python engine.
+
+With `sites`, a module is instrumented to record where it bails out; see `jit.bailout_diagnosis`.
 """
 
 from __future__ import annotations
@@ -32,17 +34,20 @@ from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module
 from modelcheck.passes.coverage_instrumentation import instrument_claims
+from modelcheck.semantics.results.slowdown import Cause
 
 _MAX_STATE_BITS: Final = 8 << 20
 """With 1 MiB per state, a few thousand states exhaust memory."""
 
 
-def compile_actions(spec: Module, *, is_thorough: bool = False) -> LLVMObject:
+def compile_actions(
+    spec: Module, *, is_thorough: bool = False, sites: list[Cause] | None = None
+) -> LLVMObject:
     """Return a module with `expand`; see `LoweringContext` for `is_thorough`.
 
     Raises: `Unsupported` if an action cannot be compiled.
     """
-    actions = _new_action_emitter(spec, assign_claim_bits(spec), is_thorough=is_thorough)
+    actions = _new_action_emitter(spec, assign_claim_bits(spec), sites, is_thorough=is_thorough)
     if actions.unit.layout.has_excluded_bit:
         step_constraints = [
             each for each in spec.claims_of_kind(ClaimKind.CONSTRAINT) if each.over_steps
@@ -54,11 +59,13 @@ def compile_actions(spec: Module, *, is_thorough: bool = False) -> LLVMObject:
     return actions.unit.module
 
 
-def compile_claims(spec: Module, *, is_thorough: bool = False) -> LLVMObject:
+def compile_claims(
+    spec: Module, *, is_thorough: bool = False, sites: list[Cause] | None = None
+) -> LLVMObject:
     """Return a module with `judge`, and with `judge_step` if any claim is about steps."""
     bits = assign_claim_bits(spec)
     claims = ClaimEmitter(
-        _new_action_emitter(spec, bits, is_thorough=is_thorough), instrument_claims(spec)
+        _new_action_emitter(spec, bits, sites, is_thorough=is_thorough), instrument_claims(spec)
     )
     module, first = claims.actions.unit.module, len(claims.instrumented.clauses)
     declare_coverage_bitmap(module, first + len(abstract_actions(spec)))
@@ -68,7 +75,7 @@ def compile_claims(spec: Module, *, is_thorough: bool = False) -> LLVMObject:
     return module
 
 
-def compile_init(spec: Module) -> LLVMObject:
+def compile_init(spec: Module, sites: list[Cause] | None = None) -> LLVMObject:
     """Return a module with `i64 @begin(i64* choices, i64* out, i64 capacity, i64 tries)`.
 
     `begin` enumerates the initial states and can be resumed: `choices`, initially zero, records its
@@ -78,7 +85,7 @@ def compile_init(spec: Module) -> LLVMObject:
 
     Raises: `Unsupported` if `@init` cannot be compiled.
     """
-    unit = _new_action_emitter(spec, assign_claim_bits(spec)).unit
+    unit = _new_action_emitter(spec, assign_claim_bits(spec), sites).unit
     emit_init_enumerator(unit)
     return unit.module
 
@@ -96,7 +103,9 @@ class LivenessPredicates:
     atom_table: TableLocation
 
 
-def compile_liveness_predicates(spec: Module, predicates: LivenessPredicates) -> LLVMObject:
+def compile_liveness_predicates(
+    spec: Module, predicates: LivenessPredicates, sites: list[Cause] | None = None
+) -> LLVMObject:
     """Return a module that evaluates fairness predicates and LTL atoms, one bit each.
 
         i64 @rouses(i64* state)                which fairness constraints are enabled
@@ -109,7 +118,7 @@ def compile_liveness_predicates(spec: Module, predicates: LivenessPredicates) ->
 
     Raises: `Unsupported` if a predicate cannot be compiled.
     """
-    actions = _new_action_emitter(spec, assign_claim_bits(spec))
+    actions = _new_action_emitter(spec, assign_claim_bits(spec), sites)
     claims, first = ClaimEmitter(actions, instrument_claims(spec)), len(predicates.enabled)
     claims.emit_claim_checker("rouses", predicates.enabled, over_steps=False)
     claims.emit_claim_checker("stirred", predicates.steps[first:], over_steps=True, first=first)
@@ -124,7 +133,7 @@ def compile_liveness_predicates(spec: Module, predicates: LivenessPredicates) ->
 
 
 def _new_action_emitter(
-    spec: Module, bits: ClaimBits, *, is_thorough: bool = False
+    spec: Module, bits: ClaimBits, sites: list[Cause] | None, *, is_thorough: bool = False
 ) -> ActionEmitter:
     """Return an emitter with an empty module, after checking the limits on claims and actions."""
     layout = state_layout(spec)
@@ -143,4 +152,6 @@ def _new_action_emitter(
             unsupported = Unsupported(message, "check a few at a time with `--property`")
             unsupported.set_span(items[limit].function.span)
             raise unsupported
-    return ActionEmitter(CompilationUnit(spec, layout, llvm.Module("spec"), is_thorough))
+    return ActionEmitter(
+        CompilationUnit(spec, layout, llvm.Module("spec"), is_thorough, sites=sites)
+    )

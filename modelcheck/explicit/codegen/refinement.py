@@ -91,7 +91,12 @@ def emit_refinement(
     """
     abstract = refinement.abstract
     abstract_unit = CompilationUnit(
-        abstract, layout_fields(abstract.fields), unit.module, False, f"{refinement.name}/"
+        abstract,
+        layout_fields(abstract.fields),
+        unit.module,
+        False,
+        f"{refinement.name}/",
+        unit.sites,
     )
     return RefinementEmitter(
         abstract_unit.layout,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from inspect import unwrap
 from types import CodeType
 
@@ -14,6 +15,12 @@ def describe_exception(error: Exception, body: PyObject) -> str:
     """Format an exception raised by the spec's function `body`, with its line number."""
     line = _innermost_spec_line(error, unwrap(body).__code__)
     return f"{format_exception(error)} (line {line})" if line else format_exception(error)
+
+
+def split_line_number(message: str) -> tuple[str, int | None]:
+    """Return a message without the line number that `describe_exception` adds, and that number."""
+    match = re.search(r" \(line (\d+)\)\Z", message)
+    return (message, None) if match is None else (message[: match.start()], int(match[1]))
 
 
 def format_exception(error: BaseException) -> str:

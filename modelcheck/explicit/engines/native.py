@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from modelcheck.explicit.abi.claim_bits import SHARED_BIT, spec_to_compile, with_claims
 from modelcheck.explicit.abi.state_layout import Layout
@@ -20,7 +20,6 @@ from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.engines.native_counterexamples import TraceBuilder
 from modelcheck.explicit.engines.native_results import ResultBuilder
 from modelcheck.explicit.engines.native_search import NativeSearch, SafetySearch
-from modelcheck.explicit.engines.wide_integers import find_wide_arithmetic
 from modelcheck.explicit.jit.native_engine_options import NativeOptions
 from modelcheck.explicit.jit.tiered_compilation import CompiledSpec
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, ProgressObserver
@@ -33,24 +32,16 @@ from modelcheck.explicit.liveness.result import LivenessMemo, LivenessResult, me
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.search.interface import NONDETERMINISTIC_STOPS, SearchResult
 from modelcheck.explicit.search.python_fallback import SymmetryUnsound
-from modelcheck.explicit.symmetry.group import symmetry_group
+from modelcheck.explicit.symmetry.group import asymmetric_constants, symmetry_group
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP, SymmetryGroup
 from modelcheck.explicit.vacuity.unused_ghosts import wasteful_ghosts
-from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.digest import module_digest
 from modelcheck.ir.module import Typed
+from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown, merge_slowdowns
 from modelcheck.semantics.results.verdict import Inconclusive, Reason, Result, Violated
 
 if TYPE_CHECKING:
     from modelcheck.explicit.liveness.native.compilation import LivenessCode
-
-SYMMETRY_UNSOUND_NOTE: Final = (
-    "symmetry reduction is off: in some state a step or a claim raises, has an empty choice inside "
-    "`any`, `all` or `in`, or exceeds the limits of compiled code, and which does so first may "
-    "depend on the elements' names"
-)
-
-_SLOW_INITIAL_STATES_NOTE: Final = "the Python engine enumerates the initial states, which is slow"
 
 
 def explore(
@@ -74,27 +65,18 @@ def explore(
     check = _NativeCheck(program, group, options, native, monitor)
     capacities = check.first_capacities()
     try:
-        return check.run(capacities, liveness_memo)
-    except SymmetryUnsound:
-        result = replace(check, group=TRIVIAL_GROUP).run(capacities)
-        if _is_bound_exceeded(result):  # the spec must change anyway
-            return result
-        return replace(result, note=_symmetry_note(capacities.module, result))
+        result = check.run(capacities, liveness_memo)
+    except SymmetryUnsound as unsound:
+        causes = [unsound.cause]
+    else:
+        causes = asymmetric_constants(module, group) if native.is_symmetric else []
+        return _without_symmetry(result, causes)
+    return _without_symmetry(replace(check, group=TRIVIAL_GROUP).run(capacities), causes)
 
 
-def _symmetry_note(compiled: Typed, result: Result) -> str:
-    """Say why a search needed the slow path, and so ran without symmetry reduction."""
-    has_raised = any(
-        each.kind is ClaimKind.EVALUATION and isinstance(each.verdict, Violated)
-        for each in result.properties
-    )
-    span = None if has_raised else find_wide_arithmetic(compiled)
-    if span is None:
-        return f"{compiled.name}: {SYMMETRY_UNSOUND_NOTE}"
-    return (
-        f"{compiled.name}: symmetry reduction is off: the arithmetic at {span.path}:{span.line} "
-        "can exceed 64 bits, so the Python engine runs it; use smaller numbers for full speed"
-    )
+def _without_symmetry(result: Result, causes: list[Cause]) -> Result:
+    lost = (Slowdown(each, (Effect.NO_SYMMETRY,)) for each in causes)
+    return replace(result, slowdowns=merge_slowdowns((*lost, *result.slowdowns)))
 
 
 @dataclass(frozen=True)
@@ -135,9 +117,10 @@ class _NativeCheck:
             result = replace(result, unused_ghosts=unread)
         if liveness is not None:
             result = merge_results(result, liveness)
-        if (unsupported := safety.initial_states.fallback_reason) is not None:
-            note = f"{self.module.name}: {_SLOW_INITIAL_STATES_NOTE}"
-            result = replace(result, note=result.note or f"{note}: {unsupported.message_with_hint}")
+        slowdowns = [*safety.fallback.log.slowdowns, *result.slowdowns]
+        if (cause := safety.initial_states.fallback_reason) is not None:
+            slowdowns.insert(0, Slowdown(cause, (Effect.INITIAL_STATES,)))
+        result = replace(result, slowdowns=merge_slowdowns(slowdowns))
         if _is_shared_bit_set(safety) and result.stopped not in NONDETERMINISTIC_STOPS:
             return self._resolve_shared_bit(code, result)
         return result
@@ -221,11 +204,6 @@ class _NativeCheck:
         properties = tuple(updated.get(each.name, each) for each in result.properties)
         untested = tuple(each for each in result.untested if each.name not in updated)
         return replace(result, properties=properties, untested=untested)
-
-
-def _is_bound_exceeded(result: Result) -> bool:
-    verdicts = (each.verdict for each in result.properties)
-    return any(isinstance(each, Violated) and each.trace.exceeds_bound for each in verdicts)
 
 
 def _is_reproducible(liveness: LivenessResult) -> bool:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.abi.packing import unpack_state
 from modelcheck.explicit.capacities.widening import Capacities, LayoutOverflow
+from modelcheck.explicit.jit.bailout_diagnosis import BailoutDiagnosis
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.jit.tiered_compilation import CompiledSpec, compile_spec
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, stop_reason
@@ -110,15 +111,17 @@ class NativeSearch:
             and resumption.checkpoint.cpu_seconds > previous.code.tier_up_after_s
         )
         code, liveness_code = self._compile(module, OptLevel.FULL if is_hot else None)
+        is_symmetric = self.group.order > 1
         fallback = monitor.run_with_limits(
             lambda: WideningFallback(
                 self.system,
                 code.layout,
                 code.bits,
                 names,
-                is_symmetric=self.group.order > 1,
+                is_symmetric=is_symmetric,
                 canonical=code.canonicalise,
                 compiled=module,
+                diagnosis=BailoutDiagnosis(module, self.native.cache, is_thorough=is_symmetric),
             )
         )
         if previous is not None and resumption is not None:

@@ -10,6 +10,7 @@ from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Vi
 
 if TYPE_CHECKING:
     from modelcheck.explicit.options import Options
+    from modelcheck.semantics.results.slowdown import Slowdown
     from modelcheck.semantics.results.vacuity import VacuousPass
     from modelcheck.semantics.results.verdict import PropertyResult, Result
 
@@ -24,8 +25,8 @@ class LivenessResult:
     properties: tuple[PropertyResult, ...]
     untested: tuple[VacuousPass, ...] = ()
     states: int | None = None
-    note: str | None = None
-    """A note for the user on how the claims were checked."""
+    slowdowns: tuple[Slowdown, ...] = ()
+    """Why the Python engine checked the claims for the native one."""
     cutoff: Reason | None = None
     """The limit that ended the liveness check early."""
 
@@ -58,7 +59,7 @@ def merge_results(result: Result, liveness: LivenessResult) -> Result:
         properties=(*properties, *added),
         untested=(*result.untested, *(e for e in liveness.untested if e.name not in violated)),
         liveness_states=liveness.states,
-        note=result.note or liveness.note,
+        slowdowns=(*result.slowdowns, *liveness.slowdowns),
         liveness_cutoff=liveness.cutoff,
     )
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from modelcheck.explicit.abi.state_layout import layout_fields
 from modelcheck.explicit.codegen.refinement import YES, mapping_symbol
-from modelcheck.explicit.search.python_fallback import ReferenceFallback, SymmetryUnsound
+from modelcheck.explicit.search.python_fallback import ReferenceFallback
 from modelcheck.ir.claims import ClaimKind
 
 if TYPE_CHECKING:
@@ -61,9 +61,7 @@ class InitialRefinementCheck:
             packed = int.from_bytes(state, "little")
             for hit in checker.check_initial_state(self._fallback.to_interned(packed)):
                 if hit.kind is ClaimKind.EVALUATION:
-                    if self._fallback.is_symmetric:
-                        raise SymmetryUnsound
-                    self._fallback.raisers.add(checker.name)
+                    self._fallback.record_mapping_error(checker.name, hit)
                 key = hit.kind, hit.name
                 self.hits.setdefault(
                     key, InitialStateHit(index, self._code.canonicalise(packed), hit)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import ctypes
 from collections.abc import Callable, Iterable, Iterator
+from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Final, Protocol
 
@@ -20,6 +21,7 @@ from modelcheck.explicit.abi.choice_vector import (
 )
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.capacities.widening import require_intermediate_capacity
+from modelcheck.explicit.jit.bailout_diagnosis import UNKNOWN_CAUSE, InstrumentedCode
 from modelcheck.explicit.model import StepError
 from modelcheck.source.diagnostic import InternalError
 
@@ -29,13 +31,10 @@ if TYPE_CHECKING:
     from modelcheck.explicit.jit.cache import Cache
     from modelcheck.explicit.search.python_fallback import ReferenceFallback
     from modelcheck.ir.module import Module
+    from modelcheck.semantics.results.slowdown import Cause
 
 INVALID_INITIAL_STATE: Final = "an initial state is missing, or an evaluation error"
 """The reason for handing a compilable spec to the Python engine, which reports the error."""
-
-_BAILOUT_REASON: Final = (
-    "`@init` makes more than 62 choices, or a value that compiled code cannot hold"
-)
 
 JIT_THRESHOLD: Final = 1000
 """The number of `@init` executions that CPython finishes before the compiler would."""
@@ -51,7 +50,7 @@ class InitialStates(Protocol):
     """A spec's initial states, one for each sequence of choices."""
 
     @property
-    def fallback_reason(self) -> Unsupported | None:
+    def fallback_reason(self) -> Cause | None:
         """Why CPython enumerates them although there are many."""
         ...
 
@@ -78,9 +77,9 @@ def enumerate_initial_states(fallback: ReferenceFallback, cache: Cache) -> Initi
     if few is not None:
         return _InterpretedInitialStates(fallback, lambda: few)
     try:
-        return _CompiledInitialStates(fallback, _compile_init_function(fallback.compiled, cache))
+        return _CompiledInitialStates(fallback, cache)
     except Unsupported as unsupported:
-        return _InterpretedInitialStates(fallback, system.initial_transitions, unsupported)
+        return _InterpretedInitialStates(fallback, system.initial_transitions, unsupported.cause)
 
 
 def iter_packed_states(initial_states: InitialStates, size: int) -> Iterator[bytes]:
@@ -97,7 +96,7 @@ class _InterpretedInitialStates:
         self,
         fallback: ReferenceFallback,
         enumerate_all: Callable[[], Iterable[Transition]],
-        fallback_reason: Unsupported | None = None,
+        fallback_reason: Cause | None = None,
     ) -> None:
         """`enumerate_all` starts a new enumeration on each call."""
         self._fallback, self._enumerate_all, self.fallback_reason = (
@@ -129,11 +128,12 @@ class _InterpretedInitialStates:
 class _CompiledInitialStates:
     """The `InitialStates` that compiled code enumerates, until it bails out to CPython."""
 
-    def __init__(self, fallback: ReferenceFallback, begin: _InitFunction) -> None:
-        self._compiled = fallback.compiled
+    def __init__(self, fallback: ReferenceFallback, cache: Cache) -> None:
+        self._compiled, self._cache = fallback.compiled, cache
+        begin = _compile_init_function(fallback.compiled, cache)
         self._system, self._begin, self._words = fallback.system, begin, fallback.layout.words
         self._interpreted = _InterpretedInitialStates(fallback, fallback.system.initial_transitions)
-        self.fallback_reason: Unsupported | None = None
+        self.fallback_reason: Cause | None = None
 
     def batches(self) -> Iterator[bytes]:
         cursor, yielded = _InitCursor(self._begin, self._words), 0
@@ -141,13 +141,22 @@ class _CompiledInitialStates:
             batch = cursor.next_batch(_BATCH_SIZE)
             if batch is None:
                 require_intermediate_capacity(self._system.program.module, self._compiled, None)
-                self.fallback_reason = Unsupported(_BAILOUT_REASON)
+                self.fallback_reason = self._diagnose_bailout()
                 yield from self._interpreted.batches(yielded)
                 return
             yielded += len(batch) // (self._words * 8)
             yield batch
         if not yielded:
             raise Unsupported(INVALID_INITIAL_STATE)
+
+    def _diagnose_bailout(self) -> Cause:
+        from modelcheck.explicit.codegen.entry_points import compile_init  # slow to load
+
+        code = InstrumentedCode(partial(compile_init, self._compiled), self._cache)
+        cursor = _InitCursor(partial(code.call, "begin"), self._words)
+        while not cursor.is_exhausted and cursor.next_batch(_BATCH_SIZE) is not None:
+            pass
+        return code.take_cause() or UNKNOWN_CAUSE
 
     def transitions_at(self, indexes: Iterable[int]) -> Iterator[Transition]:
         if self.fallback_reason is not None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import TypeVar
 
 from modelcheck.explicit.abi.claim_bits import SHARED_BIT, CheckedItem, ClaimBits
@@ -16,13 +16,17 @@ from modelcheck.explicit.cpython.claims import BoundClaim
 from modelcheck.explicit.cpython.clause_coverage import ClauseCoverage
 from modelcheck.explicit.cpython.refinement import RefinementChecker
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
+from modelcheck.explicit.jit.bailout_diagnosis import UNKNOWN_CAUSE, BailoutDiagnosis
 from modelcheck.explicit.model import StepError
 from modelcheck.explicit.search.interface import Successors
+from modelcheck.explicit.search.slow_path_log import SlowPathLog, error_cause
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Typed
+from modelcheck.ir.stmt import Function
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import Value
 from modelcheck.passes.coverage_instrumentation import instrument_claims
+from modelcheck.semantics.results.slowdown import Cause
 from modelcheck.semantics.trace import State
 
 
@@ -31,6 +35,10 @@ class SymmetryUnsound(Exception):
 
     Which error is raised first may then depend on the identities of symmetric elements.
     """
+
+    def __init__(self, cause: Cause) -> None:
+        super().__init__(cause)
+        self.cause = cause
 
 
 _T = TypeVar("_T")
@@ -57,12 +65,17 @@ class ReferenceFallback:
         is_symmetric: bool = False,
         canonical: Callable[[int], int] = _identity,
         compiled: Typed | None = None,
+        diagnosis: BailoutDiagnosis | None = None,
     ) -> None:
         """Select the claims in `names`, or all.
 
         `canonical` maps a state to the one that is stored.  `compiled` is the module that was
-        compiled, if that differs from the program's.
+        compiled, if that differs from the program's.  `diagnosis` finds the causes for `log`.
         """
+        self.log: SlowPathLog = SlowPathLog()
+        self._diagnosis = diagnosis
+        self._error: Cause | None = None
+        """The first evaluation error in the current call."""
         self.compiled = compiled or system.program.module
         self._canonical = canonical
         self.is_symmetric = is_symmetric
@@ -137,25 +150,29 @@ class ReferenceFallback:
 
     def expand(self, state: int) -> Successors:
         """Return the successors of a state, in order."""
-        self._require_no_symmetry()
+        self._error = None
         steps: list[tuple[int, int]] = []
         raised: int | None = None
         before = self.to_interned(state)
         for action, _, _, after in self.system.successors(before):
             if isinstance(after, StepError):
                 raised = len(steps) if raised is None else raised
+                self._note_error(after.message, self.system.program.module.actions[action].function)
             else:
                 steps.append((action, self.pack_successor(before, after)))
+        cause = self._require_no_symmetry(self._cause(lambda each: each.in_steps(state)))
+        self.log.add_expansion(cause, state, [target for _, target in steps])
         return Successors(steps, raised)
 
     def check_state(self, state: int, seen: int) -> int:
         """Return the claim bits of a state, skipping the covers in `seen`."""
-        self._require_no_symmetry()
-        self.system.context.previous = None
+        self._error = self.system.context.previous = None
         if self.coverage.needs_states:
             self.coverage.observe(unpack_state(state, self.layout))
         self._raised_last.clear()
         mask = self._evaluate_claims(self._states, self.to_interned(state), seen, self._raised_last)
+        cause = self._require_no_symmetry(self._cause(lambda each: each.in_claims(state)))
+        self.log.add_state_check(cause, state)
         return mask | (self._excluded_step_mask if state & self.layout.excluded_mask else 0)
 
     def commit_errors(self) -> None:
@@ -164,7 +181,9 @@ class ReferenceFallback:
 
     def check_step(self, before: int, after: int, seen: int) -> int:
         """Return the claim bits of a step, skipping the covers in `seen`."""
-        self._require_no_symmetry()
+        self._error = None
+        if self.is_symmetric:
+            after = self._target_that_bails_out(before, after)
         if self.coverage.needs_steps:
             old = unpack_state(before, self.layout)
             self.coverage.observe(unpack_state(after, self.layout), old)
@@ -172,32 +191,66 @@ class ReferenceFallback:
         run.previous = self.system.instances.instance_over(self.to_interned(before))
         mask = self._evaluate_claims(self._steps, self.to_interned(after), seen, self.raisers)
         run.previous = None
-        return mask | self._refinement_bits(self.to_interned(before), self.to_interned(after))
+        mask |= self._refinement_bits(self.to_interned(before), self.to_interned(after))
+        cause = self._require_no_symmetry(self._cause(lambda each: each.in_claims(before, after)))
+        self.log.add_step_check(cause, before, after)
+        return mask
 
     def check_refinements(self, before: int, after: int) -> int:
         """Return the bits of the refinements violated by a step into the orbit of `after`."""
-        source, mask = self.to_interned(before), 0
-        for _, _, _, state in self.system.successors(source):
-            if (
-                not isinstance(state, StepError)
-                and self._canonical(self.pack_successor(source, state)) == after
-            ):
-                mask |= self._refinement_bits(source, state)
+        source, mask, self._error = self.to_interned(before), 0, None
+        for state, _ in self._targets_in_orbit(before, after):
+            mask |= self._refinement_bits(source, state)
+        target = self._target_that_bails_out(before, after) if self.is_symmetric else after
+        cause = self._cause(lambda each: each.in_claims(before, target))
+        self.log.add_step_check(cause, before, after)
         return mask
+
+    def _targets_in_orbit(self, before: int, after: int) -> Iterator[tuple[InternedState, int]]:
+        """Yield the successors of `before`, also packed, whose stored form is `after`."""
+        source = self.to_interned(before)
+        for _, _, _, state in self.system.successors(source):
+            if not isinstance(state, StepError):
+                packed = self.pack_successor(source, state)
+                if self._canonical(packed) == after:
+                    yield state, packed
+
+    def _target_that_bails_out(self, before: int, after: int) -> int:
+        """Undo the canonicalisation of the target of a step on which the claims bailed out."""
+        diagnosis, targets = self._diagnosis, self._targets_in_orbit(before, after)
+        return next(
+            (at for _, at in targets if diagnosis and diagnosis.in_claims(before, at)), after
+        )
 
     def _refinement_bits(self, before: InternedState, after: InternedState) -> int:
         mask = 0
         for number, each in self._refined:
             for hit in each.check_step(before, after):
                 if hit.kind is ClaimKind.EVALUATION:
-                    self._require_no_symmetry()
-                    self.raisers.add(each.name)
+                    self.record_mapping_error(each.name, hit)
                 mask |= 1 << (RAISED if hit.kind is ClaimKind.EVALUATION else number)
         return mask
 
-    def _require_no_symmetry(self) -> None:
+    def record_mapping_error(self, name: str, hit: Hit) -> None:
+        """Record that the mapping of a refinement raised.  Raises: `SymmetryUnsound`."""
+        function = self.system.program.module.refinement(name).function
+        self._require_no_symmetry(self._note_error(hit.message or "", function))
+        self.raisers.add(name)
+
+    def _note_error(self, message: str, function: Function) -> Cause:
+        self._error = self._error or error_cause(message, function)
+        return self._error
+
+    def _cause(self, diagnose: Callable[[BailoutDiagnosis], Cause | None]) -> Cause:
+        """Return the cause of the current call.  An evaluation error needs no compilation."""
+        if self._error is not None or self._diagnosis is None:
+            return self._error or UNKNOWN_CAUSE
+        return diagnose(self._diagnosis) or UNKNOWN_CAUSE
+
+    def _require_no_symmetry(self, cause: Cause) -> Cause:
         if self.is_symmetric:
-            raise SymmetryUnsound
+            raise SymmetryUnsound(cause)
+        return cause
 
     def _evaluate_claims(
         self,
@@ -219,6 +272,7 @@ class ReferenceFallback:
                 if outcome.raised is not None and bound.claim.kind is not ClaimKind.FINAL:
                     mask |= 1 << RAISED
                     raisers.add(bound.name)
+                    self._note_error(outcome.raised, bound.claim.function)
         return mask
 
     def check_deadlock(self, state: int) -> int:

@@ -28,7 +28,7 @@ class WideningFallback(ReferenceFallback):
 
     def take_over(self, earlier: WideningFallback) -> None:
         """Continue with what the slow path has seen so far in a narrower layout."""
-        self.coverage, self.raisers = earlier.coverage, earlier.raisers
+        self.coverage, self.raisers, self.log = earlier.coverage, earlier.raisers, earlier.log
         self.claims, self._refined = earlier.claims, earlier._refined
 
     def to_packed(self, state: InternedState) -> int:

@@ -11,6 +11,7 @@ is a product of such swaps, so it preserves the constants too.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from typing import Final
 
 from modelcheck.explicit.symmetry.permutations import SortPartition, SymmetryGroup
 from modelcheck.explicit.symmetry.value_permutation import permute_value
@@ -31,6 +32,9 @@ from modelcheck.ir.types import (
     UnionType,
 )
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
+from modelcheck.semantics.results.slowdown import Cause
+
+_PAIR: Final = 2
 
 
 def symmetry_group(module: Module, *, for_liveness: bool = False) -> SymmetryGroup:
@@ -44,7 +48,7 @@ def symmetry_group(module: Module, *, for_liveness: bool = False) -> SymmetryGro
         *_constants_read(module),
         *(_constants_in_functions(_temporal_bodies(module)) if for_liveness else ()),
     ]
-    constants = [value for value in read if any(_mentioned_sorts(value))]
+    constants = [each.value for each in read if any(_mentioned_sorts(each.value))]
     partitions: list[SortPartition] = []
     for sort in _symmetric_sorts(module):
         relevant = [each for each in constants if sort.name in _mentioned_sorts(each)]
@@ -52,6 +56,29 @@ def symmetry_group(module: Module, *, for_liveness: bool = False) -> SymmetryGro
         if len(classes) < sort.size:
             partitions.append(SortPartition(sort, classes))
     return SymmetryGroup(tuple(partitions))
+
+
+def asymmetric_constants(module: Module, group: SymmetryGroup) -> list[Cause]:
+    """Return, for each symmetric sort of the state that `group` lacks, the constant at fault.
+
+    That is the first after which no two elements are interchangeable.  A sort of two elements is
+    left out, because naming one of them, such as a sender, is normal.
+    """
+    causes: list[Cause] = []
+    for sort in dict.fromkeys(sort for each in module.fields for sort in sorts_in(each.type)):
+        if not sort.symmetric or sort.size <= _PAIR or sort.name in group.names:
+            continue
+        values: list[Value] = []
+        for each in _constants_read(module):
+            if sort.name not in _mentioned_sorts(each.value) or each.value in values:
+                continue
+            values.append(each.value)
+            if len(_equivalence_classes(sort, values)) == sort.size:
+                reason = f"with this constant, no two elements of `{sort.name}` are interchangeable"
+                fix = f"choose the value with `oneof` in `@init`, or make `{sort.name}` `Ordered`"
+                causes.append(Cause(reason, fix, each.span))
+                break
+    return causes
 
 
 def _equivalence_classes(sort: SortType, constants: list[Value]) -> tuple[tuple[int, ...], ...]:
@@ -105,7 +132,7 @@ def sorts_in(type_: Type) -> Iterator[SortType]:
             return
 
 
-def _constants_read(module: Module) -> Iterator[Value]:
+def _constants_read(module: Module) -> Iterator[Constant | Literal]:
     """Yield the constants and literals that the spec's functions read.
 
     A constant that none reads (a variant might) does not break symmetry.
@@ -124,7 +151,7 @@ def _temporal_bodies(module: Module) -> list[Function]:
     return bodies + [each.function for each in module.fair]
 
 
-def _constants_in_functions(bodies: list[Function]) -> Iterator[Value]:
+def _constants_in_functions(bodies: list[Function]) -> Iterator[Constant | Literal]:
     """Yield the constants in these functions and in the helpers that they call."""
     seen: set[int] = set()
     while bodies:
@@ -132,24 +159,12 @@ def _constants_in_functions(bodies: list[Function]) -> Iterator[Value]:
         if id(function) in seen:
             continue
         seen.add(id(function))
-        for value, called in _literals_and_calls(function):
-            if called is not None:
-                bodies.append(called)
-            else:
-                yield value
-
-
-def _literals_and_calls(function: Function) -> Iterator[tuple[Value, Function | None]]:
-    domains = (each.domain for each in function.parameters if each.domain is not None)
-    for root in (*function.body, *domains):
-        for node in walk(root):
-            match node:
-                case Constant(value=value) | Literal(value=value):
-                    yield value, None
-                case Call(function=called):
-                    yield None, called
-                case _:
-                    pass
+        domains = (each.domain for each in function.parameters if each.domain is not None)
+        for node in (node for root in (*function.body, *domains) for node in walk(root)):
+            if isinstance(node, Constant | Literal):
+                yield node
+            elif isinstance(node, Call):
+                bodies.append(node.function)
 
 
 def _mentioned_sorts(value: Value) -> set[str]:

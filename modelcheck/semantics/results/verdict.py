@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.results.certificate import Certificate
     from modelcheck.semantics.results.growth import Growth
     from modelcheck.semantics.results.proof import ClaimProof, InferredLemma
+    from modelcheck.semantics.results.slowdown import Slowdown
     from modelcheck.semantics.results.vacuity import VacuousPass
     from modelcheck.semantics.trace import Binding, State, Trace
 
@@ -343,6 +344,8 @@ class Result:
     """The limit that ended the liveness check, which follows the search for safety violations."""
     growth: Growth | None = None
     """A search that a limit ended: the fields that keep growing, if any were found."""
+    slowdowns: tuple[Slowdown, ...] = field(default=(), compare=False)
+    """Why parts of the check ran in the Python engine, or without symmetry reduction."""
 
     @property
     def cutoff(self) -> Reason | None:

@@ -36,6 +36,7 @@ from modelcheck.explicit.search.initial_states import (
     enumerate_initial_states,
 )
 from modelcheck.explicit.search.python_fallback import ReferenceFallback
+from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import Result
 
 SPEC: Final = '''
@@ -169,12 +170,10 @@ def test_enumerating_initial_states_in_python_is_reported(tmp_path: Path) -> Non
         require(len({a * 9223372036854775808 for a in range(3)}) > 1)"""
     program, options = load_lock_spec(tmp_path, body), Options()
     result = explore(program, options, native_options(is_symmetric=False))
-    assert result.note is not None
-    assert result.note.startswith(
-        "Lock: the Python engine enumerates the initial states, which is slow: "
-        "`9223372036854775808`"
-    )
-    assert result.note.endswith(", in line 26; keep integers below 2**63")
+    (slowdown,) = result.slowdowns
+    assert slowdown.effects == (Effect.INITIAL_STATES,)
+    assert slowdown.cause.reason.startswith("`9223372036854775808`")
+    assert (slowdown.cause.span.line, slowdown.cause.help) == (26, "keep integers below 2**63")
     assert replace(result, engine="python", note=None) == explore_in_python(program, options)
 
 

@@ -25,6 +25,7 @@ from modelcheck.explicit.engines.python_engine import explore as explore_in_pyth
 from modelcheck.explicit.jit.cache import CACHE_DIR_ENV, Cache
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.jit.tiered_compilation import compile_spec
+from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import Limits, Violated
 
 ROOT: Final = Path(__file__).parents[3]
@@ -175,8 +176,12 @@ def test_too_many_covers_fall_back_to_the_python_engine_with_a_note(
     line = (
         path.read_text(encoding="utf-8").splitlines().index("    def cover_62(self) -> bool:") + 1
     )
-    assert (
-        actual.note == f"the python engine explores {spec.spec}: {why}, in line {line}; {instead}"
+    (slowdown,) = actual.slowdowns
+    assert slowdown.effects == (Effect.PYTHON_ENGINE,)
+    assert (slowdown.cause.reason, slowdown.cause.span.line, slowdown.cause.help) == (
+        why,
+        line,
+        instead,
     )
     expected = explore_in_python(spec.program, Options(keep_going=True))
     assert replace(actual, note=None) == expected

@@ -19,6 +19,7 @@ from modelcheck.explicit.engines.native import explore
 from modelcheck.explicit.engines.python_engine import Options
 from modelcheck.explicit.engines.python_engine import explore as explore_in_python
 from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import Limits
 
 SPEC: Final = '''
@@ -141,9 +142,10 @@ def test_checking_liveness_in_python_is_reported(tmp_path: Path) -> None:
     program, options = load_program(path, "Lamp"), Options()
     with patch("modelcheck.explicit.liveness.native.checker._NATIVE_THRESHOLD", 0):
         result = explore(program, options, native_options())
-    assert result.note == (
-        "Lamp: liveness is checked by the Python engine, which is slow: `9223372036854775808` "
-        "does not fit in the 64-bit integers of compiled code, in line 22; "
-        "keep integers below 2**63"
+    (slowdown,) = result.slowdowns
+    assert (slowdown.effects, slowdown.cause.span.line) == ((Effect.LIVENESS,), 22)
+    assert (slowdown.cause.reason, slowdown.cause.help) == (
+        "`9223372036854775808` does not fit in the 64-bit integers of compiled code",
+        "keep integers below 2**63",
     )
     assert replace(result, engine="python", note=None) == explore_in_python(program, options)

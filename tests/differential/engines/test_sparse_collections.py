@@ -80,7 +80,7 @@ def test_symmetry_reduction_keeps_one_state_per_orbit(name: str, depth: int | No
     }
     options = Options(Limits(depth=depth), keep_going=True)
     result = explore_natively(program, options, native_options(opt_level=OptLevel.NONE))
-    assert (result.statistics.distinct, result.note) == (len(orbits), None)
+    assert (result.statistics.distinct, result.slowdowns) == (len(orbits), ())
 
 
 def test_a_large_set_is_stored_in_the_smaller_form() -> None:

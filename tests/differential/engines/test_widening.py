@@ -26,6 +26,7 @@ from modelcheck.explicit.engines.simulation import simulate
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.limits import TimeLimitExceeded
 from modelcheck.explicit.search.python_fallback import ReferenceFallback
+from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Reason
 
 UNBOUNDED: Final = Path(__file__).parents[1] / "specs/widening/unbounded.py"
@@ -100,9 +101,10 @@ def test_a_huge_value_is_left_to_the_python_engine(name: str, reason: str, line:
 
 def test_the_note_names_the_arithmetic_that_turns_symmetry_off() -> None:
     native = native_options(opt_level=OptLevel.NONE)
-    note = explore_natively(load_program(UNBOUNDED, "Hashes"), ALL, native).note or ""
+    (slowdown,) = explore_natively(load_program(UNBOUNDED, "Hashes"), ALL, native).slowdowns
     line = 1 + UNBOUNDED.read_text().partition("6364136223846793005")[0].count("\n")
-    assert f"unbounded.py:{line} can exceed 64 bits" in note
+    assert (slowdown.cause.span.line, slowdown.effects[0]) == (line, Effect.NO_SYMMETRY)
+    assert "exceeds the 64 bits" in slowdown.cause.reason
 
 
 def test_simulation_and_reachable_states_widen_too() -> None:

@@ -16,6 +16,7 @@ from fuzz.source.specs import GeneratedSpec
 from modelcheck.explicit.engines.native import explore as explore_natively
 from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import Limits, Result, Violated
 from support.engines import load_program, native_options
 from support.oracles.engine_comparison import MAX_STATES, compare_engines
@@ -55,7 +56,10 @@ def summarise(result: Result) -> object:
     ]
     covers = [each.witness and each.witness.depth for each in result.covers]
     counts = result.statistics, result.actions, result.excluded_states
-    return counts, verdicts, covers, result.symmetry, len(result.untested), result.note
+    effects = {each for slowdown in result.slowdowns for each in slowdown.effects} - {
+        Effect.SLOW_PATH
+    }
+    return counts, verdicts, covers, result.symmetry, len(result.untested), effects
 
 
 def compare_erased_bounds(spec: GeneratedSpec, folder: Path, number: int) -> Counter[str]:

@@ -12,6 +12,7 @@ from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.commands.common.engines import explore, llvm_text, native_unavailable_reason
 from modelcheck.commands.common.loader import PreparedSpec, prepare_single_spec
 from modelcheck.explicit.engines.python_engine import Options
+from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
 from modelcheck.semantics.results.verdict import Inconclusive, Reason
 from modelcheck.source.diagnostic import ConfigError
 
@@ -52,7 +53,7 @@ def prepare_clock(folder: Path, start: int = 0, claim: int = 4) -> PreparedSpec:
 def test_the_native_engine_is_selected_without_a_note(tmp_path: Path) -> None:
     assert native_unavailable_reason() is None
     result = explore(prepare_clock(tmp_path), Options(), EngineOptions())
-    assert (result.engine, result.note) == ("native", None)
+    assert (result.engine, result.note, result.slowdowns) == ("native", None, ())
 
 
 @pytest.mark.parametrize(
@@ -74,7 +75,7 @@ def test_a_machine_that_cannot_compile_falls_back_to_the_python_engine(
     monkeypatch.setattr(target, value)
     result = explore(spec, Options(), EngineOptions())
     assert (result.engine, result.statistics.distinct) == ("python", 4)
-    assert result.note == f"the python engine explores: {why}"
+    assert result.slowdowns == (Slowdown(Cause(why), (Effect.PYTHON_ENGINE,)),)
     for call in (
         lambda: explore(spec, Options(), EngineOptions(Engine.NATIVE)),
         lambda: llvm_text(spec),
@@ -97,6 +98,7 @@ def test_an_initial_state_that_raises_is_reported_without_a_note(
     # A note would only repeat the report.
     result = explore(prepare_clock(tmp_path, start=7), Options(), EngineOptions(engine))
     assert result.note is None
+    assert [each.cause.is_error for each in result.slowdowns] == [True]
     assert [each.name for each in result.properties] == ["early", "evaluation"]
 
 

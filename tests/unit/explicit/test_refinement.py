@@ -16,7 +16,6 @@ from modelcheck.cli.main import run
 from modelcheck.commands.check import check
 from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.commands.replay import find_trace, prepare_breakpoint
-from modelcheck.explicit.engines.native import SYMMETRY_UNSOUND_NOTE
 from modelcheck.explicit.engines.native import explore as explore_natively
 from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.explicit.engines.random_walk import SimulationOptions
@@ -28,6 +27,7 @@ from modelcheck.frontend.pipeline import lower
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.printer.modules import show_typed
 from modelcheck.report.results.outcome import Outcome
+from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import (
     AbstractActionCoverage,
     Completeness,
@@ -350,7 +350,8 @@ def test_a_mapping_that_gives_no_valid_state_is_an_evaluation_error(
 def test_symmetry_reduction_is_disabled_if_the_mapping_raises(path: Path) -> None:
     result = explore_with_symmetry(path, "Raising")
     assert result.symmetry.group_order == 1
-    assert SYMMETRY_UNSOUND_NOTE in (result.note or "")
+    assert Effect.NO_SYMMETRY in result.slowdowns[0].effects
+    assert "raises KeyError" in result.slowdowns[0].cause.reason
 
 
 @pytest.mark.parametrize("name", ["Vote", "Late", "Unnamed", "Begun", "Blind"])

@@ -7,8 +7,11 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any, Final, TypeAlias
 
+from modelcheck.explicit.abi.bailouts import SITE_SYMBOL, Bailout
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.binding import LLVMObject
+from modelcheck.semantics.results.slowdown import Cause
+from modelcheck.source.span import NO_SPAN, Span
 
 Value: TypeAlias = Any
 """An `llvm.Operand`. This alias and the next two are `Any`: IR types are checked at run time."""
@@ -52,6 +55,10 @@ class FunctionEmitter:
     """The number of emitted allocations in the arena that are not yet freed."""
     field_stores: int = 0
     """The number of emitted assignments to fields."""
+    sites: list[Cause] | None = None
+    """If given, it receives each bailout, and the code records which it takes first."""
+    span: Span = NO_SPAN
+    """The source of the code that is being emitted."""
 
     def constant(self, value: int, bits: int = 64) -> Value:
         return llvm.Constant(storage_int_type(bits), value)
@@ -101,9 +108,33 @@ class FunctionEmitter:
         hits = self.builder.load(self.probe_hits[word])
         self.builder.store(self.builder.or_(hits, self.constant(1 << bit)), self.probe_hits[word])
 
-    def bail_out_unless(self, condition: Value) -> None:
+    def locate(self, span: Span) -> Span:
+        """Attribute the next code to `span`, unless that is synthetic; return the previous span."""
+        outer = self.span
+        if span.line:
+            self.span = span
+        return outer
+
+    def bail_out_unless(self, condition: Value, kind: Bailout = Bailout.BOUNDS) -> None:
         """Hand the step to the Python engine if the condition is false."""
-        self._exit_unless(condition, self.bailout)
+        self._exit_unless(condition, self.bailout_block(kind))
+
+    def bailout_block(self, kind: Bailout) -> Block:
+        """Return the block to jump to for a bailout from the current source."""
+        if self.sites is None:
+            return self.bailout
+        self.sites.append(kind.at(self.span))
+        module, block = self.builder.function.module, self.new_block("site")
+        sites = module.globals.get(SITE_SYMBOL) or module.add_global_array(
+            SITE_SYMBOL, llvm.array(I64, 1), [0]
+        )
+        builder, zero = llvm.IRBuilder(block), self.constant(0)
+        address = builder.gep(sites, [zero, zero])
+        first = builder.load(address)
+        is_unset = builder.icmp_unsigned("==", first, zero)
+        builder.store(builder.select(is_unset, self.constant(len(self.sites)), first), address)
+        builder.branch(self.bailout)
+        return block
 
     def disable_unless(self, condition: Value) -> None:
         """Abandon the step as disabled if the condition is false."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from modelcheck.explicit.abi.bailouts import Bailout
 from modelcheck.explicit.abi.state_layout import WORD_BITS
 from modelcheck.explicit.codegen.llvm.emitter import I1, I64, FunctionEmitter, Value
 from modelcheck.explicit.codegen.values.ssa_values import TypedValue
@@ -50,7 +51,7 @@ def checked_arith(
     if cannot_overflow(left_type) and cannot_overflow(right_type) and name != "smul":
         return unchecked[name](left, right)
     pair = builder.op_with_overflow(name, left, right)
-    emitter.bail_out_unless(builder.not_(builder.extract_value(pair, 1, I1)))
+    emitter.bail_out_unless(builder.not_(builder.extract_value(pair, 1, I1)), Bailout.OVERFLOW)
     return builder.extract_value(pair, 0, I64)
 
 
@@ -61,7 +62,7 @@ def _floor_divmod(
     builder = emitter.builder
     left, right = first.only, second.only
     zero = emitter.constant(0)
-    emitter.bail_out_unless(builder.icmp_signed("!=", right, zero))
+    emitter.bail_out_unless(builder.icmp_signed("!=", right, zero), Bailout.DIVISION)
     if not (cannot_overflow(first.type) or _is_positive(second.type)):
         _bail_on_div_overflow(emitter, left, right)
     quotient, remainder = builder.sdiv(left, right), builder.srem(left, right)
@@ -81,7 +82,7 @@ def _bail_on_div_overflow(emitter: FunctionEmitter, left: Value, right: Value) -
     int_min = emitter.constant(-1 << WORD_BITS - 1)
     is_not_min = builder.icmp_signed("!=", left, int_min)
     is_not_minus_one = builder.icmp_signed("!=", right, emitter.constant(-1))
-    emitter.bail_out_unless(builder.or_(is_not_min, is_not_minus_one))
+    emitter.bail_out_unless(builder.or_(is_not_min, is_not_minus_one), Bailout.OVERFLOW)
 
 
 def cannot_overflow(type_: Type) -> bool:

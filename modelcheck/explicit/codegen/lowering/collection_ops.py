@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from modelcheck.explicit.abi.bailouts import Bailout
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen.llvm.emitter import FunctionEmitter, Value
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
@@ -232,7 +233,7 @@ def emit_remove(emitter: FunctionEmitter, collection: TypedValue, key: TypedValu
     match collection.type:
         case SetType() | MapType():
             is_present, position = find_key(emitter, collection, key)
-            emitter.bail_out_unless(is_present)
+            emitter.bail_out_unless(is_present, Bailout.KEY)
             return without_entry(emitter, collection, position)
         case ListType():
             return without_element(

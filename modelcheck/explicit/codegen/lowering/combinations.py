@@ -9,8 +9,9 @@ and a fraction k/n of these contain the first element.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Final, TypeAlias
+from typing import TypeAlias
 
+from modelcheck.explicit.abi.bailouts import MAX_SUBSET_ELEMENTS, Bailout
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I1, I64, FunctionEmitter, Value
 from modelcheck.explicit.codegen.values.cells import load_entry
@@ -23,9 +24,6 @@ from modelcheck.explicit.codegen.values.ssa_values import (
     zeroed_variable,
 )
 from modelcheck.ir.types import SetType
-
-MAX_ELEMENTS: Final = 39
-"""The largest base set. A larger one has too many subsets to enumerate."""
 
 _SizeCallback: TypeAlias = Callable[[Value, Value, Value], None]
 """Emits a loop body, given a size, its number of subsets and whether it is within bounds."""
@@ -40,11 +38,11 @@ class SubsetUnranker:
         self._type = type_
         self._array: TypedValue | None = None
         zero = llvm.Constant(llvm.integer(32), 0)
-        array = self._emitter.alloca(llvm.array(I64, MAX_ELEMENTS))
+        array = self._emitter.alloca(llvm.array(I64, MAX_SUBSET_ELEMENTS))
         self._ranks = self._builder.gep(array, [zero, zero])
         self._count = self._new_variable(0)
         self._min_size: Value = self._emitter.constant(0)
-        self._max_size: Value = self._emitter.constant(MAX_ELEMENTS)
+        self._max_size: Value = self._emitter.constant(MAX_SUBSET_ELEMENTS)
 
     def _new_variable(self, value: int) -> Value:
         variable = self._emitter.alloca(I64)
@@ -52,10 +50,11 @@ class SubsetUnranker:
         return variable
 
     def add(self, element_rank: Value) -> None:
-        """Append a new element, by rank; bail out beyond `MAX_ELEMENTS`."""
+        """Append a new element, by rank; bail out beyond `MAX_SUBSET_ELEMENTS`."""
         count = self._builder.load(self._count)
         self._emitter.bail_out_unless(
-            self._builder.icmp_unsigned("<", count, self._emitter.constant(MAX_ELEMENTS))
+            self._builder.icmp_unsigned("<", count, self._emitter.constant(MAX_SUBSET_ELEMENTS)),
+            Bailout.SUBSETS,
         )
         self._builder.store(element_rank, self._builder.gep(self._ranks, [count]))
         self._builder.store(self._builder.add(count, self._emitter.constant(1)), self._count)

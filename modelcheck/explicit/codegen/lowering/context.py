@@ -68,6 +68,7 @@ class LoweringContext:
 
     def emit_value(self, expr: Expr, scope: Scope) -> TypedValue:
         """Emit an expression. Raises `Unsupported` if it cannot be compiled."""
+        outer = self.emitter.locate(expr.span)
         try:
             if isinstance(expr.type, BoolType | IntType):
                 return with_temporary_arrays(self.emitter, lambda: self.evaluate(self, expr, scope))
@@ -75,6 +76,8 @@ class LoweringContext:
         except Unsupported as unsupported:
             unsupported.set_span(expr.span)
             raise
+        finally:
+            self.emitter.span = outer
 
     def emit_condition(self, expr: Expr, scope: Scope) -> Value:
         """Emit a condition as an `i1`."""

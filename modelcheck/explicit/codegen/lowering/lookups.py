@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from modelcheck.explicit.abi.bailouts import Bailout
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.abi.value_ranking import union_members_in_order
 from modelcheck.explicit.codegen.llvm.emitter import FunctionEmitter, Value
@@ -75,7 +76,7 @@ def find_key(emitter: FunctionEmitter, table: TypedValue, key: TypedValue) -> tu
 def emit_map_lookup(emitter: FunctionEmitter, table: TypedValue, key: TypedValue) -> TypedValue:
     """Emit `table[key]`; bail out if the key is missing."""
     is_present, position = find_key(emitter, table, key)
-    emitter.bail_out_unless(is_present)
+    emitter.bail_out_unless(is_present, Bailout.KEY)
     return item_at(emitter, table, position)
 
 
@@ -86,5 +87,5 @@ def normalise_index(emitter: FunctionEmitter, items: TypedValue, index: Value) -
     negative = builder.icmp_signed("<", index, emitter.constant(0))
     from_end = builder.add(index, length)
     absolute = builder.select(negative, from_end, index)
-    emitter.bail_out_unless(builder.icmp_unsigned("<", absolute, length))
+    emitter.bail_out_unless(builder.icmp_unsigned("<", absolute, length), Bailout.INDEX)
     return absolute

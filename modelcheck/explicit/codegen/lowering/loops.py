@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TypeAlias
 
+from modelcheck.explicit.abi.bailouts import Bailout
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I1, FunctionEmitter
@@ -110,7 +111,7 @@ def _for_each_in_range(
     first, last, increment = (context.emit_value(part, scope) for part in parts)
     start, stop, step = first.only, last.only, increment.only
     zero, one = emitter.constant(0), emitter.constant(1)
-    emitter.bail_out_unless(builder.icmp_signed("!=", step, zero))
+    emitter.bail_out_unless(builder.icmp_signed("!=", step, zero), Bailout.ERROR)
     up = builder.icmp_signed(">", step, zero)
     distance = builder.select(
         up,
@@ -256,7 +257,7 @@ def short_circuit_loop(
     emitter = context.emitter
     outer = emitter.disabled
     if context.is_thorough and not in_order:
-        emitter.disabled = emitter.bailout
+        emitter.disabled = emitter.bailout_block(Bailout.DISABLED)
     emit_loop()
     emitter.disabled = outer
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from modelcheck.explicit.abi.bailouts import Bailout
 from modelcheck.explicit.abi.choice_vector import (
     CHOICE_COUNT,
     MAX_CHOICES,
@@ -113,7 +114,7 @@ def _emit_next_choice(context: LoweringContext, count: Value) -> Value:
     depth_address = _choice_slot_address(context, emitter.constant(CHOICE_COUNT))
     depth = builder.load(depth_address)
     has_capacity = builder.icmp_unsigned("<", depth, emitter.constant(MAX_CHOICES))
-    emitter.bail_out_unless(has_capacity)
+    emitter.bail_out_unless(has_capacity, Bailout.CHOICES)
     is_in_prefix = builder.icmp_unsigned(
         "<", depth, builder.load(_choice_slot_address(context, emitter.constant(PREFIX_LENGTH)))
     )

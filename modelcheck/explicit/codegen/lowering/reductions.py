@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from functools import reduce
 
+from modelcheck.explicit.abi.bailouts import Bailout
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen.llvm.emitter import I1, I64, FunctionEmitter, Value
 from modelcheck.explicit.codegen.lowering.arithmetic import checked_arith
@@ -226,7 +227,7 @@ def emit_unique_element(context: LoweringContext, expr: UniqueElement, scope: Sc
         candidate = convert(emitter, item, type_)
         same = emit_equal(emitter, candidate, load_variable(emitter, only))
         first = builder.not_(builder.load(found))
-        emitter.bail_out_unless(builder.or_(first, same))
+        emitter.bail_out_unless(builder.or_(first, same), Bailout.ERROR)
         store_variable(emitter, candidate, only)
         builder.store(emitter.true(), found)
 
@@ -244,7 +245,7 @@ def _result_or_default(
 ) -> TypedValue:
     emitter = context.emitter
     if default is None:
-        emitter.bail_out_unless(emitter.builder.load(found))
+        emitter.bail_out_unless(emitter.builder.load(found), Bailout.ERROR)
         return load_variable(emitter, value)
     # As in Python, the default is always evaluated.
     result = alloca_value(emitter, type_)
@@ -308,5 +309,5 @@ def list_index(emitter: FunctionEmitter, items: TypedValue, member: TypedValue) 
     emitter.for_range(items.parts[0], visit)
     emitter.continue_in(done)
     position = builder.load(result)
-    emitter.bail_out_unless(builder.icmp_signed(">=", position, emitter.constant(0)))
+    emitter.bail_out_unless(builder.icmp_signed(">=", position, emitter.constant(0)), Bailout.ERROR)
     return TypedValue(IntType(0, None), (position,))

@@ -7,6 +7,7 @@ from dataclasses import replace
 from types import MappingProxyType
 from typing import Final, assert_never
 
+from modelcheck.explicit.abi.bailouts import Bailout
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I1, FunctionEmitter, Value
@@ -51,11 +52,13 @@ _NO_TYPES: Final = MappingProxyType[str, Type]({})
 
 def emit_body(context: LoweringContext, statements: tuple[Stmt, ...], scope: Scope) -> None:
     for statement in statements:
+        outer = context.emitter.locate(statement.span)
         try:
             _emit_statement(context, statement, scope)
         except Unsupported as unsupported:
             unsupported.set_span(statement.span)
             raise
+        context.emitter.span = outer
 
 
 def _emit_statement(context: LoweringContext, statement: Stmt, scope: Scope) -> None:
@@ -65,8 +68,8 @@ def _emit_statement(context: LoweringContext, statement: Stmt, scope: Scope) -> 
             _emit_assignment(context, place, context.emit_value(value, scope), scope)
         case Require(test=test):
             emitter.disable_unless(context.emit_condition(test, scope))
-        case Fail():
-            emitter.jump(emitter.bailout)
+        case Fail(is_limit=is_limit):
+            emitter.jump(emitter.bailout_block(Bailout.ITERATIONS if is_limit else Bailout.ERROR))
         case If(test=test, then=then, otherwise=otherwise):
             emitter.if_else(
                 context.emit_condition(test, scope),

@@ -14,6 +14,7 @@ from collections.abc import Callable
 from enum import IntFlag
 from typing import Final
 
+from modelcheck.explicit.abi.bailouts import Bailout
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.dsl import U64, Array, FunctionBuilder, define_function
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, LLVMObject, Value
@@ -79,7 +80,9 @@ def call_allocating(
 
 def nonzero(emitter: FunctionEmitter, result: Value) -> Value:
     """Return `result`; bail out if it is 0."""
-    emitter.bail_out_unless(emitter.builder.icmp_unsigned("!=", result, emitter.constant(0)))
+    emitter.bail_out_unless(
+        emitter.builder.icmp_unsigned("!=", result, emitter.constant(0)), Bailout.ARENA
+    )
     return result
 
 

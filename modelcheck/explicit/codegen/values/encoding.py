@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from modelcheck.explicit.abi.bailouts import Bailout
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.abi.packing import encodings_by_rank
 from modelcheck.explicit.abi.value_ranking import field_strides, union_members_in_order
@@ -201,7 +202,7 @@ def _rank_integer(emitter: FunctionEmitter, value: TypedValue, type_: IntType) -
         in_range = emitter.builder.icmp_unsigned(
             "<", value_rank, emitter.constant(SATURATION_LIMIT)
         )
-        emitter.bail_out_unless(in_range)
+        emitter.bail_out_unless(in_range, Bailout.OVERFLOW)
     return value_rank
 
 

@@ -6,11 +6,13 @@ permute the elements.
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cache
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.abi.fallback_exceptions import NeedsReferenceEngine, Unsupported
+from modelcheck.explicit.jit.bailout_diagnosis import UNKNOWN_CAUSE, SiteRecorder
 from modelcheck.explicit.jit.tiered_compilation import compile_spec
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, stop_reason
 from modelcheck.explicit.liveness.checker import (
@@ -31,6 +33,7 @@ from modelcheck.explicit.store.memory import max_budget_bytes
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Typed
+from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
 from modelcheck.semantics.results.verdict import Reason
 
 if TYPE_CHECKING:
@@ -42,14 +45,12 @@ if TYPE_CHECKING:
     from modelcheck.explicit.jit.tiered_compilation import CompiledSpec
     from modelcheck.explicit.limits import LimitMonitor
     from modelcheck.explicit.liveness.native.compilation import LivenessCode
+    from modelcheck.explicit.liveness.native.emptiness import LivenessKernel
     from modelcheck.explicit.options import Options
 
 
 _NATIVE_THRESHOLD: Final = 1000
 """Below this many states, CPython finds lassos as fast as native code, so no note is given."""
-
-_FALLBACK_NOTE: Final = "liveness is checked by the Python engine, which is slow"
-_BAILOUT_REASON: Final = "a step or a claim raises, or exceeds the limits of compiled code"
 
 _RECOMPILE_THRESHOLD: Final = 1 << 17
 """Evaluating the claims on this many steps takes as long as recompiling without them."""
@@ -135,20 +136,32 @@ def _check_stored_graph(
                 machine, graph, cut_starts, options, result.stopped, monitor, finder
             )
 
-        def finder() -> NativeLassoFinder:
-            functions = code.load_kernel(result)
+        def finder(functions: LivenessKernel) -> NativeLassoFinder:
             return NativeLassoFinder(module, code.predicates, functions, result, graph.starts, call)
+
+        def diagnose_bailout() -> Cause:
+            """Repeat the native check with instrumented predicates."""
+            sites: list[Cause] = []
+            code.generate_predicates(searched.reference.compiled, options, sites)
+            functions = code.load_kernel(result)
+            recorder = SiteRecorder(functions.engine, sites)
+            with suppress(NeedsReferenceEngine):
+                check_with(finder(functions))
+            return recorder.take_cause() or searched.reference.log.expansion_cause or UNKNOWN_CAUSE
 
         if not liveness_claims(module, names):
             return check_with(None)
         try:
-            return check_with(monitor.run_with_limits(finder))
+            return check_with(monitor.run_with_limits(lambda: finder(code.load_kernel(result))))
         except (Unsupported, NeedsReferenceEngine) as error:
             liveness = check_with(None)
             if len(graph) < _NATIVE_THRESHOLD:
                 return liveness
-            reason = error.message_with_hint if isinstance(error, Unsupported) else _BAILOUT_REASON
-            return replace(liveness, note=f"{module.name}: {_FALLBACK_NOTE}: {reason}")
+            cause = error.cause if isinstance(error, Unsupported) else UNKNOWN_CAUSE
+            if isinstance(error, NeedsReferenceEngine):
+                with suppress(*STOP_EXCEPTIONS):
+                    cause = monitor.run_with_limits(diagnose_bailout)
+            return replace(liveness, slowdowns=(Slowdown(cause, (Effect.LIVENESS,)),))
         except STOP_EXCEPTIONS as end:
             return unchecked_liveness_result(module, names, stop_reason(end))
 

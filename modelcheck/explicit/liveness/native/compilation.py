@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from modelcheck.explicit.options import Options
     from modelcheck.explicit.search.interface import SearchResult
     from modelcheck.ir.module import Module
+    from modelcheck.semantics.results.slowdown import Cause
 
 _OPTIMISE_THRESHOLD: Final = 1 << 18
 """With fewer steps, optimising takes longer than it saves."""
@@ -53,13 +54,16 @@ class LivenessCode:
         )
         self._predicates_object: Future[bytes] | None = None
 
-    def generate_predicates(self, module: Module, options: Options) -> None:
-        """Generate the IR of the predicates of the selected claims."""
+    def generate_predicates(
+        self, module: Module, options: Options, sites: list[Cause] | None = None
+    ) -> None:
+        """Generate the IR of the predicates of the selected claims, instrumented with `sites`."""
+        self._predicates_object = None
         needs_all_actions = options.needs_fairness or options.suggests_fairness
         fair = [each.name for each in module.actions if needs_all_actions or each.fair is not None]
         claims = liveness_claims(module, options.properties)
         try:
-            self._predicates = compile_predicates(module, fair, claims)
+            self._predicates = compile_predicates(module, fair, claims, sites)
         except Unsupported as error:
             self._predicates = error
 

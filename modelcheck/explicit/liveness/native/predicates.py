@@ -16,6 +16,7 @@ from modelcheck.passes.atomic_propositions import (
     parametric_propositions,
     taken_predicates,
 )
+from modelcheck.semantics.results.slowdown import Cause
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -63,7 +64,10 @@ class CompiledPredicates:
 
 
 def compile_predicates(
-    module: Module, actions: Sequence[str], claims: Sequence[Temporal]
+    module: Module,
+    actions: Sequence[str],
+    claims: Sequence[Temporal],
+    sites: list[Cause] | None = None,
 ) -> CompiledPredicates:
     """Generate the IR for the claims' propositions, these actions and the `@fair` methods.
 
@@ -88,7 +92,7 @@ def compile_predicates(
     names = (*actions, *(each.name for each in module.fair))
     claims_by_name = {each.name: each for each in claims}
     return CompiledPredicates(
-        str(compile_liveness_predicates(module, predicates)),
+        str(compile_liveness_predicates(module, predicates, sites)),
         claims_by_name,
         names,
         taken,

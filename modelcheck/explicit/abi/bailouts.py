@@ -1,0 +1,60 @@
+"""The reasons for which compiled code bails out to the Python engine, each with a fix."""
+
+from __future__ import annotations
+
+from enum import Enum
+from typing import Final
+
+from modelcheck.explicit.abi.choice_vector import MAX_CHOICES
+from modelcheck.semantics.results.slowdown import Cause
+from modelcheck.source.span import Span
+
+SITE_SYMBOL: Final = "bailout.site"
+"""The global in which instrumented code stores the number, from 1, of its first bailout."""
+
+MAX_SUBSET_ELEMENTS: Final = 39
+"""The largest base set of `subsets`. A larger one has too many subsets to enumerate."""
+
+_NOT_SKIPPED: Final = "in a case that CPython skips or ignores, but compiled code does not"
+
+
+class Bailout(Enum):
+    """A kind of bailout.  The texts describe one where the class has no evaluation error."""
+
+    BOUNDS = (
+        "an intermediate value is outside the bounds of its type",
+        "compute it in a local variable and assign the field last, or widen the bounds",
+    )
+    OVERFLOW = "an integer exceeds the 64 bits of compiled code", "use smaller numbers"
+    ARENA = (
+        "the collections that one step or claim builds exceed the memory of compiled code",
+        "use smaller collections, and build each with one comprehension instead of a loop",
+    )
+    CHOICES = (
+        f"a step makes more than {MAX_CHOICES} choices",
+        "split the step, or call `oneof` only where there are several options",
+    )
+    SUBSETS = (
+        f"`subsets` is applied to more than {MAX_SUBSET_ELEMENTS} elements",
+        "choose the members one by one, with `oneof` or with parameters",
+    )
+    ITERATIONS = (
+        "a loop or a bitwise operation exceeds the iteration limit of compiled code",
+        "write a `for` loop over a `range` that is long enough, or use smaller numbers",
+    )
+    DISABLED = (
+        "a `oneof` without options disables the step inside an unordered `any`, `all` or `in`",
+        "make the choice before the expression, or test first that it has options",
+    )
+    KEY = f"a key is missing {_NOT_SKIPPED}", "test for the key first, as in `k in d and d[k]`"
+    INDEX = (
+        f"an index is out of range {_NOT_SKIPPED}",
+        "test the length first, as in `i < len(items) and items[i]`",
+    )
+    DIVISION = f"a divisor is zero {_NOT_SKIPPED}", "test the divisor first"
+    ERROR = f"an exception is raised {_NOT_SKIPPED}", "test first that the operation is valid"
+
+    def at(self, span: Span) -> Cause:
+        """Return the cause of a bailout of this kind."""
+        reason, fix = self.value
+        return Cause(reason, fix, span)
