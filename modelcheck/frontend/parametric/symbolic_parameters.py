@@ -31,6 +31,7 @@ from modelcheck.frontend.parametric.dependency_analysis import (
     format_names,
     source_snippet,
 )
+from modelcheck.frontend.parametric.precomputed_values import reject_precomputed_values
 from modelcheck.frontend.parametric.symbolic_bounds import field_annotations, field_bounds
 from modelcheck.frontend.pipeline import LoadedSpec
 from modelcheck.frontend.syntax.parameters import Declarations, ParameterValue, find_parameters
@@ -49,7 +50,7 @@ _OTHER_FILE_HINT: Final = (
 )
 _FOLDED_HINT: Final = (
     "use it only in arithmetic, comparisons and `range`, not in a string, a `maxlen`, a default "
-    "factory or the length of a tuple"
+    "factory, the length of a tuple, `has_claim` or a computed argument of a component"
 )
 
 
@@ -66,6 +67,7 @@ def analyse_symbolic_parameters(
     names = tuple(dict.fromkeys(names))
     dependencies = analyse_file_dependencies(loaded, names, {})
     diagnostics = [*dependencies.diagnostics]
+    diagnostics += reject_precomputed_values(loaded, spec.module, names)
     bounds: list[tuple[str, Bounds]] = []
     annotations = local_field_annotations(loaded, spec, dependencies)
     for field in spec.module.fields:
@@ -81,17 +83,15 @@ def analyse_symbolic_parameters(
         diagnostics += _reject_symbolic_domains(loaded, spec, dependencies)
     constants = {*names, *(name for name, _ in dependencies.definitions)}
     diagnostics += find_name_collisions(spec.module, constants)
-    diagnostics = diagnostics or [*reject_folded_constants(spec, dependencies, names)]
+    diagnostics = diagnostics or [*reject_folded_constants(spec, dependencies)]
     if diagnostics:
         raise ConfigError(*diagnostics)
     return SymbolicParameters(names, dependencies.definitions, tuple(bounds))
 
 
-def reject_folded_constants(
-    spec: LoadedSpec, dependencies: Dependencies, integers: tuple[str, ...]
-) -> Iterator[Diagnostic]:
-    """Yield MC343 where the compiler has used the concrete value of a symbolic constant."""
-    for name in (*integers, *(name for name, _ in dependencies.definitions)):
+def reject_folded_constants(spec: LoadedSpec, dependencies: Dependencies) -> Iterator[Diagnostic]:
+    """Yield MC343 where the compiler has used a value that depends on a symbolic parameter."""
+    for name in dependencies.by_name:
         if (span := spec.folded.get(name)) is not None:
             yield UnsupportedDependency(
                 "a value that is computed at compile time",

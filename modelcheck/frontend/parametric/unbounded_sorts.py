@@ -17,6 +17,7 @@ from modelcheck.frontend.parametric.dependency_analysis import (
     Dependencies,
     format_names,
 )
+from modelcheck.frontend.parametric.precomputed_values import reject_precomputed_values
 from modelcheck.frontend.parametric.symbolic_bounds import field_bounds
 from modelcheck.frontend.parametric.symbolic_parameters import (
     analyse_file_dependencies,
@@ -64,7 +65,7 @@ def analyse_unbounded_sorts(
     module = spec.module
     sorts = sorts_among(module, names)
     dependencies = analyse_file_dependencies(loaded, names, sorts)
-    diagnostics = [*dependencies.diagnostics]
+    diagnostics = [*dependencies.diagnostics, *reject_precomputed_values(loaded, module, names)]
     annotations = local_field_annotations(loaded, spec, dependencies)
     fields = {
         loaded.source.span(annotations[each.name]): each
@@ -91,7 +92,7 @@ def analyse_unbounded_sorts(
     diagnostics += find_name_collisions(
         module, {*integers, *(name for name, _ in dependencies.definitions)}
     )
-    diagnostics = diagnostics or [*reject_folded_constants(spec, dependencies, integers)]
+    diagnostics = diagnostics or [*reject_folded_constants(spec, dependencies)]
     if diagnostics:
         raise ConfigError(*diagnostics)
     return UnboundedSorts(sorts, integers, dependencies.definitions, counters)

@@ -110,6 +110,13 @@ def evaluate_argument(
     return NOT_CONSTANT if has_lambda and callable(value) else value
 
 
+def argument_sources(node: ast.expr, function: ast.FunctionDef) -> Iterator[ast.expr]:
+    """Yield the expressions that `evaluate_argument` evaluates for `node`."""
+    yield node
+    for _, source in _earlier_assignments(node, function):
+        yield from argument_sources(source, function)
+
+
 def _earlier_assignments(
     node: ast.expr, function: ast.FunctionDef
 ) -> Iterator[tuple[ast.expr, ast.expr]]:

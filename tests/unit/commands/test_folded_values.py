@@ -25,7 +25,7 @@ from collections import deque
 from itertools import combinations, product
 from typing import NamedTuple
 
-from modelcheck.lang import Spec, Symmetric, action, assume, invariant, require
+from modelcheck.lang import Component, Spec, Symmetric, action, assume, invariant, require
 
 N = 3
 
@@ -51,7 +51,6 @@ class S(Spec):
     def small(self):
         return self.x < 7
 """
-SIZED = "class R(NamedTuple):\n    v: int = len(P)"
 OWNER = "owner: P | None = None"
 COUNT_TO = "i = 0\n        while i != {}:\n            i += 1\n        self.x = i // 100"
 
@@ -69,8 +68,6 @@ def write_spec(folder: Path, body: str, definitions: str = "", fields: str = "")
         ("N", 'self.x = 9 if f"{max(N, 100)}" == "200" else 0', "", "", "MC343"),
         ("N", "self.x = 7 * sum(1 for _ in combinations([0, 1], N))", "", "", "MC343"),
         ("N", "self.x = sum(N for _ in product([0], repeat=N))", "", "", "MC343"),
-        ("P", "self.x = R().v", SIZED, "", "MC343"),
-        ("P", "self.x = R().v", SIZED, OWNER, "MC347"),
         ("P,N", 'self.x = 9 if f"{N}" == "8" else 0', "", OWNER, "MC343"),
         ("P,N", "self.x = len(deque([1] * 9, maxlen=N))", "", OWNER, "MC343"),
     ],
@@ -86,6 +83,56 @@ def test_a_folded_symbolic_parameter_is_refused_at_its_line(
     (diagnostic, *_) = outcome.error.diagnostics
     assert diagnostic.code == code
     assert body in Path(spec).read_text("utf-8").splitlines()[diagnostic.span.line - 1]
+
+
+GATE = """\
+class Gate(Component):
+    def __init__(self, limit: int) -> None:
+        self.limit = limit
+    def level(self) -> int:
+        return self.limit
+class Selective(Gate):
+    def has_claim(self, name: str) -> bool:
+        return self.limit > 70
+    def level(self) -> int:
+        if self.has_claim("high"):
+            return 7
+        return 0
+"""
+
+
+@pytest.mark.parametrize(
+    ("for_all", "value", "definitions", "members"),
+    [
+        ("P", "R().v", "class R(NamedTuple):\n    v: int = len(P) // 10  # here", ""),
+        ("P", "R().v", "class R(NamedTuple):\n    v: int = len(P) // 10  # here", OWNER),
+        ("P", "f()", "def f(n: int = len(P) // 10) -> int: return n  # here", OWNER),
+        ("P", "self.MOST", "", f"{OWNER}; MOST = sum(1 for _ in P) // 10  # here"),
+        ("P", "self.gate.level()", GATE, "self.gate = Gate(len(P) // 10)"),
+        ("P,N", "self.gate.level()", GATE, "n = N // 10; self.gate = Gate(n)"),
+        ("P,N", "self.gate.level()", GATE, "self.gate = Selective(N)"),
+    ],
+)
+def test_a_value_that_is_computed_in_advance_from_a_size_is_refused_at_its_line(
+    tmp_path: Path, for_all: str, value: str, definitions: str, members: str
+) -> None:
+    # Most of these values change only at sizes that no comparison of two lowerings tries.
+    if definitions == GATE:
+        members = f"{OWNER}\n    def __init__(self): {members}  # here"
+    spec = write_spec(tmp_path, f"self.x = {value}", definitions, members)
+    (outcome,) = prove_all(ProveRequest(spec, for_all=tuple(for_all.split(","))))
+    assert isinstance(outcome, RejectedSpec)
+    (diagnostic, *_) = outcome.error.diagnostics
+    assert diagnostic.code == "MC343"
+    assert Path(spec).read_text("utf-8").splitlines()[diagnostic.span.line - 1].endswith("# here")
+
+
+def test_a_field_default_over_a_sort_and_a_constant_argument_are_proved(tmp_path: Path) -> None:
+    members = "up = {p: True for p in P}\n    def __init__(self): self.gate = Gate(2 * 3)"
+    body = "self.x = self.gate.level(); self.up = {p: False for p in P}"
+    (outcome,) = prove_all(ProveRequest(write_spec(tmp_path, body, GATE, members), for_all=("P",)))
+    assert isinstance(outcome, Outcome)
+    assert all(isinstance(each.verdict, Holds) for each in outcome.result.properties)
 
 
 def test_lowering_at_other_values_finds_a_fold_that_was_not_recorded(tmp_path: Path) -> None:

@@ -22,6 +22,7 @@ from modelcheck.frontend.errors.components import (
 )
 from modelcheck.frontend.errors.statements import NestedDefinition
 from modelcheck.frontend.errors.typing import WrongArguments
+from modelcheck.frontend.loader.user_modules import is_component_module
 from modelcheck.frontend.lowering.core.component_instances import Callback, Instance
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, SourceUnit
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
@@ -49,6 +50,7 @@ from modelcheck.frontend.lowering.resolution.source_lookup import (
 from modelcheck.frontend.syntax.component_arguments import (
     NOT_CONSTANT,
     Factory,
+    argument_sources,
     as_factory,
     as_sort,
     assigned_locals,
@@ -110,7 +112,15 @@ def instantiate_component(
     bind_type_arguments(instance, annotation, owner, context, span)
     _bind_arguments(instance, site, factory.keywords, context)
     check_type_arguments(instance, context, span)
+    if not all(is_component_module(each.__module__) for each in _selector_owners(cls)):
+        record_folding(site.call, site.scope)  # a selector may read any argument or global
     return instance
+
+
+def _selector_owners(cls: type) -> list[type]:
+    """Return the classes that override `has_claim` or `has_field` for a component."""
+    overriding = (each for each in cls.__mro__ if vars(each).keys() & {"has_claim", "has_field"})
+    return [each for each in overriding if each is not Component]
 
 
 def constructed_class(
@@ -352,7 +362,8 @@ def _evaluate(node: ast.expr, site: _InstantiationSite) -> object:
     known = {**scope.init_arguments}
     known[scope.self_name or ""] = class_constants(owner.cls, owner.constants)
     evaluate = partial(evaluate_argument, node, site.definition, scope.unit.namespace, known)
-    record_folding(node, scope)
+    for each in argument_sources(node, site.definition):
+        record_folding(each, scope)
     if (value := evaluate()) is not NOT_CONSTANT:
         return value
     if evaluate(is_prediction=True) is not NOT_CONSTANT:
