@@ -41,6 +41,20 @@ class TypeHint:
             return obj in self.literals
         return self.admits_class_of(obj) or (self.cls in _COLLECTIONS and type(obj) in _COLLECTIONS)
 
+    def excludes_integer(self, obj: PyObject) -> bool:
+        """Return whether this is a range of integers with two bounds, and `obj` is outside it."""
+        bounds = self.integer_bounds
+        return bounds is not None and not bounds[0] <= obj <= bounds[1]
+
+    @property
+    def integer_bounds(self) -> tuple[int, int] | None:
+        """The least and the greatest value, if this is a finite range of integers."""
+        if self.cls is not int:
+            return None
+        lows = [int(n) + (name == "gt") for name, n in self.limits if name in {"ge", "gt"}]
+        highs = [int(n) - (name == "lt") for name, n in self.limits if name in {"le", "lt"}]
+        return (max(lows), min(highs)) if lows and highs else None
+
     def as_argument(self, obj: PyObject) -> PyObject:
         """Return the named tuple that equals a plain tuple, if the hint has one; or else `obj`."""
         if type(obj) is not tuple or self.admits_argument(obj):

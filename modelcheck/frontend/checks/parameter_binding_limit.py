@@ -4,16 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from math import prod
-from typing import Final
 
 from modelcheck.frontend.errors.typing import TooManyBindings
+from modelcheck.frontend.lowering.core.types.enumerable import MAX_BINDINGS
 from modelcheck.ir.bit_width import SATURATION_LIMIT, cardinality
 from modelcheck.ir.module import Module
 from modelcheck.ir.stmt import Function
 from modelcheck.source.diagnostic import Diagnostic
-
-MAX_BINDINGS: Final = 1 << 20
-"""The limit per action or claim; bindings are enumerated before the search."""
 
 
 def check_binding_limit(module: Module) -> tuple[Diagnostic, ...]:

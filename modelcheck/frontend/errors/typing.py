@@ -304,7 +304,10 @@ class TooManyBindings(Diagnostic):
     message_template: ClassVar[str] = (
         "the parameters of `{name}` have {count} combinations of values"
     )
-    help_template: ClassVar[str] = "use smaller sorts or bounds; the limit is {limit}"
+    help_template: ClassVar[str] = (
+        "use smaller sorts or bounds, or start an action with `require(x in ...)`; "
+        "the limit is {limit}"
+    )
 
     name: str
     count: str

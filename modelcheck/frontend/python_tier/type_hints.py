@@ -150,11 +150,10 @@ def _all_finite(
 
 
 def _bounded_integers(hint: TypeHint) -> list[PyObject] | None:
-    lows = [int(n) + (name == "gt") for name, n in hint.limits if name in {"ge", "gt"}]
-    highs = [int(n) - (name == "lt") for name, n in hint.limits if name in {"le", "lt"}]
-    if not lows or not highs or min(highs) - max(lows) > _MAX_VALUES:
+    bounds = hint.integer_bounds
+    if bounds is None or bounds[1] - bounds[0] > _MAX_VALUES:
         return None
-    return [*range(max(lows), min(highs) + 1)]
+    return [*range(bounds[0], bounds[1] + 1)]
 
 
 def _subsets(elements: list[PyObject]) -> list[PyObject] | None:

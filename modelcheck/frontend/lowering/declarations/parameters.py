@@ -2,7 +2,8 @@
 
 A parameter ranges over its type if that is a small scalar type, else over the domain that its
 guards give, else over its type if that is a finite record. Only actions have domains in the IR, so
-a claim's domain must be constant, and becomes a finite type.
+a claim's domain must be constant, and becomes a finite type. If the scalar types have too many
+combinations, integers and sorts range over their guards' domains too.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from collections.abc import Callable, Iterable
 from copy import copy
 from dataclasses import dataclass, field
 from functools import wraps
+from math import prod
 from operator import attrgetter
 
 from modelcheck.frontend.errors.classes import UnboundedParameter
@@ -20,6 +22,7 @@ from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringE
 from modelcheck.frontend.lowering.core.effects import is_mutable_inside, is_nondeterministic
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.core.types.enumerable import (
+    MAX_BINDINGS,
     enumerable_hull,
     is_enumerable,
     is_small,
@@ -39,6 +42,7 @@ from modelcheck.frontend.syntax.guards.guard_domains import (
     compile_domain,
     domain_hint,
     find_domains,
+    within_bounds,
 )
 from modelcheck.frontend.syntax.guards.leading_guards import Guard, MethodSite, conjuncts, names_in
 from modelcheck.ir.bit_width import cardinality
@@ -48,10 +52,12 @@ from modelcheck.ir.type_relations.accessors import dict_shapes, element_type, un
 from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.type_relations.compatibility import is_assignable
 from modelcheck.ir.types import (
+    IntType,
     ListKind,
     ListType,
     RecordType,
     SetType,
+    SortType,
     Type,
     is_mutable,
 )
@@ -118,12 +124,18 @@ class _SignatureBuilder:
         method = self.method
         declared = declared_parameter_types(method, self.scope.context)
         domains: dict[str, GuardDomain] = {}
-        if not all(each is not None and is_small(each) for each in declared.values()):
+        small = {name: each for name, each in declared.items() if each and is_small(each)}
+        is_too_large = prod(map(cardinality, small.values())) > MAX_BINDINGS
+        if is_too_large or len(small) < len(declared):
             domains = find_domains(method.definition, self.site, self.role)
         for name, type_ in declared.items():
             bounded = None
-            if name in domains and (type_ is None or not is_small(type_)):
+            if name in domains and (
+                name not in small or (is_too_large and isinstance(type_, IntType | SortType))
+            ):
                 bounded = self._bound_by_guard(name, type_, domains[name])
+                if bounded is None and self.role is not Role.ACTION:
+                    self._reject_state_dependent(name, type_, domains[name])
             self.signature.types[name] = bounded or self._enumerable(name, type_)
         if domains and self.role is not Role.ACTION:
             self.signature.definition = self._without_requires()
@@ -139,6 +151,12 @@ class _SignatureBuilder:
         source = domain.guarded if _needs_conditions(domain, declared) else domain.collection
         with self.scope.nested_bindings(self.signature.types):
             lowered = lower_iterable(source, self.scope)
+        if isinstance(declared, IntType) and is_small(declared):
+            if not isinstance(element_type(lowered.type), IntType):
+                return None
+            source = within_bounds(source, declared.low, declared.high)
+            with self.scope.nested_bindings(self.signature.types):
+                lowered = lower_iterable(source, self.scope)
         if _iterates_over_text(
             lowered, {ELEMENT, *(e.arg for e in self.method.definition.args.args)}
         ):
@@ -176,6 +194,19 @@ class _SignatureBuilder:
         if hull is not None and is_typed and domain.is_exact and cardinality(hull) == len(values):
             self.implied += domain.guards
         return hull if is_typed else None
+
+    def _reject_state_dependent(self, name: str, type_: Type | None, domain: GuardDomain) -> None:
+        """Leave a claim to the Python engine if only the state limits a parameter enough."""
+        if type_ is None or domain.is_constant or self.role in {Role.TEMPORAL, Role.FAIR}:
+            return
+        if not is_enumerable(type_) or (is_small(type_) and cardinality(type_) > MAX_BINDINGS):
+            quantifier = "any" if self.role is Role.COVER else "all"
+            is_plain = not names_in(domain.collection) & {ELEMENT, "_"}
+            loop = f"for {name} in {ast.unparse(domain.collection) if is_plain else '...'}"
+            hint = f"remove the parameter, and quantify in the body: `{quantifier}(... {loop})`"
+            raise LoweringError(
+                UnsupportedParameter(name, format_type(type_), hint, span=self._span(name))
+            )
 
     def _is_read_only(self, type_: Type) -> bool:
         """Return whether a type is of dicts that nothing changes, so a copy can stand for one."""

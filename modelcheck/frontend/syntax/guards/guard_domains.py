@@ -108,6 +108,14 @@ def compile_domain(
     return cast("Callable[..., Iterable[object]]", domain)
 
 
+def within_bounds(collection: ast.expr, low: int | None, high: int | None) -> ast.expr:
+    """Return the integers of a domain that are between the inclusive bounds."""
+    element = ast.Name(ELEMENT, ast.Load())
+    test = ast.Compare(ast.Constant(low), [ast.LtE(), ast.LtE()], [element, ast.Constant(high)])
+    members = ast.comprehension(ast.Name(ELEMENT, ast.Store()), collection, [test], 0)
+    return _located(ast.SetComp(ast.Name(ELEMENT, ast.Load()), [members]), collection)
+
+
 def without_hashing(expression: ast.expr) -> ast.expr:
     """Return a copy of a domain that collects its values in lists, since they may be mutable."""
     copied: ast.expr = _SetsAsLists().visit(deepcopy(expression))

@@ -25,6 +25,9 @@ from modelcheck.ir.types import (
 )
 from modelcheck.ir.values import is_tuple
 
+MAX_BINDINGS: Final = 1 << 20
+"""The most combinations of parameter values that are enumerated from their types."""
+
 _MAX_POWERSET_BASE: Final = 12
 """Maximum size of a set whose subsets are enumerated as the values of a parameter."""
 
