@@ -19,6 +19,8 @@ from modelcheck.semantics.results.verdict import Result
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from modelcheck.commands.common.loader import PreparedSpec
     from modelcheck.explicit.abi.fallback_exceptions import Unsupported
     from modelcheck.explicit.engines.random_walk import SimulationOptions
@@ -155,14 +157,18 @@ def _explore_with_fallback(
     observer: ProgressObserver | None,
 ) -> Result:
     start = time.monotonic()
+
+    def remaining() -> Options:  # loading an engine takes time too
+        return replace(options, limits=options.limits.remaining_after(time.monotonic() - start))
+
     if engine_options.engine is Engine.NATIVE:
         from modelcheck.frontend.tiers import require_compiled  # slow to load
 
         require_compiled(spec.loaded, "`--engine native`")
     if engine_options.engine is Engine.PYTHON or spec.loaded.reasons:
-        return _explore_in_python(spec, options, observer)
+        return _explore_in_python(spec, remaining, observer)
     unavailable = native_unavailable_reason()
-    outcome = unavailable or _explore_natively(spec, options, engine_options, observer)
+    outcome = unavailable or _explore_natively(spec, remaining, engine_options, observer)
     if isinstance(outcome, Result):
         return outcome
     if engine_options.engine is Engine.NATIVE:
@@ -171,7 +177,6 @@ def _explore_with_fallback(
         )
         raise ConfigError(NoNativeEngine(spec.spec, reason, *([] if hint is None else [hint])))
     cause = Cause(outcome) if isinstance(outcome, str) else _located_cause(outcome, spec)
-    remaining = replace(options, limits=options.limits.remaining_after(time.monotonic() - start))
     result = _explore_in_python(spec, remaining, observer)
     return _in_python(result, cause, loses_symmetry=_uses_symmetry(spec, engine_options))
 
@@ -194,16 +199,16 @@ def _in_python(result: Result, cause: Cause, *, loses_symmetry: bool = False) ->
 
 
 def _explore_in_python(
-    spec: PreparedSpec, options: Options, observer: ProgressObserver | None
+    spec: PreparedSpec, remaining: Callable[[], Options], observer: ProgressObserver | None
 ) -> Result:
     from modelcheck.explicit.engines.python_engine import explore  # slow to load
 
-    return explore(spec.program, options, observer)
+    return explore(spec.program, remaining(), observer)
 
 
 def _explore_natively(
     spec: PreparedSpec,
-    options: Options,
+    remaining: Callable[[], Options],
     engine_options: EngineOptions,
     observer: ProgressObserver | None,
 ) -> Result | Unsupported:
@@ -213,11 +218,10 @@ def _explore_natively(
     from modelcheck.explicit.engines import native
     from modelcheck.explicit.search.initial_states import INVALID_INITIAL_STATE
 
-    start = time.monotonic()
     try:
         return native.explore(
             spec.program,
-            options,
+            remaining(),
             native_options(engine_options),
             observer,
             engine_options.liveness_memo,
@@ -225,9 +229,6 @@ def _explore_natively(
     except Unsupported as unsupported:
         if unsupported.reason == INVALID_INITIAL_STATE:
             # Both engines compute initial states in Python; let the Python engine report the error.
-            remaining = replace(
-                options, limits=options.limits.remaining_after(time.monotonic() - start)
-            )
             cause = replace(_located_cause(unsupported, spec), is_error=True)
             return _in_python(_explore_in_python(spec, remaining, observer), cause)
         return unsupported

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+import time
 from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
@@ -18,6 +20,9 @@ PROBE_AFTER_S: Final = 2.0
 _MIN_PROBE_S, _MAX_PROBE_S = 0.3, 2.0
 """The probe may take a quarter of the time limit, within this range."""
 
+_OVERTIME_S: Final = 0.3
+"""How long after the time limit the probe must end."""
+
 _LIMITS: Final = frozenset({Reason.TIME, Reason.MEMORY, Reason.STATES, Reason.DEPTH})
 
 
@@ -30,6 +35,11 @@ class GrowthWatch:
         self._spec, self._observer = spec, observer
         quarter = _MAX_PROBE_S if limits.seconds is None else limits.seconds / 4
         self._budget_s = max(_MIN_PROBE_S, min(_MAX_PROBE_S, quarter))
+        self._end = (
+            time.monotonic()
+            + _OVERTIME_S
+            + (math.inf if limits.seconds is None else limits.seconds)
+        )
         self._due_s = min(PROBE_AFTER_S, 2 * quarter)
         self._is_pending = any(may_grow(each.type) for each in spec.loaded.module.fields)
         self._growth: Growth | None = None
@@ -57,5 +67,6 @@ class GrowthWatch:
         from modelcheck.explicit.engines.growth_probe import find_growth
 
         self._is_pending, program = False, self._spec.program
-        self._growth = find_growth(spec_model(program), program.module, self._budget_s)
+        if (seconds := min(self._budget_s, self._end - time.monotonic())) > 0:
+            self._growth = find_growth(spec_model(program), program.module, seconds)
         return self._growth

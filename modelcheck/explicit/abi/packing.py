@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import TypeAlias, cast
+from typing import Final, TypeAlias, cast
 
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.abi.state_layout import Layout
@@ -53,6 +53,8 @@ from modelcheck.semantics.trace import State
 
 RankFunction: TypeAlias = Callable[[Value, Type], int]
 """Returns a value's index among all values of its type."""
+
+_FEW_FIELDS: Final = 32
 
 
 class CapacityOverflow(Exception):  # control flow, not an error
@@ -172,16 +174,30 @@ def pack(value: Value, type_: Type, rank_function: RankFunction = rank) -> int:
                 )
             return packed
         case ListType(element=element, max_length=int() as capacity), tuple():
-            offset, width = capacity.bit_length(), bit_width(element)
-            packed = len(value)
-            for position, inner in enumerate(value):
-                packed |= pack(inner, element, rank_function) << (offset + position * width)
-            return packed
+            items = [pack(inner, element, rank_function) for inner in value]
+            return len(value) | _join_bits(items, bit_width(element)) << capacity.bit_length()
         case BagType(element=element, max_count=int() as capacity), BagValue(counts=counts):
             width = capacity.bit_length()
             return sum(count << rank_function(inner, element) * width for inner, count in counts)
         case _:
             return rank_function(value, type_)
+
+
+def _join_bits(items: list[int], width: int) -> int:
+    """Concatenate bit fields, the first lowest.  Halving avoids quadratic time."""
+    if len(items) <= _FEW_FIELDS:
+        return sum(item << position * width for position, item in enumerate(items))
+    half = len(items) // 2
+    return _join_bits(items[:half], width) | _join_bits(items[half:], width) << half * width
+
+
+def _split_bits(packed: int, width: int, count: int) -> list[int]:
+    """Return the first `count` bit fields: the inverse of `_join_bits`."""
+    if count <= _FEW_FIELDS:
+        return [packed >> position * width & ((1 << width) - 1) for position in range(count)]
+    half = count // 2
+    low, high = packed & ((1 << half * width) - 1), packed >> half * width
+    return _split_bits(low, width, half) + _split_bits(high, width, count - half)
 
 
 def sorted_entries(collection: Value) -> tuple[Value, ...]:
@@ -231,9 +247,8 @@ def unpack(packed: int, type_: Type) -> Value:
             )
         case ListType(element=element, max_length=int() as capacity):
             width, start = bit_width(element), capacity.bit_length()
-            length, mask = packed & ((1 << start) - 1), (1 << width) - 1
-            items = (unpack(packed >> start + i * width & mask, element) for i in range(length))
-            return tuple(items)
+            items = _split_bits(packed >> start, width, packed & ((1 << start) - 1))
+            return tuple(unpack(each, element) for each in items)
         case BagType(element=element, max_count=int() as capacity):
             width = capacity.bit_length()
             mask = (1 << width) - 1

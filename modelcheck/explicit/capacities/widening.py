@@ -71,7 +71,10 @@ class Capacities:
         """
         for field, value in overflow.values:
             if (excess := _describe_excess(extents_of([(field, value)]))) is not None:
-                error = Unsupported(f"`{field.name}` holds {excess}")
+                error = Unsupported(
+                    f"`{field.name}` holds {excess}",
+                    "limit it with a `@constraint` or smaller parameters",
+                )
                 error.set_span(field.span)
                 raise error
         self._extents.add_values(overflow.values)

@@ -139,7 +139,10 @@ def _new_action_emitter(
     layout = state_layout(spec)
     if layout.used_bits > _MAX_STATE_BITS:
         largest = max(layout.slots, key=lambda slot: slot.width)
-        unsupported = Unsupported("a state takes more than 1 MiB", "use smaller parameters")
+        unsupported = Unsupported(
+            "a state takes more than 1 MiB, with room for the largest value at every position",
+            f"use smaller parameters, or flatten `{largest.field.name}` if it nests collections",
+        )
         unsupported.set_span(largest.field.span)
         raise unsupported
     for items, limit, description in (

@@ -126,7 +126,8 @@ class _NativeCheck:
         return result
 
     def _memo_key(self) -> tuple[str, Options]:
-        return module_digest(self.module), self.options
+        limits = replace(self.options.limits, seconds=None)  # no timeout is recorded
+        return module_digest(self.module), replace(self.options, limits=limits)
 
     def _build_traces(self, safety: SafetySearch) -> Result:
         """Return the safety verdicts, with a replayed trace for each violation and cover."""

@@ -21,6 +21,7 @@ from modelcheck.explicit.model import INIT_ACTION
 from modelcheck.explicit.search.initial_states import enumerate_initial_states, iter_packed_states
 from modelcheck.explicit.search.widening_fallback import WideningFallback
 from modelcheck.explicit.store.memory import max_budget_bytes
+from modelcheck.explicit.store.worker_buffers import U64Array
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP
 from modelcheck.ir.claims import ClaimKind
 
@@ -103,7 +104,7 @@ class NativeStepper:
         self._system, self._python_stepper = system, ReferenceStepper(SpecModel(system), names)
         words = code.layout.words
         self._size = words * 8
-        self._out = (ctypes.c_uint64 * (words * _MAX_SUCCESSORS))()
+        self._out = U64Array(words * _MAX_SUCCESSORS)
         self._actions = (ctypes.c_uint16 * _MAX_SUCCESSORS)()
         self._before, self._after = ((ctypes.c_char * self._size)() for _ in range(2))
         self._expand = self._load_function("expand", 4)
@@ -152,11 +153,11 @@ class NativeStepper:
     def successors(self, state: PyObject, /) -> Sequence[Successor]:
         """Return the successors of a state."""
         self._before.raw = state
-        count = self._expand(self._before, self._out, self._actions, _MAX_SUCCESSORS)
+        count = self._expand(self._before, self._out.address, self._actions, _MAX_SUCCESSORS)
         if count < 0:
             self._fallback.require_room_for_steps(int.from_bytes(state, "little"))
             return self._pack_successors(self._python_stepper.successors(self._to_interned(state)))
-        size, raw = self._size, ctypes.string_at(self._out, count * self._size)
+        size, raw = self._size, ctypes.string_at(self._out.address, count * self._size)
         successors = [
             (self._actions[index], raw[index * size : (index + 1) * size]) for index in range(count)
         ]

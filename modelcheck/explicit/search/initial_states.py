@@ -23,6 +23,7 @@ from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.capacities.widening import require_intermediate_capacity
 from modelcheck.explicit.jit.bailout_diagnosis import UNKNOWN_CAUSE, InstrumentedCode
 from modelcheck.explicit.model import StepError
+from modelcheck.explicit.store.worker_buffers import U64Array
 from modelcheck.source.diagnostic import InternalError
 
 if TYPE_CHECKING:
@@ -186,7 +187,7 @@ class _InitCursor:
     def __init__(self, begin: _InitFunction, words: int) -> None:
         self._begin, self._size = begin, words * 8
         self._choices = (ctypes.c_uint64 * (CHOICE_VECTOR_WORDS + 1))()
-        self._out = (ctypes.c_uint64 * (words * _BATCH_SIZE))()
+        self._out = U64Array(words * _BATCH_SIZE)
 
     @property
     def is_exhausted(self) -> bool:
@@ -202,7 +203,7 @@ class _InitCursor:
 
         After a full batch, `choices` are those of its last state.
         """
-        out = ctypes.addressof(self._out)
+        out = self._out.address
         count = self._begin(ctypes.addressof(self._choices), out, max_count, _MAX_TRIES_PER_CALL)
         if count < 0:
             return None

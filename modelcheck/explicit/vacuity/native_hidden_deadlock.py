@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from modelcheck.explicit.abi.kernel_structs import MAX_TRACKED_ACTIONS
 from modelcheck.explicit.abi.state_layout import WORD_BITS
+from modelcheck.explicit.store.worker_buffers import U64Array
 from modelcheck.explicit.vacuity.hidden_deadlock import (
     CYCLE_SEARCH_LIMIT,
     closed_subset,
@@ -98,7 +99,7 @@ class _SingleStepper:
         self._expand = expanding(address("expand"))
         self._judge = ctypes.CFUNCTYPE(ctypes.c_uint64, pointer)(address("judge"))
         self._state = (ctypes.c_uint64 * self._words)()
-        self._out = (ctypes.c_uint64 * (self._words * _MAX_SUCCESSORS))()
+        self._out = U64Array(self._words * _MAX_SUCCESSORS)
         self._actions = (ctypes.c_uint16 * _MAX_SUCCESSORS)()
 
     def claim_bits(self, state: int) -> int:
@@ -108,7 +109,7 @@ class _SingleStepper:
 
     def successors(self, state: int) -> list[tuple[int, int]]:
         """Return the (action id, successor) edges of a packed state."""
-        out, size = ctypes.addressof(self._out), self._words * WORD_BITS // 8
+        out, size = self._out.address, self._words * WORD_BITS // 8
         count = self._expand(
             self._write_state_buffer(state), out, ctypes.addressof(self._actions), _MAX_SUCCESSORS
         )
