@@ -38,6 +38,17 @@ _CACHE_LINE_WORDS: Final = 8
 """Words per cache line. Fields that different threads write are kept apart, to avoid false sharing.
 """
 
+_CACHE_ENTRIES: Final = 1 << 11
+"""Most duplicates follow closely, so a larger cache of recent successors gains little."""
+
+_CACHE_WORDS: Final = 1 << 15
+"""The most words in such a cache, which should stay in the processor's own caches."""
+
+
+def cache_entries(words: int) -> int:
+    """Return the number of states in a worker's cache of recent successors."""
+    return max(1, min(_CACHE_ENTRIES, _CACHE_WORDS // words))
+
 
 class Status(IntEnum):
     """Why a kernel call returned."""
@@ -72,7 +83,9 @@ class SearchField(IntEnum):
     """
 
     STORE = 0
-    PARENTS = auto()
+    PARENT_BITS = auto()
+    PARENT_SAMPLES = auto()
+    EXCLUDED_BITS = auto()
     TABLE = auto()
     BUCKETS = auto()
     CAPACITY = auto()
@@ -83,6 +96,8 @@ class SearchField(IntEnum):
     STEP_BEFORE = auto()
     STEP_AFTER = auto()
     ACTION_COUNTS = auto()
+    ACTION_SLOTS = auto()
+    """The length of `ACTION_COUNTS`: the actions, and one more for initial states."""
     RANGE_START = auto()
     RESUME_POSITION = auto()
     RANGE_STOP = auto()
@@ -125,6 +140,10 @@ class WorkerField(IntEnum):
     STATE_BITS = auto()
     STEP_BITS = auto()
     CANDIDATES = auto()
+    ACTION_COUNTS = auto()
+    """How often each action occurs from `START` on."""
+    SUCCESSOR_CACHE = auto()
+    CANONICAL_CACHE = auto()
     START = auto()
     COUNT = auto()
     CANDIDATE_COUNT = auto()

@@ -1,7 +1,7 @@
 """Width of state ids (32 or 64 bits) and the hash-bucket layout that follows from it.
 
 A search uses 32-bit ids whenever they suffice, because a state costs little more, in memory and
-time, than its words, its parent id and its share of the hash table.
+time, than its words and its share of the hash table.
 """
 
 from __future__ import annotations
@@ -15,7 +15,16 @@ BUCKET_BYTES: Final = 64
 TAG_BYTES: Final = 16
 """The bytes of a bucket that hold the tags and the entry count. State ids fill the rest."""
 
-_WORD_BYTES: Final = 8
+PARENT_SAMPLE_SHIFT: Final = 8
+"""The BFS tree has a sample for each id that is a multiple of two to this power."""
+
+_TREE_BITS: Final = 4
+"""An upper bound on the bits per state of the BFS tree."""
+
+
+def bits_per_state(words: int) -> int:
+    """Return the memory that a stored state takes, apart from its share of the hash table."""
+    return words * 64 + _TREE_BITS
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,12 +41,7 @@ class StateIdFormat:
     @property
     def no_parent(self) -> int:
         """The parent id of an initial state, which is also the maximum number of states."""
-        return self.excluded_flag - 1
-
-    @property
-    def excluded_flag(self) -> int:
-        """The flag in the parent id of a state that a constraint excludes from expansion."""
-        return 1 << self.bits - 1
+        return (1 << self.bits - 1) - 1
 
     @property
     def slots(self) -> int:
@@ -52,12 +56,12 @@ class StateIdFormat:
     @property
     def max_load(self) -> int:
         """The mean number of states per bucket above which the table must grow."""
-        return self.slots * 3 // 4
+        return self.slots * 5 // 6
 
     def max_states(self, words: int, size: int) -> int:
         """Return how many states fit in `size` bytes, including their parents and the table."""
-        bytes_per_state = words * _WORD_BYTES + self.bytes
-        return size * self.max_load // (bytes_per_state * self.max_load + BUCKET_BYTES)
+        bucket_bits = bits_per_state(words) * self.max_load + 8 * BUCKET_BYTES
+        return 8 * size * self.max_load // bucket_bits
 
 
 IDS_32: Final = StateIdFormat(32)

@@ -3,7 +3,7 @@
     i64 @explore(i64* search, i64* worker)    expand the states from RANGE_START to RANGE_STOP
     i64 @follow(i64* search, i64* worker)     insert the successors in the worker's buffer
     i64 @admit(i64* search, i64* worker)      insert one, with claim bits from the Python engine
-    i64 @refill(i64* search, i64 from, i64 until)    rehash stored states
+    i64 @refill(i64* search, i64 from, i64 until)    rehash stored states, concurrently
     i64 @recanonicalise(i64* search, i64 from, i64 until)    canonicalise stored states in place
 
 The first three return a `Status`.  Workers call `explore` concurrently, each with its own context.
@@ -39,10 +39,11 @@ from modelcheck.explicit.codegen.llvm.dsl import (
 )
 from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
 from modelcheck.explicit.kernel.config import KernelConfig
-from modelcheck.explicit.kernel.expansion import define_expand_batch, define_filter_visited
+from modelcheck.explicit.kernel.expansion import define_expand_batch
 from modelcheck.explicit.kernel.hash_table import define_find, define_rehash
 from modelcheck.explicit.kernel.state_insertion import define_commit, record_first_hits
 from modelcheck.explicit.kernel.state_vector import hash_state
+from modelcheck.explicit.kernel.successor_filter import define_filters, seed_caches
 
 _NO_SUCCESSORS: Final = 0
 _BUFFER_FULL: Final = (1 << 64) - 1
@@ -72,7 +73,7 @@ def define_kernel(module: LLVMObject, words: int, id_format: StateIdFormat) -> N
     define_find(module, words, id_format)
     define_rehash(module, words, id_format)
     define_expand_batch(module, words, id_format)
-    define_filter_visited(module, words, id_format)
+    define_filters(module, words, id_format)
     define_commit(module, words, id_format)
     if has_function(module, "canonical"):
         emit_body = partial(_define_recanonicalise, words)
@@ -105,7 +106,7 @@ def _define_recanonicalise(
 
 def _define_insert(code: FunctionBuilder, search: Array, worker: Array) -> None:
     worker[WorkerField.IS_PRE_EVALUATED] = 0
-    code.call("kernel.sift", search, worker)
+    code.call("kernel.filter_given", search, worker)
     with code.when(search.load_acquire(SearchField.HALT).differs(0)):
         code.ret(Status.DONE)
     code.ret(code.call("kernel.commit", search, worker))
@@ -129,6 +130,7 @@ def _define_explore(words: int, code: FunctionBuilder, search: Array, worker: Ar
     base, until = search[SearchField.RANGE_START], search[SearchField.RANGE_STOP]
     chunk = search[SearchField.CHUNK_SIZE]
     worker[WorkerField.IS_PRE_EVALUATED] = 0
+    seed_caches(code, words, worker, search.load_array(SearchField.STORE).offset(base * words))
     with code.loop() as chunks:
         ticket = search.fetch_and_increment(SearchField.TICKET)
         start = base + ticket * chunk
@@ -159,7 +161,7 @@ def _process_chunk(
     next_ = code.call("kernel.gather", search, worker, first, stop, last_result)
     is_first = first.equals(search[SearchField.RANGE_START])
     worker[WorkerField.START] = code.select(is_first, search[SearchField.RESUME_POSITION], 0)
-    code.call("kernel.sift", search, worker)
+    code.call("kernel.filter_expanded", search, worker)
     _wait_for_turn(code, search, ticket)
     status = code.call("kernel.commit", search, worker)
     with code.when(status.differs(Status.DONE)):

@@ -54,9 +54,15 @@ def load_entry_count(bucket: Array) -> U64:
 def insert_into_bucket(bucket: Array, id_format: StateIdFormat, hash_: U64, state_id: U64) -> None:
     """Add a state id to a bucket that is not full. The state must be stored already."""
     count = bucket[_COUNT_OFFSET]
-    bucket[count] = hash_ & _TAG_MASK
-    bucket.with_width(id_format.bits)[count + id_format.first_slot] = state_id
+    _write_entry(bucket, id_format, count, hash_, state_id)
     bucket.store_release(_COUNT_OFFSET, count + 1)
+
+
+def _write_entry(
+    bucket: Array, id_format: StateIdFormat, slot: U64, hash_: U64, state_id: U64
+) -> None:
+    bucket[slot] = hash_ & _TAG_MASK
+    bucket.with_width(id_format.bits)[slot + id_format.first_slot] = state_id
 
 
 def define_find(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
@@ -103,7 +109,8 @@ def _next_bucket(code: FunctionBuilder, bucket_index: U64, buckets: U64) -> U64:
 def define_rehash(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
     """Define `refill(search, from, until)`, which inserts stored states into the table.
 
-    Requires: they are not in the table, and it has room for them.
+    Calls may run concurrently with each other, but with no other access to the table.
+    Requires: the states are not in the table, and it has room for them.
     """
 
     def emit_body(code: FunctionBuilder, search: Array, start: U64, until: U64) -> None:
@@ -138,6 +145,12 @@ def _probe_and_insert(
 ) -> None:
     bucket_index = code.variable(home_bucket_index(hash_, buckets))
     with code.loop() as loop:
-        loop.break_if(bucket_at(table, bucket_index.get())[_COUNT_OFFSET] < id_format.slots)
-        bucket_index.set(_next_bucket(code, bucket_index.get(), buckets))
-    insert_into_bucket(bucket_at(table, bucket_index.get()), id_format, hash_, state_id)
+        bucket = bucket_at(table, bucket_index.get())
+        count = load_entry_count(bucket)
+        with code.when(count < id_format.slots):
+            is_claimed = bucket.compare_and_swap(_COUNT_OFFSET, count, count + 1)
+            with code.when(is_claimed):
+                _write_entry(bucket, id_format, count, hash_, state_id)
+            loop.break_if(is_claimed)
+        with code.when(count.equals(id_format.slots)):
+            bucket_index.set(_next_bucket(code, bucket_index.get(), buckets))

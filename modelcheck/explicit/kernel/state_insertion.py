@@ -23,6 +23,7 @@ from modelcheck.explicit.codegen.llvm.dsl import (
 )
 from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
 from modelcheck.explicit.kernel.hash_table import NOT_FOUND, bucket_at, insert_into_bucket
+from modelcheck.explicit.kernel.search_tree import mark_excluded, record_parent
 from modelcheck.explicit.kernel.state_vector import copy_state
 
 _RAISED_BIT = 1 << RAISED
@@ -45,7 +46,10 @@ def define_commit(module: LLVMObject, words: int, id_format: StateIdFormat) -> N
         candidates = worker.load_array(WorkerField.CANDIDATES, POSITION_BITS)
         with code.for_range(0, worker[WorkerField.CANDIDATE_COUNT]) as position:
             _insert_state(code, words, id_format, search, worker, candidates[position])
-        _count_transitions(code, search, worker, count)
+        with code.when(worker[WorkerField.IS_PRE_EVALUATED].differs(0)):
+            _count_transitions(code, search, worker, count)
+            code.ret(Status.DONE)
+        _add_batch_counts(code, search, worker, count - start)
         code.ret(Status.DONE)
 
     define_function(module, "kernel.commit", (64, 64), emit_body)
@@ -67,6 +71,15 @@ def _count_transitions(code: FunctionBuilder, search: Array, worker: Array, stop
     with code.for_range(start, stop) as position:
         action = actions[position]
         taken[action] = taken[action] + 1
+
+
+def _add_batch_counts(code: FunctionBuilder, search: Array, worker: Array, steps: U64) -> None:
+    """Count all transitions of the batch, from the totals that the parallel phase has made."""
+    totals = search.load_array(SearchField.ACTION_COUNTS)
+    batch = worker.load_array(WorkerField.ACTION_COUNTS)
+    search[SearchField.GENERATED_COUNT] = search[SearchField.GENERATED_COUNT] + steps
+    with code.for_range(0, search[SearchField.ACTION_SLOTS]) as action:
+        totals[action] = totals[action] + batch[action]
 
 
 def _insert_state(
@@ -103,13 +116,13 @@ def _insert_state(
             _count_transitions(code, search, worker, position + 1)
             _return_status(code, search, Status.STATE_LIMIT_REACHED, position)
         copy_state(code, words, state, store.offset(state_id * words))
-        parent = worker.load_array(WorkerField.PARENTS, id_format.bits)[position] | (
-            is_excluded * id_format.excluded_flag
-        )
-        search.load_array(SearchField.PARENTS, id_format.bits)[state_id] = parent
+        parent = worker.load_array(WorkerField.PARENTS, id_format.bits)[position]
+        record_parent(code, id_format, search, state_id, parent)
+        with code.when(is_excluded.differs(0)):
+            mark_excluded(search, state_id)
+            search[SearchField.EXCLUDED_COUNT] = excluded_count + 1
         insert_into_bucket(bucket_at(table, free_bucket[0]), id_format, hash_, state_id)
         search[SearchField.STORED_COUNT] = state_id + 1
-        search[SearchField.EXCLUDED_COUNT] = excluded_count + is_excluded
         record_first_hits(code, search, bits, state_id)
 
 

@@ -7,8 +7,11 @@ from typing import Final
 from modelcheck.explicit.codegen.llvm.dsl import U64, Array, FunctionBuilder
 
 _UNROLL_LIMIT: Final = 8
-_SEED: Final = 0x9E3779B97F4A7C15
+_LANES: Final = 4
+"""The independent chains of multiplications in the hash of a long state."""
+
 _FACTOR: Final = 0xD6E8FEB86659FD93
+_LANE_FACTOR: Final = 0x9E3779B97F4A7C15
 _FINAL_MULTIPLIER: Final = 0xA0761D6478BD642F
 
 
@@ -38,16 +41,21 @@ def states_differ(code: FunctionBuilder, words: int, one: Array, other: Array) -
 
 
 def hash_state(code: FunctionBuilder, words: int, state: Array) -> U64:
-    """Emit a 64-bit hash of a state.
+    """Emit a 64-bit hash of a state, which is 0 for the state of all zeros.
 
     Each word is mixed in by a folded 128-bit multiplication, as in wyhash (Wang Yi,
     https://github.com/wangyi-fudan/wyhash).
     """
-    total = code.variable(_SEED)
-    if words <= _UNROLL_LIMIT:
-        for word in range(words):
-            total.set((total.get() ^ state[word]).product_folded(_FACTOR))
-    else:
-        with code.for_range(0, words) as index:
-            total.set((total.get() ^ state[index]).product_folded(_FACTOR))
-    return total.get().product_folded(_FINAL_MULTIPLIER)
+    rounds = 0 if words <= _UNROLL_LIMIT else words // _LANES
+    lanes = [code.variable(0) for _ in range(_LANES if rounds else 0)]
+    if rounds:
+        with code.for_range(0, rounds) as index:
+            block = state.offset(index * _LANES)
+            for word, lane in enumerate(lanes):
+                lane.set((lane.get() ^ block[word]).product_folded(_FACTOR))
+    total = code.u64(0)
+    for lane in lanes:
+        total = (total ^ lane.get()).product_folded(_LANE_FACTOR)
+    for word in range(rounds * _LANES, words):
+        total = (total ^ state[word]).product_folded(_FACTOR)
+    return total.product_folded(_FINAL_MULTIPLIER)

@@ -45,7 +45,9 @@ _KERNEL_TIME_SLICE_S: Final = 0.1
 
 _MAX_WORK_PER_CALL: Final = 1 << 40
 
-_REHASH_BATCH: Final = 1 << 21
+_REHASH_WORDS: Final = 1 << 21
+"""The size of the states that one native call rehashes."""
+
 _CHUNK_STEPS: Final = 1024
 """The target number of transitions in the chunk of states that a worker takes."""
 
@@ -319,6 +321,9 @@ class _ParallelBFS:
             )
             self._kernels.append(self._kernel)
         status = Status(context[SearchField.STATUS])
+        if status is not Status.DONE:
+            for buffers in self._buffers[:count]:
+                buffers.clear_caches()
         if status is Status.PAUSED:
             work_per_slice = (
                 (context[SearchField.GENERATED_COUNT] - generated) * _KERNEL_TIME_SLICE_S / elapsed
@@ -340,6 +345,9 @@ class _ParallelBFS:
         self._kernel.explore(self._context.address, buffers.context.address)
         return time.thread_time() - began
 
+    def _rehash(self, start: int, stop: int) -> None:
+        self._kernel.rehash(self._context.address, start, stop)
+
     def _call_on_pool(self, *calls: Callable[[], _T]) -> list[_T]:
         """Run native calls on the thread pool, halting them on an interrupt."""
         self.arrays.set_halt(is_halted=False)
@@ -350,9 +358,11 @@ class _ParallelBFS:
     def _grow_table(self) -> None:
         if not self.arrays.grow_table(self._context[SearchField.REQUIRED_CAPACITY]):
             raise _StopSearch(Reason.MEMORY)
-        stored = self.arrays.stored_count
-        for start in range(0, stored, _REHASH_BATCH):
-            self._kernel.rehash(self._context.address, start, min(start + _REHASH_BATCH, stored))
+        stored, workers = self.arrays.stored_count, self._config.workers
+        size = max(1, min(_REHASH_WORDS // self._kernel.words, -(-stored // workers)))
+        calls = [partial(self._rehash, at, min(at + size, stored)) for at in range(0, stored, size)]
+        for first in range(0, len(calls), workers):
+            self._call_on_pool(*calls[first : first + workers])
             self._poll_limits()
 
     def _grow_buffers(self) -> None:

@@ -1,4 +1,4 @@
-"""The in-memory state store: arrays of states and parent ids, and a hash table over them."""
+"""The in-memory state store: an array of states, their BFS tree, and a hash table over them."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from modelcheck.explicit.abi.kernel_structs import (
     Status,
     WorkerField,
 )
-from modelcheck.explicit.abi.state_ids import BUCKET_BYTES, StateIdFormat
+from modelcheck.explicit.abi.state_ids import BUCKET_BYTES, StateIdFormat, bits_per_state
 from modelcheck.explicit.jit.compiler import Kernel
 from modelcheck.explicit.store.memory import MemoryBudget, Region, round_up_to_pages
+from modelcheck.explicit.store.search_tree import SearchTree, tree_sizes
 from modelcheck.explicit.store.state_store import StateStore
 from modelcheck.explicit.store.worker_buffers import (
-    UNSIGNED_TYPES,
     WORD_BYTES,
     U64Array,
     WorkerBuffers,
@@ -54,7 +54,7 @@ class ArrayStateStore(StateStore):
         Raises: `MemoryError` if not even a few fit.
         """
         self.words, self.id_format = words, indexes
-        self._bytes_per_state = words * WORD_BYTES + indexes.bytes
+        self._bits_per_state = bits_per_state(words)
         self._reserve_arrays(budget)
         self._first = U64Array(MASK_BITS)
         self._step_before = U64Array(MASK_BITS)
@@ -65,7 +65,9 @@ class ArrayStateStore(StateStore):
         self.context = U64Array(SEARCH_CONTEXT_WORDS)
         for field, address in (
             (SearchField.STORE, self._states.address),
-            (SearchField.PARENTS, self._parents.address),
+            (SearchField.PARENT_BITS, self._tree.parent_bits.address),
+            (SearchField.PARENT_SAMPLES, self._tree.samples.address),
+            (SearchField.EXCLUDED_BITS, self._tree.excluded_bits.address),
             (SearchField.DEADLOCK_CANDIDATES, self._deadlock_flags.address),
             (SearchField.FIRST_HITS, self._first.address),
             (SearchField.STEP_BEFORE, self._step_before.address),
@@ -73,15 +75,16 @@ class ArrayStateStore(StateStore):
             (SearchField.ACTION_COUNTS, self._taken.address),
         ):
             self.context[field] = address
+        self.context[SearchField.ACTION_SLOTS] = actions + 1
         self._allocate_table(min(buckets, self._max_buckets()))
 
     def _reserve_arrays(self, budget: MemoryBudget) -> None:
         """Map the arrays, halving the budget until the address space suffices."""
-        max_states = min(budget.bytes // self._bytes_per_state + 1, self.id_format.no_parent)
+        max_states = min(8 * budget.bytes // self._bits_per_state + 1, self.id_format.no_parent)
         self._budget, self._max_states = budget, max_states
         try:
             self._states = Region(max_states * self.words * WORD_BYTES)
-            self._parents = Region(max_states * self.id_format.bytes)
+            self._tree = _allocate_tree(max_states)
             self._deadlock_flags = Region(max_states)
             # Check that the largest table will fit too; this mapping is dropped at once.
             Region(self._max_buckets() * BUCKET_BYTES + _ADDRESS_SPACE_SLACK)
@@ -89,7 +92,7 @@ class ArrayStateStore(StateStore):
             if budget.bytes <= _MIN_BUDGET_BYTES:
                 raise
             # Unmap the larger arrays first.
-            self._states = self._parents = self._deadlock_flags = Region(0)
+            self._states, self._deadlock_flags, self._tree = Region(0), Region(0), _allocate_tree(0)
             self._reserve_arrays(MemoryBudget(budget.bytes // 2))
 
     # Size
@@ -107,7 +110,7 @@ class ArrayStateStore(StateStore):
     @property
     def used_bytes(self) -> int:
         """The bytes taken by the states, their parents and the table."""
-        return self.stored_count * self._bytes_per_state + self._table.size
+        return self.stored_count * self._bits_per_state // 8 + self._table.size
 
     @property
     def free_bytes(self) -> int:
@@ -143,10 +146,8 @@ class ArrayStateStore(StateStore):
     def _state_capacity(self, buckets: int) -> int:
         """Return how many states fit in the budget and in a table of this size."""
         free = self._budget.bytes - round_up_to_pages(buckets * BUCKET_BYTES)
-        return max(
-            0,
-            min(buckets * self.id_format.max_load, free // self._bytes_per_state, self._max_states),
-        )
+        affordable = 8 * free // self._bits_per_state
+        return max(0, min(buckets * self.id_format.max_load, affordable, self._max_states))
 
     # Access for compiled code
 
@@ -189,16 +190,11 @@ class ArrayStateStore(StateStore):
 
     def is_excluded(self, state_id: int) -> bool:
         """Return whether a constraint excludes the state."""
-        return self._parent_entry(state_id) >= self.id_format.excluded_flag
+        return self._tree.is_excluded(state_id)
 
     def predecessor(self, state_id: int) -> int | None:
         """Return the id of the state's parent, or `None` for an initial state."""
-        parent = self._parent_entry(state_id) % self.id_format.excluded_flag
-        return None if parent == self.id_format.no_parent else parent
-
-    def _parent_entry(self, state_id: int) -> int:
-        address = self._parents.address + state_id * self.id_format.bytes
-        return UNSIGNED_TYPES[self.id_format.bits].from_address(address).value
+        return self._tree.parent(state_id)
 
     def to_bytes(self) -> bytes:
         """Return the concatenated states that are within the constraints."""
@@ -220,11 +216,7 @@ class ArrayStateStore(StateStore):
         Requires: this store is empty, and has room for the states of `other`.
         """
         count = other.stored_count
-        if self.id_format == other.id_format:
-            size = count * self.id_format.bytes
-            ctypes.memmove(self._parents.address, other._parents.address, size)
-        else:
-            self._convert_parents(other)
+        self._tree.copy_from(other._tree, count)
         for mine, theirs, size in (
             (self._deadlock_flags, other._deadlock_flags, count),
             (self._first, other._first, MASK_BITS * WORD_BYTES),
@@ -236,15 +228,6 @@ class ArrayStateStore(StateStore):
         for field in _SEARCH_TOTALS:
             self.context[field] = other.context[field]
 
-    def _convert_parents(self, other: ArrayStateStore) -> None:
-        new, old, count = self.id_format, other.id_format, other.stored_count
-        source = (UNSIGNED_TYPES[old.bits] * count).from_address(other._parents.address)
-        target = (UNSIGNED_TYPES[new.bits] * count).from_address(self._parents.address)
-        for state_id, entry in enumerate(source):
-            is_excluded, parent = divmod(entry, old.excluded_flag)
-            parent = new.no_parent if parent == old.no_parent else parent
-            target[state_id] = is_excluded * new.excluded_flag + parent
-
     def uncount_step(self, action: int) -> None:
         """Take back the count of a step that will be generated again."""
         self._taken[action] -= 1
@@ -254,7 +237,8 @@ class ArrayStateStore(StateStore):
         """Unmap the states.  The store is empty afterwards, and accepts no more."""
         for field in (*_SEARCH_TOTALS, SearchField.CAPACITY):
             self.context[field] = 0
-        self._states = self._parents = self._deadlock_flags = self._table = Region(0)
+        self._states = self._deadlock_flags = self._table = Region(0)
+        self._tree = _allocate_tree(0)
 
     # Hits and counters that the kernel records
 
@@ -291,6 +275,10 @@ class ArrayStateStore(StateStore):
             bit: (self._step_before[bit], read_state(self._step_after.address, bit, self.words))
             for bit in _set_bits(self.context[SearchField.STEP_BITS_HIT])
         }
+
+
+def _allocate_tree(states: int) -> SearchTree:
+    return SearchTree(*map(Region, tree_sizes(states)))
 
 
 def _set_bits(bits: int) -> list[int]:

@@ -6,6 +6,7 @@ Only the drivers of compiled code may rely on how an implementation lays out its
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
+from bisect import bisect_left
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -94,10 +95,8 @@ class StateStore(ABC):
 
     def initial_ids(self) -> Iterator[int]:
         """Yield the ids of all initial states, including the excluded ones."""
-        for state_id in range(self.stored_count):  # they come first
-            if self.predecessor(state_id) is not None:
-                return
-            yield state_id
+        ids = range(self.stored_count)  # they come first
+        yield from range(bisect_left(ids, 1, key=lambda each: self.predecessor(each) is not None))
 
     def included_initial_ids(self) -> list[int]:
         """Return the ids of the initial states that are within the constraints."""

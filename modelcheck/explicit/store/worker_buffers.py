@@ -7,9 +7,11 @@ from typing import Any, Final
 
 from modelcheck.explicit.abi.kernel_structs import (
     ACTION_ID_BITS,
+    MAX_ACTIONS,
     POSITION_BITS,
     WORKER_CONTEXT_WORDS,
     WorkerField,
+    cache_entries,
 )
 from modelcheck.explicit.abi.state_ids import StateIdFormat
 from modelcheck.explicit.store.memory import Region
@@ -40,11 +42,17 @@ class WorkerBuffers:
     """A worker's buffers for `capacity` successors.  `context` is indexed by `WorkerField`."""
 
     def __init__(self, worker_id: int, words: int, id_format: StateIdFormat, capacity: int) -> None:
-        """Map the buffers; pages are committed as they are written."""
+        """Map the buffers; pages are committed as they are written.
+
+        Each has a spare element, to which the kernel's branch-free loops may write.
+        """
         self.words, self.capacity = words, capacity
         self.context = U64Array(WORKER_CONTEXT_WORDS)
         sizes = _bytes_per_successor(words, id_format).items()
-        self._regions = {field: Region(size * capacity) for field, size in sizes}
+        self._regions = {field: Region(size * (capacity + 1)) for field, size in sizes}
+        self._regions[WorkerField.ACTION_COUNTS] = Region((MAX_ACTIONS + 1) * WORD_BYTES)
+        for field in (WorkerField.SUCCESSOR_CACHE, WorkerField.CANONICAL_CACHE):
+            self._regions[field] = Region(cache_entries(words) * words * WORD_BYTES)
         for field, region in self._regions.items():
             self.context[field] = region.address
         self.context[WorkerField.WORKER_ID], self.context[WorkerField.CAPACITY] = (
@@ -60,6 +68,11 @@ class WorkerBuffers:
         self, field: WorkerField, width: int = 64
     ) -> ctypes.Array[Any]:  # `_SimpleCData` has no public name
         return (UNSIGNED_TYPES[width] * self.capacity).from_address(self.context[field])
+
+    def clear_caches(self) -> None:
+        """Forget the recent successors, some of which may not have been committed."""
+        for field in (WorkerField.SUCCESSOR_CACHE, WorkerField.CANONICAL_CACHE):
+            ctypes.memset(self.context[field], 0, self._regions[field].size)
 
     def write_successor(self, position: int, action: int, parent: int, packed: int) -> None:
         """Write a successor at a position."""

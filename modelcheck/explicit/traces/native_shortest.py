@@ -28,6 +28,7 @@ from modelcheck.explicit.codegen.llvm.dsl import (
 from modelcheck.explicit.jit.compiler import OptLevel, load_objects
 from modelcheck.explicit.jit.tiered_compilation import compile_cached
 from modelcheck.explicit.kernel.hash_table import define_find
+from modelcheck.explicit.kernel.search_tree import is_included
 from modelcheck.explicit.kernel.state_vector import hash_state
 from modelcheck.explicit.model import StepError
 from modelcheck.explicit.search.initial_states import iter_packed_states
@@ -41,7 +42,6 @@ from modelcheck.explicit.traces.shortest import (
 )
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.abi.state_ids import StateIdFormat
     from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
     from modelcheck.explicit.cpython.choice_enumeration import InternedState
     from modelcheck.explicit.cpython.transition_system import Outcome
@@ -254,9 +254,9 @@ def compile_sweep_functions(
     words, id_format = code.layout.words, code.kernel.id_format
     define_find(module, words, id_format)
     _define_find_state_id(module, words, has_orbits=has_orbits)
-    _define_deadlock_sweep(module, words, id_format)
-    _define_level_sweep(module, words, id_format)
-    _define_last_step_sweep(module, words, id_format, has_steps=has_steps)
+    _define_deadlock_sweep(module, words)
+    _define_level_sweep(module, words)
+    _define_last_step_sweep(module, words, has_steps=has_steps)
     engine = load_objects([compile_cached(str(module), OptLevel.LIGHT, cache)])
 
     def load_function(name: str, arguments: int) -> Callable[..., int]:
@@ -286,7 +286,6 @@ def _define_sweep(
     module: LLVMObject,
     name: str,
     words: int,
-    id_format: StateIdFormat,
     emit_body: Callable[[FunctionBuilder, Loop, Array, Array, U64, Array, U64], None],
 ) -> None:
     """Emit `name(search, sweep, start, until)`, which expands the included states of a range.
@@ -296,10 +295,7 @@ def _define_sweep(
     """
 
     def emit(code: FunctionBuilder, search: Array, sweep: Array, start: U64, until: U64) -> None:
-        store, parents = (
-            search.load_array(SearchField.STORE),
-            search.load_array(SearchField.PARENTS, id_format.bits),
-        )
+        store = search.load_array(SearchField.STORE)
         out, actions = (
             sweep.load_array(_SweepField.OUT),
             sweep.load_array(_SweepField.ACTIONS, ACTION_ID_BITS),
@@ -308,7 +304,7 @@ def _define_sweep(
         with code.loop() as loop:
             state = cursor.get()
             loop.break_if(state >= until)
-            with code.when(parents[state] < id_format.excluded_flag):
+            with code.when(is_included(search, state)):
                 source = store.offset(state * words)
                 count = code.call("expand", source, out, actions, code.u64(_MAX_SUCCESSORS))
                 loop.break_if(count > _MAX_I64)
@@ -319,7 +315,7 @@ def _define_sweep(
     define_function(module, name, (64, 64, 0, 0), emit, is_public=True)
 
 
-def _define_deadlock_sweep(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
+def _define_deadlock_sweep(module: LLVMObject, words: int) -> None:
     def emit_body(
         code: FunctionBuilder,
         loop: Loop,
@@ -338,10 +334,10 @@ def _define_deadlock_sweep(module: LLVMObject, words: int, id_format: StateIdFor
             ):
                 sweep.load_array(_SweepField.FAULTS, _FAULT_BITS)[state] = 1
 
-    _define_sweep(module, "ends", words, id_format, emit_body)
+    _define_sweep(module, "ends", words, emit_body)
 
 
-def _define_level_sweep(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
+def _define_level_sweep(module: LLVMObject, words: int) -> None:
     def emit_body(
         code: FunctionBuilder,
         _: Loop,
@@ -364,12 +360,10 @@ def _define_level_sweep(module: LLVMObject, words: int, id_format: StateIdFormat
                 with code.when(remaining.differs(0)):
                     _emit_relaxation(code, sweep, state, step, remaining)
 
-    _define_sweep(module, "near", words, id_format, emit_body)
+    _define_sweep(module, "near", words, emit_body)
 
 
-def _define_last_step_sweep(
-    module: LLVMObject, words: int, id_format: StateIdFormat, *, has_steps: bool
-) -> None:
+def _define_last_step_sweep(module: LLVMObject, words: int, *, has_steps: bool) -> None:
     def emit_body(
         code: FunctionBuilder,
         loop: Loop,
@@ -390,7 +384,7 @@ def _define_last_step_sweep(
             with code.when(hit_bits.differs(0)):
                 _emit_relaxation(code, sweep, state, step, code.u64(1))
 
-    _define_sweep(module, "last", words, id_format, emit_body)
+    _define_sweep(module, "last", words, emit_body)
 
 
 def _emit_relaxation(

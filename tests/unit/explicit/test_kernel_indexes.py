@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from support.manual_kernels import grid_kernel
 
 from modelcheck.explicit.abi.kernel_structs import SearchField, Status, WorkerField
-from modelcheck.explicit.abi.state_ids import IDS_32, IDS_64, state_id_format
+from modelcheck.explicit.abi.state_ids import IDS_32, IDS_64, PARENT_SAMPLE_SHIFT, state_id_format
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.dsl import U64, FunctionBuilder, define_function
 from modelcheck.explicit.jit.compiler import Kernel, OptLevel, compile_module, load_kernel
@@ -30,12 +30,12 @@ counts = st.integers(1, 1 << 62) | st.integers(0, 62).map(lambda power: 1 << pow
 
 
 def test_ids_are_64_bit_if_memory_then_holds_more_states() -> None:
-    # A word, an 8-byte parent and a quarter of a bucket: 32 bytes a state, from 2**31 states up.
+    # A word, half a byte of tree and a fifth of a bucket: 21.3 bytes a state, from 2**31 states up.
     assert state_id_format(1, ALL_BITS, 16 * GIB) == IDS_32
-    assert state_id_format(1, ALL_BITS, 63 * GIB) == IDS_32
-    assert state_id_format(1, ALL_BITS, 65 * GIB) == IDS_64
-    assert state_id_format(3, ALL_BITS, 95 * GIB) == IDS_32
-    assert state_id_format(3, ALL_BITS, 97 * GIB) == IDS_64
+    assert state_id_format(1, ALL_BITS, 42 * GIB) == IDS_32
+    assert state_id_format(1, ALL_BITS, 43 * GIB) == IDS_64
+    assert state_id_format(3, ALL_BITS, 74 * GIB) == IDS_32
+    assert state_id_format(3, ALL_BITS, 75 * GIB) == IDS_64
 
 
 def test_ids_are_32_bit_if_the_state_has_too_few_bits_to_need_more() -> None:
@@ -91,13 +91,13 @@ def test_no_budget_exceeds_the_size_that_the_id_format_was_chosen_for(limit: int
 
 def test_a_bucket_fills_a_cache_line_in_both_formats() -> None:
     assert [(each.slots, each.first_slot, each.max_load) for each in (IDS_32, IDS_64)] == [
-        (12, 4, 9),
-        (6, 2, 4),
+        (12, 4, 10),
+        (6, 2, 5),
     ]
 
 
-LARGE_ID = (1 << 32) + 5
-"""A state id that does not fit in 32 bits."""
+LARGE_ID = (1 << 32) + (1 << PARENT_SAMPLE_SHIFT)
+"""A state id that does not fit in 32 bits, from which the tree can be read."""
 
 
 @pytest.mark.parametrize("words", [1, 3])
@@ -113,7 +113,7 @@ def test_states_with_ids_above_32_bits_are_found_with_their_parents(words: int) 
         (SearchField.STATE_LIMIT, (1 << 64) - 1),
     ):
         store.context[field] = value
-    steps = ((5, IDS_64.no_parent, 1), (0, LARGE_ID, 2), (1, LARGE_ID + 1, 3), (2, LARGE_ID + 2, 1))
+    steps = ((0, LARGE_ID - 1, 1), (0, LARGE_ID, 2), (1, LARGE_ID + 1, 3), (2, LARGE_ID + 2, 1))
     for position, (action, parent, state) in enumerate(steps):
         buffers.write_successor(position, action, parent, state)
     buffers.context[WorkerField.COUNT] = len(steps)
@@ -124,7 +124,8 @@ def test_states_with_ids_above_32_bits_are_found_with_their_parents(words: int) 
         assert store.context[SearchField.GENERATED_COUNT] == repeat * len(steps)
         assert store.stored_count == LARGE_ID + 3
     assert [store.state(LARGE_ID + offset) for offset in range(3)] == [1, 2, 3]
-    assert store.path_to(LARGE_ID + 2) == [LARGE_ID, LARGE_ID + 1, LARGE_ID + 2]
+    parents = [store.predecessor(LARGE_ID + offset) for offset in range(3)]
+    assert parents == [LARGE_ID - 1, LARGE_ID, LARGE_ID + 1]
     assert store.grow_table(LARGE_ID + 4)
     kernel.rehash(store.context.address, LARGE_ID, LARGE_ID + 3)
     assert kernel.insert_successors(store.context.address, buffers.context.address) == Status.DONE

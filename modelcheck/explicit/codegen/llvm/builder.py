@@ -316,6 +316,14 @@ class IRBuilder:
         change = f"ptr {address.text}, {ir_type.text} {value.text} {order}"
         return self._append_value(ir_type, f"atomicrmw {name} {change}")
 
+    def cmpxchg(self, address: Value, expected: Operand, value: Operand) -> Value:
+        """Emit a relaxed atomic compare-and-swap, and return whether it succeeded."""
+        type_ = _common_type(expected, value).text
+        operands = f"ptr {address.text}, {type_} {expected.text}, {type_} {value.text}"
+        pair = Type(f"{{ {type_}, i1 }}")
+        result = self._append_value(pair, f"cmpxchg {operands} monotonic monotonic")
+        return self.extract_value(result, 1, _BIT)
+
     def inttoptr(self, value: Operand, type_: Type) -> Value:
         return self._append_value(type_, f"inttoptr {value.type.text} {value.text} to ptr")
 

@@ -201,6 +201,11 @@ class Array:
             self.code.builder.atomic_rmw("add", self._element_address(index), one, "acq_rel")
         )
 
+    def compare_and_swap(self, index: int | U64, expected: U64, value: U64) -> Bool:
+        """Atomically store `value` if the element is `expected`; return whether it was."""
+        old, new = self._truncate(expected), self._truncate(value)
+        return Bool(self.code, self.code.builder.cmpxchg(self._element_address(index), old, new))
+
     def atomic_and(self, index: int | U64, bits: U64) -> None:
         self.code.builder.atomic_rmw("and", self._element_address(index), bits.value, "monotonic")
 

@@ -7,6 +7,7 @@ from modelcheck.explicit.abi.state_ids import StateIdFormat
 from modelcheck.explicit.codegen.llvm.dsl import U64, Array, Bool, FunctionBuilder, define_function
 from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
 from modelcheck.explicit.kernel.hash_table import NOT_FOUND
+from modelcheck.explicit.kernel.search_tree import is_included
 from modelcheck.explicit.liveness.native.kernel_struct import (
     BUCHI_STATE_BITS,
     LETTER_BITS,
@@ -44,15 +45,12 @@ class ProductEdges:
             context[LivenessField.IS_STEP_DEPENDENT].differs(0),
             context[LivenessField.ATOM_COUNT],
         )
-        self._parents, self._excluded_flag = (
-            search.load_array(SearchField.PARENTS, id_format.bits),
-            id_format.excluded_flag,
-        )
+        self._search = search
         self._expanded = context[LivenessField.EXPANDED_COUNT]
 
     def is_explored(self, state: U64) -> Bool:
         """Emit a test that a state is expanded and within the constraints."""
-        return (self._parents[state] < self._excluded_flag) & (state < self._expanded)
+        return is_included(self._search, state) & (state < self._expanded)
 
     def buchi_row(self, buchi_state: U64, edge: U64, after: U64) -> U64:
         """Emit the row of the Büchi table for an edge that leads to the state `after`."""

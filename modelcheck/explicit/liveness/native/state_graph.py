@@ -9,6 +9,7 @@ from modelcheck.explicit.abi.state_ids import StateIdFormat
 from modelcheck.explicit.codegen.llvm.dsl import U64, Array, FunctionBuilder, define_function
 from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
 from modelcheck.explicit.kernel.hash_table import NOT_FOUND
+from modelcheck.explicit.kernel.search_tree import is_included
 from modelcheck.explicit.kernel.state_vector import hash_state
 from modelcheck.explicit.liveness.native.kernel_struct import LETTER_BITS, LivenessField
 
@@ -26,10 +27,7 @@ def define_build_edges(module: LLVMObject, words: int, id_format: StateIdFormat)
     def emit_body(
         code: FunctionBuilder, search: Array, context: Array, start: U64, until: U64
     ) -> None:
-        store, parents = (
-            search.load_array(SearchField.STORE),
-            search.load_array(SearchField.PARENTS, id_format.bits),
-        )
+        store = search.load_array(SearchField.STORE)
         table, buckets = search.load_array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
         edge_starts, edge_targets = (
             context.load_array(LivenessField.EDGE_STARTS),
@@ -45,7 +43,7 @@ def define_build_edges(module: LLVMObject, words: int, id_format: StateIdFormat)
         with code.loop() as loop:
             state = cursor.get()
             loop.break_if((state >= until) | search.load_acquire(SearchField.HALT).differs(0))
-            with code.when((parents[state] < id_format.excluded_flag) & (state < expanded)):
+            with code.when(is_included(search, state) & (state < expanded)):
                 here = store.offset(state * words)
                 successor_count = code.call(
                     "expand", here, out, actions, context[LivenessField.SUCCESSOR_CAPACITY]
