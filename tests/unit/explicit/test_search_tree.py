@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import random
-
 import pytest
 from support.manual_kernels import NoFallback, grid_kernel
 
@@ -34,7 +32,7 @@ def textbook_parents(initial: list[int]) -> dict[int, int | None]:
 @pytest.mark.parametrize("workers", [1, 3])
 def test_discarded_batches_change_neither_ids_nor_parents(workers: int) -> None:
     # Each growth of the table and each pause discards successors that a worker has cached.
-    initial = random.Random(1).sample(range(8**COUNTERS), 300)
+    initial = [index * 7919 % 8**COUNTERS for index in range(300)]
     config = SearchConfig(
         COUNTERS, workers=workers, buckets=1, initial_work=1, parallel_threshold=1
     )
