@@ -17,13 +17,13 @@ from modelcheck.explicit.codegen.binding_loops import (
 )
 from modelcheck.explicit.codegen.compilation_unit import CompilationUnit, finalise_function
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, LLVMObject, Value
+from modelcheck.explicit.codegen.lowering.assigned_variables import assigned_fields
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
 from modelcheck.explicit.codegen.lowering.statements import allocate_locals, emit_body
 from modelcheck.explicit.codegen.state_access import (
     StateFields,
     set_excluded_if,
     states_equal,
-    store_state,
 )
 from modelcheck.ir.module import Action
 from modelcheck.passes.guard_hoisting import hoist_guards
@@ -189,7 +189,7 @@ def _emit_action_function(unit: CompilationUnit, action: Action) -> _ActionFunct
     scope = Scope(fields, locals=allocate_locals(emitter, body, arguments), return_block=done)
     emit_body(context, body.body, scope)
     emitter.continue_in(done)
-    store_state(emitter, unit.layout, fields, out)
+    fields.store_successor(assigned_fields(body), out)
     emitter.builder.ret(llvm.Constant(_I32, TAKEN))
     finalise_function(emitter, start)
     if function.size < _INLINE_THRESHOLD and emitter.arena is None:

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable, Iterator, Mapping
+from collections import defaultdict
+from collections.abc import Container, Generator, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Final
 
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.abi.state_layout import WORD_BITS, FieldSlot, Layout
-from modelcheck.explicit.codegen.llvm.emitter import I64, Block, FunctionEmitter, Value
+from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value
 from modelcheck.explicit.codegen.values import array_runtime
 from modelcheck.explicit.codegen.values.array_runtime import call_routine
 from modelcheck.explicit.codegen.values.bit_fields import shift_left, shift_right
@@ -32,22 +33,23 @@ from modelcheck.explicit.codegen.values.ssa_values import (
 from modelcheck.ir.sparse import value_type
 
 _MAX_UNROLLED_WORDS: Final = 16
+_MAX_COPIED_WORDS: Final = 4
+"""A longer state is copied as one block."""
 
 
 class StateFields(Mapping[str, TypedValue]):
-    """The fields of a packed state, unpacked into one stack variable each.
+    """The fields of a packed state, each unpacked into a stack variable if some code uses it.
 
-    A field with a boxed part is decoded only if some code uses it, into a cell of the `frame`. An
-    action receives its caller's frame, so a state is decoded once for all its successors.
+    A field with a boxed part is decoded into a cell of the `frame`. An action receives its caller's
+    frame, so a state is decoded once for all its successors.
     """
 
     def __init__(
         self, emitter: FunctionEmitter, layout: Layout, state: Value, frame: Value = None
     ) -> None:
-        """Emit the unpacking at the current position."""
+        """Reserve the current position for the unpacking."""
         self._emitter, self.layout, self.state = emitter, layout, state
         self._variables: dict[str, TypedValue] = {}
-        self._undecoded: dict[str, tuple[FieldSlot, Block]] = {}
         self._cell_offsets: dict[str, int] = {}
         self._is_frame_filled, self.frame = frame is not None, frame
         boxed = [slot for slot in layout.slots if slot.is_boxed]
@@ -57,17 +59,9 @@ class StateFields(Mapping[str, TypedValue]):
             words += cell_words(value_type(slot.field.type))
         if boxed and frame is None:
             self.frame = emitter.builder.ptrtoint(emitter.builder.alloca(I64, words), I64)
-        for slot in layout.slots:
-            name, type_ = slot.field.name, slot.field.type
-            if name in self._cell_offsets:
-                self._undecoded[name] = slot, emitter.new_block("decode")
-                emitter.continue_in(self._undecoded[name][1])
-                emitter.continue_in(emitter.new_block("decoded"))
-                continue
-            with _located_at(slot):
-                variable = self._variables[name] = alloca_value(emitter, type_, name)
-                bits = _load_field_bits(emitter, state, slot)
-                store_variable(emitter, unpack(emitter, bits, type_), variable)
+        self._prologue = emitter.new_block("unpack")
+        emitter.continue_in(self._prologue)
+        emitter.continue_in(emitter.new_block("unpacked"))
 
     def __getitem__(self, name: str) -> TypedValue:
         """Return the variable of a field."""
@@ -75,12 +69,15 @@ class StateFields(Mapping[str, TypedValue]):
         return self._variables[name]
 
     def fill_frame(self, names: Iterable[str]) -> None:
-        """Make sure that these fields are decoded where the state is unpacked."""
+        """Make sure that these fields are unpacked at the reserved position."""
+        emitter = self._emitter
         for name in names:
-            if name in self._undecoded:
-                slot, block = self._undecoded.pop(name)
-                with self._emitter.builder.inserting_at(block, 0), _located_at(slot):
-                    self._decode(slot)
+            if name not in self._variables:
+                slot = self.layout.slot(name)
+                with emitter.builder.inserting_at(self._prologue, 0), _located_at(slot):
+                    value = self._unpack(slot)
+                    self._variables[name] = alloca_value(emitter, value.type, name)
+                    store_variable(emitter, value, self._variables[name])
 
     def __iter__(self) -> Iterator[str]:
         """Iterate over the field names."""
@@ -93,40 +90,52 @@ class StateFields(Mapping[str, TypedValue]):
     @property
     def decoded(self) -> list[str]:
         """The fields with a boxed part that the code emitted so far uses."""
-        return [name for name in self._cell_offsets if name not in self._undecoded]
+        return [name for name in self._cell_offsets if name in self._variables]
 
     def _cell_address(self, name: str) -> Value:
         return word_address(self._emitter, self.frame, self._cell_offsets[name])
 
-    def _decode(self, slot: FieldSlot) -> None:
-        emitter, name, type_ = self._emitter, slot.field.name, value_type(slot.field.type)
+    def _unpack(self, slot: FieldSlot) -> TypedValue:
+        emitter, name, type_ = self._emitter, slot.field.name, slot.field.type
+        if name not in self._cell_offsets:
+            return unpack(emitter, _load_field_bits(emitter, self.state, slot), type_)
         if self._is_frame_filled:
-            value = load_cell(emitter, self._cell_address(name), type_)
-        else:
-            address = BitAddress(self.state, slot.offset)
-            value = SparseCodec(emitter).decode(slot.field.type, address, emitter.constant(0))
-            store_cell(emitter, value, self._cell_address(name))
-        self._variables[name] = alloca_value(emitter, type_, name)
-        store_variable(emitter, value, self._variables[name])
+            return load_cell(emitter, self._cell_address(name), value_type(type_))
+        address = BitAddress(self.state, slot.offset)
+        value = SparseCodec(emitter).decode(type_, address, emitter.constant(0))
+        store_cell(emitter, value, self._cell_address(name))
+        return value
 
-    def store_boxed_field(self, slot: FieldSlot, out: Value) -> None:
-        """Store a field in the state at `out`: a copy of its bits if it has the same arrays."""
+    def store_successor(self, assigned: Container[str], out: Value) -> None:
+        """Store the state at `out`: a copy in which the `assigned` fields are packed again."""
+        emitter, builder, layout = self._emitter, self._emitter.builder, self.layout
+        slots = [slot for slot in layout.slots if slot.field.name in assigned]
+        dense = [slot for slot in slots if not slot.is_boxed]
+        stale = layout.excluded_mask | sum((1 << each.width) - 1 << each.offset for each in dense)
+        words = _pack_words(emitter, dense, self)
+        if layout.words > _MAX_COPIED_WORDS:
+            addresses = (builder.ptrtoint(each, I64) for each in (out, self.state))
+            call_routine(emitter, array_runtime.copy, *addresses, layout.words)
+        for word in range(layout.words):
+            mask = emitter.constant(~(stale >> word * WORD_BITS))
+            if layout.words <= _MAX_COPIED_WORDS or mask.signed != -1:
+                index = [emitter.constant(word)]
+                kept = builder.and_(builder.load(builder.gep(self.state, index)), mask)
+                builder.store(builder.or_(kept, words[word]), builder.gep(out, index))
+        for slot in slots:
+            if slot.is_boxed:
+                self._encode_if_changed(slot, out)
+
+    def _encode_if_changed(self, slot: FieldSlot, out: Value) -> None:
         emitter, builder, name = self._emitter, self._emitter.builder, slot.field.name
-
-        def copy() -> None:
-            addresses = (_slot_address(emitter, each, slot) for each in (out, self.state))
-            call_routine(emitter, array_runtime.copy, *addresses, slot.words)
-
-        if name in self._undecoded:
-            copy()
-            return
         value = load_variable(emitter, self[name])
         words, is_unchanged = to_words(emitter, value), emitter.true()
         for pair in zip(
             words, load_words(emitter, self._cell_address(name), len(words)), strict=True
         ):
             is_unchanged = builder.and_(is_unchanged, builder.icmp_unsigned("==", *pair))
-        emitter.if_else(is_unchanged, copy, lambda: encode_field(emitter, slot, value, out))
+        with emitter.if_then(builder.not_(is_unchanged)):
+            encode_field(emitter, slot, value, out)
 
 
 @contextmanager
@@ -153,16 +162,22 @@ def store_state(
     emitter: FunctionEmitter, layout: Layout, fields: Mapping[str, TypedValue], out: Value
 ) -> None:
     """Pack the field variables into the state at `out`."""
-    words = dict.fromkeys(range(layout.words), emitter.constant(0))
+    words = _pack_words(emitter, [slot for slot in layout.slots if not slot.is_boxed], fields)
+    unfilled = set(range(layout.words))
     for slot in layout.slots:
         if slot.is_boxed:
-            if isinstance(fields, StateFields):
-                fields.store_boxed_field(slot, out)
-            else:
-                encode_field(emitter, slot, load_variable(emitter, fields[slot.field.name]), out)
-            for word in range(slot.word, slot.word + slot.words):
-                del words[word]
-            continue
+            encode_field(emitter, slot, load_variable(emitter, fields[slot.field.name]), out)
+            unfilled -= set(range(slot.word, slot.word + slot.words))
+    for word in sorted(unfilled):
+        emitter.builder.store(words[word], emitter.builder.gep(out, [emitter.constant(word)]))
+
+
+def _pack_words(
+    emitter: FunctionEmitter, slots: Iterable[FieldSlot], fields: Mapping[str, TypedValue]
+) -> Mapping[int, Value]:
+    """Emit the words of a state that has only these fields, none of which has a boxed part."""
+    words: dict[int, Value] = defaultdict(lambda: emitter.constant(0))
+    for slot in slots:
         if slot.width == 0:
             continue
         packed = pack(emitter, load_variable(emitter, fields[slot.field.name]))
@@ -174,8 +189,7 @@ def store_state(
             shift = emitter.constant((word - first) * WORD_BITS)
             part = emitter.resize(shift_right(emitter, shifted, shift), WORD_BITS)
             words[word] = emitter.builder.or_(words[word], part)
-    for word, value in words.items():
-        emitter.builder.store(value, emitter.builder.gep(out, [emitter.constant(word)]))
+    return words
 
 
 def states_equal(emitter: FunctionEmitter, layout: Layout, one: Value, other: Value) -> Value:

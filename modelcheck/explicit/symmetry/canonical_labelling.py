@@ -2,14 +2,15 @@
 
     void @least(i64* state)                                    in place
     void @search(i64* state, i64* order, i64* colours, i64 cells, i64* best)
-    i64 @refine(i64* state, i64* order, i64* colours)          returns the number of cells
+    i64 @refine(i64* state, i64* order, i64* colours, i64 cells)   returns the number of cells
     i1 @swaps(i64* state, i64 a, i64 b)                        whether the swap is an automorphism
 
 The search maintains an ordered partition.  `order` has the element at each position; the elements
 of a cell are adjacent, and their colour is the position of the first.  The initial cells are the
 classes of interchangeable elements.  Then:
 
-- Refine: split and order the cells by signature (see `colour_refinement`), up to a fixpoint.
+- Refine: split and order the cells by signature (see `colour_refinement`), up to a fixpoint
+  or until the elements of every cell can be swapped.
 - Individualise: in the first cell with two elements whose swap changes the state, move each
   element in turn to a cell of its own, and recurse.  Of elements whose swap is an automorphism,
   one suffices.
@@ -37,7 +38,10 @@ from modelcheck.explicit.codegen.llvm.emitter import (
     Value,
 )
 from modelcheck.explicit.codegen.values.packed_access import BitAddress, PackedAccess
-from modelcheck.explicit.symmetry.colour_refinement import ColourRefinementEmitter
+from modelcheck.explicit.symmetry.colour_refinement import (
+    ColourRefinementEmitter,
+    refinement_stages,
+)
 from modelcheck.explicit.symmetry.permutations import SymmetryGroup
 from modelcheck.explicit.symmetry.state_permutation import PermutationEmitter
 
@@ -79,6 +83,7 @@ class _LabellingEmitter:
                 self.start += [len(self.home)] * len(members)
                 self.home += [base + member for member in members]
         self.size = len(self.index)
+        self.stages = refinement_stages(layout, group)
 
     def emit_functions(self) -> LLVMObject:
         self.permuted = self._emit_permute_function()
@@ -178,17 +183,31 @@ class _LabellingEmitter:
     # Refinement
 
     def _emit_refine_function(self) -> LLVMObject:
-        function = self._new_function("refine", I64, [_WORDS, _WORDS, _WORDS])
-        state, order, colours = function.arguments
+        split = self._emit_split_function()
+        function = self._new_function("refine", I64, [_WORDS, _WORDS, _WORDS, I64])
+        state, order, colours, initial_cells = function.arguments
         emitter, start = self._begin_function(function)
+        builder, cells = emitter.builder, emitter.alloca(I64)
+        builder.store(initial_cells, cells)
         signatures = PackedAccess(emitter).alloca_buffer(self.size)
         colouring = ColourRefinementEmitter(emitter, self.bases, colours, signatures)
-        colouring.zero_buffer(signatures, self.size)
-        for number, slot in enumerate(self.layout.slots):
-            spot = BitAddress(state, slot.offset)
-            colouring.add_signatures(slot.field.type, spot, emitter.constant(number + 1))
-        self._sort_cells_by_signature(colouring, order, colours, signatures)
-        emitter.builder.ret(self._split_cells(colouring, order, colours, signatures))
+        for stage in self.stages:
+            with emitter.if_then(colouring.has_ties(stage)):
+                colouring.zero_buffer(signatures, self.size)
+                for slot in stage:
+                    context = emitter.constant(self.layout.slots.index(slot) + 1)
+                    address = BitAddress(state, slot.offset)
+                    colouring.add_signatures(slot.field.type, address, context)
+                builder.store(builder.call(split, [order, colours, signatures]), cells)
+        builder.ret(builder.load(cells))
+        _finalise_function(emitter, start)
+        return function
+
+    def _emit_split_function(self) -> LLVMObject:
+        function = self._new_function("split", I64, [_WORDS, _WORDS, _WORDS], apart=True)
+        emitter, start = self._begin_function(function)
+        self._sort_cells_by_signature(PackedAccess(emitter), *function.arguments)
+        emitter.builder.ret(self._split_cells(PackedAccess(emitter), *function.arguments))
         _finalise_function(emitter, start)
         return function
 
@@ -286,25 +305,31 @@ class _LabellingEmitter:
         cells = emitter.alloca(I64)
         builder.store(initial_cells, cells)
 
-        def refine(stop: Block) -> None:
-            current = builder.call(self.refine, [state, order, colours])
-            size = emitter.constant(self.size)
-            _branch_if(emitter, leaf, builder.icmp_unsigned("==", current, size))
-            _branch_if(emitter, stop, builder.icmp_unsigned("==", current, builder.load(cells)))
-            builder.store(current, cells)
+        again = emitter.new_block("refine")
+        emitter.continue_in(again)
+        before = builder.load(cells)
+        after = builder.call(self.refine, [state, order, colours, before])
+        builder.store(after, cells)
+        _branch_if(emitter, leaf, builder.icmp_unsigned("==", after, emitter.constant(self.size)))
+        has_split = builder.icmp_unsigned("!=", after, before)
+        if len(self.stages) == 1:  # the ties that are left after several are mostly automorphisms
+            _branch_if(emitter, again, has_split)
 
-        _emit_infinite_loop(emitter, refine)
-        self._branch_on_target_cell(memory, function, builder.load(cells))
+        def split_cell(first: Value) -> None:
+            _branch_if(emitter, again, has_split)
+            self._branch_on_cell(memory, function, first, after)
+
+        self._find_target_cell(memory, function, split_cell)
         emitter.continue_in(leaf)
         self._emit_leaf(memory, state, order, best)
         builder.ret_void()
         _finalise_function(emitter, start)
         return function
 
-    def _branch_on_target_cell(
-        self, memory: PackedAccess, function: LLVMObject, cells: Value
+    def _find_target_cell(
+        self, memory: PackedAccess, function: LLVMObject, split_cell: Callable[[Value], None]
     ) -> None:
-        """Emit code that branches on the first cell that needs splitting, if there is one."""
+        """Emit a search for the first cell that needs splitting; `split_cell` gets its position."""
         emitter, builder = memory.emitter, memory.builder
         state, order, colours, _, _ = function.arguments
         one, size = emitter.constant(1), emitter.constant(self.size)
@@ -326,7 +351,7 @@ class _LabellingEmitter:
                 _branch_if(emitter, end, builder.not_(is_in))
                 same = builder.call(self.swaps, [state, memory.load_word(order, current), other])
                 with emitter.if_then(builder.not_(same)):
-                    self._branch_on_cell(memory, function, start, cells)
+                    split_cell(start)
                 builder.store(following, last)
 
             _emit_infinite_loop(emitter, member)
@@ -427,10 +452,15 @@ class _LabellingEmitter:
         """
         emitter, builder = memory.emitter, memory.builder
         images, other = memory.alloca_buffer(self.size), memory.alloca_buffer(self.words)
+        moved = emitter.constant(0)
         for position, home in enumerate(self.home):
             element = memory.load_word(order, position)
             memory.store_word(images, element, emitter.constant(self.index[home]))
-        builder.call(self.permuted, [state, other, images])
+            moved = builder.or_(moved, builder.xor(element, emitter.constant(home)))
+        is_identity = builder.icmp_unsigned("==", moved, emitter.constant(0))
+        with emitter.if_then(builder.not_(is_identity)):
+            builder.call(self.permuted, [state, other, images])
+        other = builder.select(is_identity, state, other)
         empty = builder.icmp_unsigned("==", memory.load_word(best, self.words), emitter.constant(0))
         better = builder.or_(empty, self._is_less(memory, other, best))
         with emitter.if_then(better):

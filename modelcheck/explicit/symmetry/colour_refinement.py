@@ -8,10 +8,12 @@ signatures distinguish elements; equal ones prove nothing.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
+from functools import reduce
 from typing import Final
 
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
+from modelcheck.explicit.abi.state_layout import FieldSlot, Layout
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value
 from modelcheck.explicit.codegen.values.encoding import bits_of_rank
 from modelcheck.explicit.codegen.values.packed_access import (
@@ -20,6 +22,7 @@ from modelcheck.explicit.codegen.values.packed_access import (
     record_field_addresses,
 )
 from modelcheck.explicit.symmetry.group import sorts_in
+from modelcheck.explicit.symmetry.permutations import SymmetryGroup
 from modelcheck.ir.bit_width import bit_width, cardinality
 from modelcheck.ir.sparse_types import (
     SparseBagType,
@@ -42,6 +45,32 @@ from modelcheck.ir.types import (
 _FACTOR: Final = 0x9E3779B97F4A7C15 - (1 << 64)
 _SEED: Final = 0x632BE59BD9B4E019
 _HALF: Final = 32
+_FIRST_STAGE_BITS: Final = 48
+
+
+def refinement_stages(layout: Layout, group: SymmetryGroup) -> list[list[FieldSlot]]:
+    """Return the groups of fields whose signatures split the cells, one group after another.
+
+    A state with sparse collections is expensive to hash and to permute. Its small fields come
+    first: they usually distinguish all elements, and a step that leaves them alone then leaves the
+    state canonical. The stages grow geometrically.
+    """
+    slots = [
+        slot
+        for slot in layout.slots
+        if any(sort.name in group.names for sort in sorts_in(slot.field.type))
+    ]
+    if not any(slot.is_boxed for slot in layout.slots):
+        return [slots]
+    stages: list[list[FieldSlot]] = []
+    bits = limit = 0
+    for slot in sorted(slots, key=lambda slot: slot.width):
+        if not stages or bits + slot.width > limit:
+            stages.append([])
+            limit = max(_FIRST_STAGE_BITS, 2 * (bits + slot.width))
+        stages[-1].append(slot)
+        bits += slot.width
+    return stages
 
 
 class ColourRefinementEmitter(PackedAccess):
@@ -73,6 +102,7 @@ class ColourRefinementEmitter(PackedAccess):
             return self.hash_words(
                 *(self.load_bits(*each) for each in self.word_chunks(address, bit_width(type_)))
             )
+        address = self.localised(address, type_)
         match type_:
             case SortType():
                 return self._load_colour(self.load_bits(address, bit_width(type_)), type_)
@@ -196,10 +226,25 @@ class ColourRefinementEmitter(PackedAccess):
 
     # Signatures
 
+    def has_ties(self, slots: Iterable[FieldSlot]) -> Value:
+        """Emit whether two elements of a sort that occurs in these fields have the same colour."""
+        builder, constant = self.builder, self.emitter.constant
+        sorts = {sort.name: sort.size for slot in slots for sort in sorts_in(slot.field.type)}
+        elements = [
+            base + index
+            for name, base in self._bases.items()
+            for index in range(sorts.get(name, 0))
+        ]
+        # A colour is the first position of a cell, so a tie lowers the sum.
+        colours = (self.load_word(self._colours, each) for each in elements)
+        total = reduce(builder.add, colours, constant(0))
+        return builder.icmp_unsigned("!=", total, constant(sum(elements)))
+
     def add_signatures(self, type_: Type, address: BitAddress, context: Value) -> None:
         """Add a value's occurrences of elements to their signatures; `context` hashes its path."""
         if self._has_no_permuted_sort(type_):
             return
+        address = self.localised(address, type_)
         match type_:
             case SortType():
                 self._add_element_signature(

@@ -113,6 +113,11 @@ class PermutationEmitter(PackedAccess):
             ):
                 self.store_bits(target_part, self.load_bits(source_part, width), width)
             return
+        if (local := self.localised(source, type_)) is not source:
+            image, width = self.spill_to_stack(self.emitter.constant(0)), bit_width(type_)
+            self.permute(type_, local, image)
+            self.store_bits(target, self.load_word(image.base, 0), width)
+            return
         match type_:
             case SortType():
                 rank = self.load_bits(source, bit_width(type_))

@@ -18,7 +18,7 @@ from modelcheck.explicit.codegen.values import array_runtime
 from modelcheck.explicit.codegen.values.array_runtime import call_routine
 from modelcheck.explicit.codegen.values.containers import for_each_set_bit
 from modelcheck.ir.bit_width import bit_width, cardinality
-from modelcheck.ir.types import RecordType, Type, UnionType
+from modelcheck.ir.types import RecordType, SortType, Type, UnionType
 
 _UNROLL_LIMIT: Final = 4
 """The most words of a bitset that are scanned without a loop."""
@@ -31,11 +31,15 @@ _SHIFT: Final = 6
 
 @dataclass(frozen=True, slots=True)
 class BitAddress:
-    """A bit in memory: `base` plus a constant offset and an optional run-time offset."""
+    """A bit in memory: `base` plus a constant offset and an optional run-time offset.
+
+    With `is_local`, `base` is a stack variable of one word, which LLVM keeps in a register.
+    """
 
     base: Value
     static_offset: int
     dynamic_offset: Value = None
+    is_local: bool = False
 
     def offset_by(self, distance: int) -> BitAddress:
         return replace(self, static_offset=self.static_offset + distance)
@@ -91,7 +95,9 @@ class PackedAccess:
         if width == 0:
             return self.emitter.constant(0)
         builder, number = self.builder, self.emitter.constant
-        if address.dynamic_offset is None:
+        if address.is_local:
+            value = builder.lshr(builder.load(address.base), self.bit_offset(address))
+        elif address.dynamic_offset is None:
             word, shift = divmod(address.static_offset, WORD_BITS)
             value = builder.lshr(self.load_word(address.base, word), number(shift))
             if shift + width > WORD_BITS:
@@ -114,6 +120,9 @@ class PackedAccess:
         if width == 0:
             return
         builder, number = self.builder, self.emitter.constant
+        if address.is_local:
+            self._or_into_word(address.base, 0, builder.shl(value, self.bit_offset(address)))
+            return
         if address.dynamic_offset is None:
             word, shift = divmod(address.static_offset, WORD_BITS)
             self._or_into_word(address.base, word, builder.shl(value, number(shift)))
@@ -137,10 +146,15 @@ class PackedAccess:
             step = self.builder.zext(self.builder.icmp_unsigned(">", shift, limit), I64)
         return self.builder.add(word, step)
 
+    def bit_offset(self, address: BitAddress) -> Value:
+        """Emit the distance in bits from the address's base."""
+        offset = self.emitter.constant(address.static_offset)
+        if address.dynamic_offset is None:
+            return offset
+        return self.builder.add(address.dynamic_offset, offset)
+
     def _word_and_shift(self, address: BitAddress) -> tuple[Value, Value]:
-        offset = self.builder.add(
-            address.dynamic_offset, self.emitter.constant(address.static_offset)
-        )
+        offset = self.bit_offset(address)
         return (
             self.builder.lshr(offset, self.emitter.constant(_SHIFT)),
             self.builder.and_(offset, self.emitter.constant(WORD_BITS - 1)),
@@ -225,11 +239,17 @@ class PackedAccess:
             yield address.offset_by(start), min(WORD_BITS, width - start)
 
     def spill_to_stack(self, code: Value) -> BitAddress:
-        """Spill the encoding of a nested collection to the stack, and return its address."""
-        memory = self.alloca_buffer(1)
-        self.store_word(memory, 0, code)
-        self.store_word(memory, 1, self.emitter.constant(0))
-        return BitAddress(memory, 0)
+        """Store an encoding of at most one word in a stack variable, and return its address."""
+        memory = self.emitter.alloca(I64)
+        self.builder.store(code, memory)
+        return BitAddress(memory, 0, is_local=True)
+
+    def localised(self, address: BitAddress, type_: Type) -> BitAddress:
+        """Return the address of a local copy of a value if it fits a word, else `address`."""
+        width = bit_width(type_)
+        if address.is_local or width > WORD_BITS or isinstance(type_, SortType):
+            return address
+        return self.spill_to_stack(self.load_bits(address, width))
 
 
 def record_field_addresses(

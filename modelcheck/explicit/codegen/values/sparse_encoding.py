@@ -231,10 +231,7 @@ class SparseCodec(PackedAccess):
         return element, self.element_address(first, index, bit_width(element))
 
     def _flatten(self, address: BitAddress) -> tuple[Value, Value]:
-        offset = self.emitter.constant(address.static_offset)
-        if address.dynamic_offset is not None:
-            offset = self.builder.add(address.dynamic_offset, offset)
-        return self.builder.ptrtoint(address.base, I64), offset
+        return self.builder.ptrtoint(address.base, I64), self.bit_offset(address)
 
     def _unflatten(self, base: Value, offset: Value) -> BitAddress:
         return BitAddress(self.builder.inttoptr(base, I64.as_pointer()), 0, offset)
