@@ -89,7 +89,11 @@ def forced_sparse(max_dense_bits: int = 0) -> Generator[None]:
         patch("modelcheck.ir.sparse.is_dense_smaller", prefers_dense),
         patch("support.engines.default_cache", lambda: Cache(None)),  # its keys ignore the limit
     ):
-        yield
+        sparse.is_boxed.cache_clear()  # it remembers the answers for another limit
+        try:
+            yield
+        finally:
+            sparse.is_boxed.cache_clear()
 
 
 def compare_engines_sparse(spec: GeneratedSpec, folder: Path, number: int) -> Counter[str]:

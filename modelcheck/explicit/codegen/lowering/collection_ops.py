@@ -57,7 +57,8 @@ def emit_set_operation(context: LoweringContext, expr: SetBinary, scope: Scope) 
     match expr.right:
         case SetLiteral(elements=(element,)) if is_boxed(left.type):
             if expr.op is SetOp.UNION:
-                return _add_member(emitter, left, context.emit_value(element, scope))
+                member = context.emit_value(element, scope)
+                return _add_member(emitter, left, member, storage_type(expr, scope))
             if expr.op is SetOp.DIFFERENCE:
                 return _discard_member(emitter, left, context.emit_value(element, scope))
         case _:
@@ -86,8 +87,11 @@ def emit_set_operation(context: LoweringContext, expr: SetBinary, scope: Scope) 
     return TypedValue(type_, (bits,))
 
 
-def _add_member(emitter: FunctionEmitter, members: TypedValue, member: TypedValue) -> TypedValue:
-    type_ = interval_join(members.type, SetType(member.type))
+def _add_member(
+    emitter: FunctionEmitter, members: TypedValue, member: TypedValue, wanted: Type
+) -> TypedValue:
+    joined = interval_join(members.type, SetType(member.type))
+    type_ = wanted if wanted == members.type else joined
     member = convert(emitter, member, element_type(type_))
     return with_entry(emitter, convert(emitter, members, type_), member)
 

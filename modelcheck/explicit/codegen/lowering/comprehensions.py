@@ -27,29 +27,56 @@ from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
 )
 from modelcheck.ir.expr import (
+    Attribute,
+    Call,
     Concat,
     Convert,
     Expr,
+    FieldRead,
     ListLiteral,
+    Local,
+    Lookup,
     MapComprehension,
     MapLiteral,
+    Narrow,
+    SetComprehension,
     Sorted,
 )
 from modelcheck.ir.sparse import is_boxed
 from modelcheck.ir.type_relations.accessors import element_type
-from modelcheck.ir.types import BagType, ListType, MapType, Type
+from modelcheck.ir.types import BagType, ListType, MapType, SetType, Type
 
 
 def build_collection(
     context: LoweringContext, expr: Expr, scope: Scope, fill: Callable[[LoopBody], None]
 ) -> TypedValue:
     """Emit a set, list or bag of the elements that `fill` passes to its callback."""
-    return collect(context.emitter, storage_type(expr, scope), fill)
+    return collect(context.emitter, storage_type(expr, scope), fill, is_sorted=_is_filter(expr))
 
 
-def collect(emitter: FunctionEmitter, type_: Type, fill: Callable[[LoopBody], None]) -> TypedValue:
-    """Emit a collection like `build_collection`, given its type."""
-    result = CollectionBuilder(emitter, type_)
+def _is_filter(expr: Expr) -> bool:
+    """Return whether `expr` selects members of a set, which come in ascending order."""
+    match expr:
+        case SetComprehension(
+            element=Local(name=name) | Narrow(operand=Local(name=name)), generators=(generator,)
+        ):
+            source = generator.iterable
+            is_value = isinstance(source, FieldRead | Local | Call | Lookup | Attribute)
+            is_member = generator.targets == (name,) and not generator.unpack
+            return is_member and is_value and isinstance(source.type, SetType)
+        case _:
+            return False
+
+
+def collect(
+    emitter: FunctionEmitter,
+    type_: Type,
+    fill: Callable[[LoopBody], None],
+    *,
+    is_sorted: bool = False,
+) -> TypedValue:
+    """Emit a collection like `build_collection`, given its type; see `CollectionBuilder`."""
+    result = CollectionBuilder(emitter, type_, is_sorted=is_sorted)
 
     def add(item: TypedValue) -> None:
         element = convert(emitter, item, element_type(type_))

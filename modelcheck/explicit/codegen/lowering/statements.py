@@ -11,6 +11,7 @@ from modelcheck.explicit.abi.bailouts import Bailout
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I1, FunctionEmitter, Value
+from modelcheck.explicit.codegen.lowering.assigned_variables import assigned_locals
 from modelcheck.explicit.codegen.lowering.collection_ops import emit_set_item
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
 from modelcheck.explicit.codegen.lowering.lookups import emit_map_lookup, normalise_index
@@ -18,6 +19,7 @@ from modelcheck.explicit.codegen.lowering.loops import destructure, loop_without
 from modelcheck.explicit.codegen.values.containers import element_at
 from modelcheck.explicit.codegen.values.conversions import convert
 from modelcheck.explicit.codegen.values.ssa_values import (
+    ReadOnlyVariable,
     TypedValue,
     alloca_value,
     load_variable,
@@ -229,8 +231,13 @@ def allocate_locals(
     """
     bounds = infer_local_bounds(function, {name: v.type for name, v in arguments.items()})
     variables: dict[str, TypedValue] = {}
+    read_only = arguments.keys() - assigned_locals(function)
     for name, bound in bounds.items():
         type_ = types.get(name, bound)
+        if name in read_only:
+            value = convert(emitter, arguments[name], type_)
+            variables[name] = ReadOnlyVariable(value.type, value.parts, value.encoding)
+            continue
         variable = alloca_value(emitter, type_, name)
         store_variable(emitter, zero_value(type_), variable)
         if name in arguments:

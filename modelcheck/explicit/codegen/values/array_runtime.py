@@ -159,9 +159,11 @@ def copy(code: FunctionBuilder, target: U64, source: U64, words: U64) -> None:
 
 def clear(code: FunctionBuilder, target: U64, words: U64) -> None:
     """Set words to 0."""
-    to = _words(target)
-    with code.for_range(0, words) as index:
-        to[index] = 0
+    byte, bit = llvm.integer(8), llvm.integer(1)
+    signature = llvm.FunctionType(llvm.VOID, (I64.as_pointer(), byte, I64, bit))
+    memset = code.module.get_or_declare("llvm.memset.p0.i64", signature)
+    zero, size = llvm.Constant(byte, 0), (words * WORD_BYTES).value
+    code.builder.call(memset, [_words(target).address, zero, size, llvm.Constant(bit, 0)])
     code.ret(0)
 
 
@@ -183,18 +185,15 @@ def splice(
     code.ret(result)
 
 
-def insert(
-    code: FunctionBuilder, arena: U64, vector: U64, stride: U64, found: U64, entry: U64
-) -> None:
-    """Insert an entry in place into `vector`: the words (length, array, capacity). Return 1.
+def insert(code: FunctionBuilder, arena: U64, vector: U64, stride: U64, found: U64) -> None:
+    """Make room for an entry in `vector`, the words (length, array, capacity); return its address.
 
     `found` is twice the entry's index, plus 1 if it replaces the entry there.
     """
     header, index = _words(vector), found >> 1
     length = header[0]
     with code.when((found & 1).differs(0)):
-        _call(code, copy, _at(header[1], index, stride), entry, stride)
-        code.ret(1)
+        code.ret(_at(header[1], index, stride))
     with code.when(length.equals(header[2])):
         header[2] = length * 2 + 4
         larger = _call(code, allocate, arena, header[2] * stride)
@@ -203,10 +202,10 @@ def insert(
         _call(code, copy, larger, header[1], length * stride)
         header[1] = larger
     slot = _at(header[1], index, stride)
-    _call(code, copy, _at(slot, stride), slot, (length - index) * stride)
-    _call(code, copy, slot, entry, stride)
+    with code.when(index < length):
+        _call(code, copy, _at(slot, stride), slot, (length - index) * stride)
     header[0] = length + 1
-    code.ret(1)
+    code.ret(slot)
 
 
 def sort(code: FunctionBuilder, length: U64, array: U64, stride: U64, order: U64) -> None:

@@ -1,8 +1,10 @@
 """Emit loads and stores of cells: the unpacked form of a value in memory.
 
-A cell is a sequence of words. A scalar takes one, a record those of its fields, and a union a tag
-and those of its active member. A boxed collection takes its length and the address of its entries,
-which are consecutive cells. Addresses are `i64` values.
+A cell is a sequence of words. A scalar takes one. A small record or union is *packed*: its cell is
+its bit encoding, so it moves between a state and an array unchanged. Any other record takes the
+cells of its fields, and any other union a tag and the cell of its active member. A boxed collection
+takes its length and the address of its entries, which are consecutive; an entry is the cell of its
+key, followed by that of its value or count. Addresses are `i64` values.
 """
 
 from __future__ import annotations
@@ -15,16 +17,38 @@ from modelcheck.explicit.abi.state_layout import WORD_BITS
 from modelcheck.explicit.abi.value_ranking import union_members_in_order
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, LLVMType, Value
 from modelcheck.explicit.codegen.values.bit_fields import join_words, split_into_words
+from modelcheck.explicit.codegen.values.encoding import pack, unpack
 from modelcheck.explicit.codegen.values.ssa_values import TypedValue, llvm_types
+from modelcheck.ir.bit_width import bit_width
+from modelcheck.ir.sparse import is_flat
 from modelcheck.ir.sparse_types import entry_type
-from modelcheck.ir.types import RecordType, TupleType, Type, UnionType
+from modelcheck.ir.types import BagType, MapType, RecordType, TupleType, Type, UnionType
 
 WORD_BYTES: Final = WORD_BITS // 8
+
+_MAX_PACKED_BITS: Final = 2 * WORD_BITS
+
+
+def is_packed(type_: Type) -> bool:
+    """Return whether the type is a record or union whose cell is its bit encoding."""
+    is_composite = isinstance(type_, RecordType | UnionType)
+    return is_composite and 0 < bit_width(type_) <= _MAX_PACKED_BITS and is_flat(type_)
+
+
+def entry_cell_type(collection: Type) -> Type:
+    """Return the type whose cell is an entry of a boxed collection."""
+    match entry_type(collection):
+        case RecordType(fields=fields) if isinstance(collection, MapType | BagType):
+            return TupleType(tuple(part for _, part in fields))
+        case element:
+            return element
 
 
 def cell_words(type_: Type) -> int:
     """Return the number of words in a cell of this type."""
     match type_:
+        case _ if is_packed(type_):
+            return -(-bit_width(type_) // WORD_BITS)
         case RecordType(fields=fields):
             return sum(cell_words(part) for _, part in fields)
         case TupleType(items=items):
@@ -41,13 +65,15 @@ def _word_count(ir_type: LLVMType) -> int:
 
 def entry_stride(collection: Type) -> int:
     """Return the distance in words between the entries of a boxed collection."""
-    return cell_words(entry_type(collection))
+    return cell_words(entry_cell_type(collection))
 
 
 def to_words(emitter: FunctionEmitter, value: TypedValue) -> list[Value]:
     """Emit the words of a value's cell."""
     builder = emitter.builder
     match value.type:
+        case _ if is_packed(value.type):
+            return split_into_words(emitter, pack(emitter, value), cell_words(value.type))
         case RecordType() | TupleType():
             return [word for part in value.parts for word in to_words(emitter, part)]
         case UnionType():
@@ -68,6 +94,9 @@ def to_words(emitter: FunctionEmitter, value: TypedValue) -> list[Value]:
 
 def _from_words(emitter: FunctionEmitter, words: Iterator[Value], type_: Type) -> TypedValue:
     match type_:
+        case _ if is_packed(type_):
+            encoding = list(islice(words, cell_words(type_)))
+            return unpack(emitter, join_words(emitter, encoding, bit_width(type_)), type_)
         case RecordType(fields=fields):
             return TypedValue(type_, tuple(_from_words(emitter, words, t) for _, t in fields))
         case TupleType(items=items):
@@ -132,4 +161,12 @@ def entry_address(emitter: FunctionEmitter, collection: TypedValue, index: Value
 def load_entry(emitter: FunctionEmitter, collection: TypedValue, index: Value) -> TypedValue:
     """Load an entry of a boxed collection; `index` must be in range."""
     address = entry_address(emitter, collection, index)
-    return load_cell(emitter, address, entry_type(collection.type))
+    entry = load_cell(emitter, address, entry_cell_type(collection.type))
+    return TypedValue(entry_type(collection.type), entry.parts, entry.encoding)
+
+
+def entry_cell(collection: Type, entry: TypedValue) -> TypedValue:
+    """Return a value of the collection's `entry_type` as one of its `entry_cell_type`."""
+    if isinstance(collection, MapType | BagType):
+        return TypedValue(entry_cell_type(collection), entry.parts)
+    return entry

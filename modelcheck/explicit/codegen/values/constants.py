@@ -9,7 +9,7 @@ from modelcheck.explicit.abi import packing
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.abi.value_ranking import union_members_in_order
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter
-from modelcheck.explicit.codegen.values.cells import to_words
+from modelcheck.explicit.codegen.values.cells import entry_cell, to_words
 from modelcheck.explicit.codegen.values.encoding import unpack, unrank
 from modelcheck.explicit.codegen.values.entries import for_each_entry
 from modelcheck.explicit.codegen.values.ssa_values import (
@@ -43,7 +43,7 @@ def emit_constant(emitter: FunctionEmitter, value: Value, type_: Type) -> TypedV
         case _ if is_boxed(type_):
             entries = packing.sorted_entries(value)
             cells = (emit_constant(emitter, each, entry_type(type_)) for each in entries)
-            words = [word for cell in cells for word in to_words(emitter, cell)]
+            words = [word for cell in cells for word in to_words(emitter, entry_cell(type_, cell))]
             address = emitter.builder.function.module.add_static_data(I64, words)
             return TypedValue(type_, (emitter.constant(len(entries)), address))
         case _:

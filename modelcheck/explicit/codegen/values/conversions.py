@@ -6,7 +6,7 @@ from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.abi.value_ranking import union_members_in_order
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I1, FunctionEmitter, Value
-from modelcheck.explicit.codegen.values.cells import load_entry
+from modelcheck.explicit.codegen.values.cells import entry_cell_type, is_packed, load_entry
 from modelcheck.explicit.codegen.values.entries import (
     CollectionBuilder,
     for_each_entry,
@@ -22,7 +22,7 @@ from modelcheck.explicit.codegen.values.ssa_values import (
     zero_value,
 )
 from modelcheck.ir.bit_width import bit_width
-from modelcheck.ir.sparse import is_boxed
+from modelcheck.ir.sparse import is_boxed, is_flat
 from modelcheck.ir.sparse_types import entry_type
 from modelcheck.ir.type_relations.accessors import element_type
 from modelcheck.ir.type_relations.bounds import same_erased_type
@@ -148,6 +148,11 @@ def _convert_from_union(
 ) -> tuple[Value, TypedValue]:
     builder = emitter.builder
     tag, *members = value.parts
+    match [(n, each) for n, each in enumerate(members) if _may_convert(each.type, type_)]:
+        case [(index, member)] if member.type == type_ and is_flat(type_):
+            return builder.icmp_unsigned("==", tag, emitter.constant(index)), member
+        case _:
+            pass
     result = alloca_value(emitter, type_)
     fits = emitter.alloca(I1)
     store_variable(emitter, zero_value(type_), result)
@@ -203,9 +208,9 @@ def _convert_collection(
         length = TypedValue(IntType(0, None), value.parts[:1])
         has_room = _compare_with_bound(emitter, "<=", length, type_.max_length or 0)
     if is_boxed(source) and is_boxed(type_):
-        if _is_cell_subtype(entry_type(source), entry_type(type_)):
+        if _is_cell_subtype(entry_cell_type(source), entry_cell_type(type_)):
             return has_room, TypedValue(type_, value.parts)
-        if _is_cell_subtype(entry_type(type_), entry_type(source)):
+        if _is_cell_subtype(entry_cell_type(type_), entry_cell_type(source)):
             return _check_entries(emitter, value, type_, has_room), TypedValue(type_, value.parts)
     elif not (is_boxed(source) or is_boxed(type_)) and entry_type(source) == entry_type(type_):
         if not isinstance(type_, ListType):
@@ -255,8 +260,12 @@ def _has_room_for(source: Type, target: Type) -> bool:
 def _is_cell_subtype(source: Type, target: Type) -> bool:
     """Return whether every cell of `source` is a cell of `target` for the same value."""
     match [source, target]:
+        case _ if is_packed(source) or is_packed(target):
+            return source == target
         case IntType() as have, IntType():
             return interval_join(have, target) == target
+        case TupleType(items=have), TupleType(items=into) if len(have) == len(into):
+            return all(map(_is_cell_subtype, have, into))
         case RecordType() as have, RecordType() as into if have.name == into.name:
             pairs = zip(have.fields, into.fields, strict=True)
             return all(_is_cell_subtype(a, b) for (_, a), (_, b) in pairs)
@@ -264,7 +273,7 @@ def _is_cell_subtype(source: Type, target: Type) -> bool:
             members = union_members_in_order(have), union_members_in_order(into)
             return all(map(_is_cell_subtype, *members))
         case _ if is_boxed(source) and is_boxed(target) and type(source) is type(target):
-            is_subtype = _is_cell_subtype(entry_type(source), entry_type(target))
+            is_subtype = _is_cell_subtype(entry_cell_type(source), entry_cell_type(target))
             return is_subtype and _has_room_for(source, target)
         case _:
             return source == target

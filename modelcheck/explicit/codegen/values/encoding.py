@@ -6,7 +6,8 @@ from modelcheck.explicit.abi.bailouts import Bailout
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.abi.packing import encodings_by_rank
 from modelcheck.explicit.abi.value_ranking import field_strides, union_members_in_order
-from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value
+from modelcheck.explicit.codegen import llvm
+from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, Value, storage_int_type
 from modelcheck.explicit.codegen.values.bit_fields import shift_left, shift_right
 from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
@@ -36,6 +37,8 @@ from modelcheck.ir.types import (
 def pack(emitter: FunctionEmitter, value: TypedValue) -> Value:
     """Emit the bit encoding of a value. A zero-width type yields a single 0 bit."""
     width = checked_width(value.type)
+    if value.encoding is not None:
+        return value.encoding
     match value.type:
         case RecordType(fields=fields):
             return _pack_fields(
@@ -88,6 +91,8 @@ def _pack_union(emitter: FunctionEmitter, value: TypedValue, width: int) -> Valu
     tag_width = (len(members) - 1).bit_length()
     packed = emitter.constant(0, width)
     for index, member in enumerate(members):
+        if isinstance(tag, llvm.Constant) and tag.constant != index:
+            continue
         inner = emitter.constant(index, width)
         if bit_width(member.type):
             wide_inner = emitter.resize(pack(emitter, member), width)
@@ -99,7 +104,14 @@ def _pack_union(emitter: FunctionEmitter, value: TypedValue, width: int) -> Valu
 
 
 def unpack(emitter: FunctionEmitter, packed: Value, type_: Type) -> TypedValue:
-    """Decode a value from its bit encoding."""
+    """Decode a value from its bit encoding, whose unused bits must be 0."""
+    value = _unpack_parts(emitter, packed, type_)
+    width = bit_width(type_)
+    has_width = width > 0 and packed.type.width == storage_int_type(width).width
+    return TypedValue(type_, value.parts, packed) if has_width else value
+
+
+def _unpack_parts(emitter: FunctionEmitter, packed: Value, type_: Type) -> TypedValue:
     match type_:
         case RecordType(fields=fields):
             parts: list[TypedValue] = []

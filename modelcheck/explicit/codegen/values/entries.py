@@ -18,11 +18,11 @@ from modelcheck.explicit.codegen.values.bit_fields import has_bit, popcount
 from modelcheck.explicit.codegen.values.canonical_order import key_comparator, search_entries
 from modelcheck.explicit.codegen.values.cells import (
     entry_address,
+    entry_cell_type,
     entry_stride,
     load_cell,
     load_entry,
     load_words,
-    spill,
     spill_words,
     store_cell,
 )
@@ -43,13 +43,13 @@ from modelcheck.explicit.codegen.values.containers import (
 from modelcheck.explicit.codegen.values.encoding import rank, unrank
 from modelcheck.explicit.codegen.values.ssa_values import (
     TypedValue,
+    alloca_value,
     load_variable,
     store_variable,
     zeroed_variable,
 )
 from modelcheck.ir.bit_width import SATURATION_LIMIT, cardinality
 from modelcheck.ir.sparse import is_boxed, is_rankable
-from modelcheck.ir.sparse_types import entry_type
 from modelcheck.ir.type_relations.accessors import element_type, try_element_type
 from modelcheck.ir.types import (
     BagType,
@@ -145,11 +145,17 @@ def item_at(emitter: FunctionEmitter, collection: TypedValue, position: Value) -
 
 
 def find_entry(
-    emitter: FunctionEmitter, collection: TypedValue, key: TypedValue, fits: Value
+    emitter: FunctionEmitter,
+    collection: TypedValue,
+    key: TypedValue,
+    fits: Value,
+    *,
+    to_insert: bool = False,
 ) -> tuple[Value, Value]:
     """Emit the pair (whether a set, map or bag has `key`, its position).
 
-    `key` and `fits` are the results of converting a value to the key type.
+    `key` and `fits` are the results of converting a value to the key type. The position of an
+    absent key in a boxed collection is meaningless without `to_insert`.
     """
     builder = emitter.builder
     if not is_boxed(collection.type):
@@ -167,7 +173,7 @@ def find_entry(
     )
 
     def search() -> None:
-        builder.store(search_entries(emitter, searched, key), result)
+        builder.store(search_entries(emitter, searched, key, to_insert=to_insert), result)
 
     if isinstance(collection.type, MapType) and _is_small_domain(key.type):
         # Such a map usually has every key, and then a key's index is its rank.
@@ -217,14 +223,22 @@ def with_entry(
                 return map_insert(emitter, collection, key, *item)
             case _:
                 return with_count(emitter, collection, rank(emitter, key), item[0].only)
-    is_present, index = find_entry(emitter, collection, key, emitter.true())
-    is_kept = _check_count(emitter, type_, item)
-    removed, inserted = builder.zext(is_present, I64), builder.zext(is_kept, I64)
-    result = spliced(emitter, collection, index, removed, inserted)
-    with emitter.if_then(is_kept):
-        entry = TypedValue(entry_type(type_), (key, *item)) if item else key
-        store_cell(emitter, entry, entry_address(emitter, result, index))
-    return result
+    is_present, index = find_entry(emitter, collection, key, emitter.true(), to_insert=True)
+    result = alloca_value(emitter, type_)
+    store_variable(emitter, collection, result)
+    # A set that has the member keeps its array, and so is not encoded again.
+    with emitter.if_then(emitter.true() if item else builder.not_(is_present)):
+        is_kept = _check_count(emitter, type_, item)
+        removed, inserted = builder.zext(is_present, I64), builder.zext(is_kept, I64)
+        copy = spliced(emitter, collection, index, removed, inserted)
+        with emitter.if_then(is_kept):
+            store_cell(emitter, _entry(type_, key, item), entry_address(emitter, copy, index))
+        store_variable(emitter, copy, result)
+    return load_variable(emitter, result)
+
+
+def _entry(collection: Type, key: TypedValue, item: tuple[TypedValue, ...]) -> TypedValue:
+    return TypedValue(entry_cell_type(collection), (key, *item)) if item else key
 
 
 def _check_count(emitter: FunctionEmitter, type_: Type, item: tuple[TypedValue, ...]) -> Value:
@@ -306,8 +320,8 @@ class CollectionBuilder:
             if self._appends:
                 found = emitter.builder.shl(current.parts[0], emitter.constant(1))
             else:
-                found = search_entries(emitter, current, key)
-            entry = spill(emitter, key, *item)
-            call_allocating(
-                emitter, array_runtime.insert, vector, entry_stride(type_), found, entry
+                found = search_entries(emitter, current, key, to_insert=True)
+            slot = call_allocating(
+                emitter, array_runtime.insert, vector, entry_stride(type_), found
             )
+            store_cell(emitter, _entry(type_, key, item), slot)

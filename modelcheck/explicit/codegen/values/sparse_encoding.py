@@ -21,6 +21,7 @@ from modelcheck.explicit.codegen.values.array_runtime import (
 from modelcheck.explicit.codegen.values.bit_fields import join_words, split_into_words
 from modelcheck.explicit.codegen.values.cells import (
     entry_address,
+    entry_cell,
     entry_stride,
     load_cell,
     load_entry,
@@ -111,14 +112,14 @@ class SparseCodec(PackedAccess):
 
         def decode_array_entry(index: Value) -> None:
             entry = self.decode(*self._entry(type_, start, index), must_sort)
-            store_cell(emitter, entry, entry_address(emitter, result, index))
+            store_cell(emitter, entry_cell(decoded, entry), entry_address(emitter, result, index))
 
         def decode_dense_entry(index: Value, key_rank: Value) -> None:
             entry = unrank(emitter, key_rank, element_type(type_))
             if item_types(type_):
                 item = self.decode(*self._dense_item(type_, start, key_rank), must_sort)
                 entry = TypedValue(entry_type(decoded), (entry, item))
-            store_cell(emitter, entry, entry_address(emitter, result, index))
+            store_cell(emitter, entry_cell(decoded, entry), entry_address(emitter, result, index))
 
         if not _is_array(type_):
             self._for_each_key(type_, start, decode_dense_entry)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Final, TypeGuard
 
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
@@ -55,11 +55,18 @@ class TypedValue:
 
     type: Type
     parts: tuple[Any, ...]
+    encoding: Value = field(default=None, compare=False)
+    """The bits from which the value was unpacked, if any; they save packing it again."""
 
     @property
     def only(self) -> Value:
         """The single part of a scalar, set or bag."""
         return self.parts[0]
+
+
+@dataclass(frozen=True)
+class ReadOnlyVariable(TypedValue):
+    """A variable that is never assigned, so it is its value and needs no stack memory."""
 
 
 def checked_width(type_: Type) -> int:
@@ -166,6 +173,8 @@ def _part_types(type_: Type) -> tuple[Type | None, ...]:
 
 
 def load_variable(emitter: FunctionEmitter, variable: TypedValue) -> TypedValue:
+    if isinstance(variable, ReadOnlyVariable):
+        return TypedValue(variable.type, variable.parts, variable.encoding)
     return TypedValue(variable.type, _load_parts(emitter, variable.type, variable.parts))
 
 
