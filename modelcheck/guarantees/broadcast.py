@@ -287,6 +287,21 @@ class BroadcastHistory(History, Generic[P, M]):
         return any(not self.causes[m] <= self.sent[p] for p in self.processes for m in self.sent[p])
 
     @cover
+    def two_receivers(self) -> bool:
+        """Two correct processes deliver the same two messages."""
+        return any(
+            p != q and len(self.delivered[p] & self.delivered[q]) > 1
+            for p in self.processes
+            for q in self.processes
+            if self.is_correct(p) and self.is_correct(q)
+        )
+
+    @cover
+    def some_correct(self) -> bool:
+        """Some process has not failed."""
+        return any(self.is_correct(p) for p in self.processes)
+
+    @cover
     def some_failure(self) -> bool:
         """Some process fails."""
         return not all(self.is_correct(p) for p in self.processes)

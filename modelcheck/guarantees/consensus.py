@@ -147,7 +147,12 @@ class ConsensusHistory(History, Generic[P, V]):
             return len(self.deciders) > 0
         return self.has_decision
 
-    # No promise names this cover: it tells `mc classify` which guarantees hold trivially.
+    # No promise names these covers: they tell `mc classify` which guarantees hold trivially.
+
+    @cover
+    def some_correct(self) -> bool:
+        """Some process has not failed."""
+        return any(self.is_correct(p) for p in self.processes)
 
     @cover
     def some_failure(self) -> bool:

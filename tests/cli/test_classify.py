@@ -10,6 +10,7 @@ import pytest
 from support.documents.json_schema import schema_errors
 
 from modelcheck.cli.main import run
+from modelcheck.commands.classification import classify
 from modelcheck.explicit.engines import python_engine
 
 POST = '''
@@ -211,6 +212,14 @@ def test_fifo_order_from_a_single_sender_is_not_called_causal(classified):
     assert row["guarantees"]["causal_order"]["trivial"]
 
 
+@pytest.mark.parametrize("is_correct", ["p > 5", "self.sent > 0"])
+def test_no_guarantee_is_named_if_no_process_is_correct_at_the_start(classified, is_correct: str):
+    text = POST.replace('promises=("no_creation",)', f"is_correct=lambda p: {is_correct}")
+    Path("post.py").write_text(text, encoding="utf-8")
+    (row,) = classified("post.py -p MESSAGES=1")["histories"]
+    assert row["name"] == "unclassified: no guarantee is tested"
+
+
 @pytest.mark.parametrize(
     ("words", "code", "verdict"),
     [
@@ -255,7 +264,7 @@ def test_a_range_has_a_row_per_value_even_outside_the_assumptions(capsys):
     assert run(["classify", *words.split()]) == 2
     lines = [" ".join(line.split()) for line in capsys.readouterr().out.splitlines()]
     assert [line.replace(" | ", " ") for line in lines[2:4]] == [
-        "| `Post N=1 *` yes yes yes yes (yes) 3 3 yes yes reliable, totally ordered; not FIFO |",
+        "| `Post N=1 *` yes yes yes yes (yes) 3 3 (yes) (yes) reliable; not FIFO |",
         "| `Post N=2` yes yes yes yes (yes) 3 3 6 4 reliable; not FIFO, not totally ordered |",
     ]
     assert lines[-1].startswith("- nested.py::Plain N=2 is not classified")
@@ -404,3 +413,15 @@ def test_calls_that_never_end_are_classified_in_a_finite_search(classified):
     assert result["exit_code"] == 0
     found = result["histories"][2]["guarantees"]["linearizable"]["counterexample"]
     assert "-p History.promises=all" in found["command"]
+
+
+def test_an_infinite_search_for_sequential_consistency_ends_by_default(classified, monkeypatch):
+    monkeypatch.setattr(classify, "MIN_SEQUENTIAL_S", 0)
+    monkeypatch.setattr(classify, "_SEQUENTIAL_SLOWDOWN", 0)
+    endless = REGISTER.replace("require(DEFECT != 1 or self.reads == 0)", "pass")
+    Path("register.py").write_text(endless, encoding="utf-8")
+    result = classified("register.py -p DEFECT=1")
+    (row,) = result["histories"]
+    assert summary(row) == {"linearizable": 2, "sequentially_consistent": "inconclusive"}
+    assert "bound the number of calls" in row["notes"][-1]
+    assert result["exit_code"] == 20

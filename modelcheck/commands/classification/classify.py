@@ -57,6 +57,16 @@ if TYPE_CHECKING:
 
 _SEQUENTIAL: Final = "sequentially_consistent"
 
+MIN_SEQUENTIAL_S: Final = 10.0
+_SEQUENTIAL_SLOWDOWN: Final = 5
+"""Without a limit, the search for sequential consistency may take this many times as long as that
+for linearizability, or `MIN_SEQUENTIAL_S` if that is longer."""
+
+_SEQUENTIAL_NOTE: Final = (
+    "sequential consistency stores every call, so its search has a time limit by default: "
+    "bound the number of calls, or pass `--time`"
+)
+
 
 @dataclass(frozen=True)
 class ClassifyRequest:
@@ -184,7 +194,7 @@ def _classify_spec(request: CheckRequest, point: Point, context: SpecContext) ->
             implied = replace(linearizable, name=_SEQUENTIAL)
             rows[index] = replace(row, guarantees=(*row.guarantees, implied))
         elif not is_interrupted:
-            second = _search(request, point, _with_all_promises(context), row.history)
+            second = _search_sequential(request, point, context, row.history)
             (extra,), is_interrupted = second.rows, second.is_interrupted
             rows[index] = replace(
                 row,
@@ -193,6 +203,25 @@ def _classify_spec(request: CheckRequest, point: Point, context: SpecContext) ->
                 notes=tuple(dict.fromkeys((*row.notes, *extra.notes))),
             )
     return _SpecRows(tuple(rows), is_interrupted)
+
+
+def _search_sequential(
+    request: CheckRequest, point: Point, context: SpecContext, history: str
+) -> _SpecRows:
+    """Check the sequential consistency of one history, which is infinite if the calls never end."""
+    limits = request.limits
+    has_limit = (limits.states, limits.depth, limits.seconds) != (None, None, None)
+    if not has_limit:
+        elapsed_s = time.perf_counter() - context.start
+        budget_s = max(MIN_SEQUENTIAL_S, _SEQUENTIAL_SLOWDOWN * elapsed_s)
+        limits = replace(limits, seconds=elapsed_s + budget_s)
+    # The spec has loaded once, so running out of time now must not discard the first search.
+    context = replace(_with_all_promises(context), limits=NO_LIMITS)
+    found = _search(replace(request, limits=limits), point, context, history)
+    (row,) = found.rows
+    if has_limit or found.is_interrupted or row.exit_code != ExitCode.INCONCLUSIVE:
+        return found
+    return replace(found, rows=(replace(row, notes=(*row.notes, _SEQUENTIAL_NOTE)),))
 
 
 def _with_all_promises(context: SpecContext) -> SpecContext:

@@ -32,12 +32,17 @@ if TYPE_CHECKING:
     from modelcheck.report.results.sweep import Point
     from modelcheck.semantics.results.verdict import Limits, PropertyResult
 
-_ORDERS: Final = ("fifo_order", "causal_order", "pairwise_total_order", "total_order")
+_TOTAL_ORDERS: Final = ("pairwise_total_order", "total_order")
+_ORDERS: Final = ("fifo_order", "causal_order", *_TOTAL_ORDERS)
+
+_SOME_CORRECT: Final = "some_correct"
+"""The optional cover that must hold initially, or no process is correct throughout."""
 
 _TRIVIAL_UNLESS_REACHED: Final = {
     "two_deliveries": (_ORDERS, "no process delivers two messages"),
     "two_broadcasts": (("fifo_order",), "no process broadcasts two messages"),
     "some_reply": (("causal_order",), "no process broadcasts after it delivers another's message"),
+    "two_receivers": (_TOTAL_ORDERS, "no two correct processes deliver the same two messages"),
     "some_failure": (("uniform_agreement",), "no process fails"),
 }
 """For each optional cover, the guarantees that are not tested without it, and why."""
@@ -56,7 +61,12 @@ def history_row(outcome: Outcome, history: HistoryField, point: Point, limits: L
     result = outcome.result
     claims = {each.name: each for each in result.properties}
     error = next((each for each in result.properties if each.kind is ClaimKind.EVALUATION), None)
-    reached = {each.name for each in result.covers if each.witness is not None}
+    reached = {
+        each.name
+        for each in result.covers
+        if each.witness is not None
+        and not (each.name == history.qualified(_SOME_CORRECT) and each.witness.depth)
+    }
     judge = _Judge(
         outcome,
         history,
@@ -124,7 +134,8 @@ class _Judge:
     @property
     def missing_events(self) -> list[str]:
         """The unreached covers without which every guarantee is vacuous."""
-        return [each for each in self.unreached if each not in _TRIVIAL_UNLESS_REACHED]
+        optional = {_SOME_CORRECT, *_TRIVIAL_UNLESS_REACHED}
+        return [each for each in self.unreached if each not in optional]
 
     def guarantee(self, name: str, claim: PropertyResult | None) -> GuaranteeResult:
         """Return the verdict; a search that ended before it began may have no `claim`."""
@@ -148,6 +159,8 @@ class _Judge:
         return GuaranteeResult(name, holds, reason=next(self._trivial_reasons(name), None))
 
     def _trivial_reasons(self, name: str) -> Iterator[str]:
+        if _SOME_CORRECT in self.unreached:
+            yield "`is_correct` is false for every process at the start"
         for cover, (guarantees, reason) in _TRIVIAL_UNLESS_REACHED.items():
             if cover in self.unreached and name in guarantees:
                 yield reason
