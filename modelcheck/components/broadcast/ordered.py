@@ -47,7 +47,9 @@ class FifoBroadcast(Layer[P, M]):
         """Queue a message, and deliver those of its sender that are next in sequence."""
         number, message = packet
         self.pending[process][sender, number] = message
-        while (sender, self.delivered[process][sender]) in self.pending[process]:
+        for _ in range(len(self.pending[process])):  # unlike `while`, bounded for solvers
+            if (sender, self.delivered[process][sender]) not in self.pending[process]:
+                break
             message = self.pending[process].pop((sender, self.delivered[process][sender]))
             self.delivered[process][sender] += 1
             self.deliver(process, sender, message)
@@ -91,7 +93,9 @@ class CausalBroadcast(Layer[P, M]):
         """Queue a message, and deliver, in any order, those whose causes are delivered."""
         clock, message = packet
         self.pending[process].add((sender, clock, message))
-        while any(self.is_ready(process, each[1]) for each in self.pending[process]):
+        for _ in range(len(self.pending[process])):
+            if not any(self.is_ready(process, each[1]) for each in self.pending[process]):
+                break
             entry = oneof(each for each in self.pending[process] if self.is_ready(process, each[1]))
             self.pending[process].remove(entry)
             self.delivered[process][entry[0]] += 1

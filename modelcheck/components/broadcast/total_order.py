@@ -135,7 +135,9 @@ class IsisBroadcast(Layer[P, M]):
 
     def deliver_agreed(self, process: P) -> None:
         """Deliver the head of the queue while its priority is final."""
-        while any(self.is_head(process, each) for each in self.agreed[process]):
+        for _ in range(len(self.agreed[process])):
+            if not any(self.is_head(process, each) for each in self.agreed[process]):
+                break
             head = the(each for each in self.agreed[process] if self.is_head(process, each))
             self.agreed[process].remove(head)
             del self.queue[process][head]
