@@ -74,7 +74,8 @@ class AssumptionAnalysis:
         others = _other_assumptions(self.context.system, assumption)
         context = replace(self.context, assumptions=others, invariants=())
         lemmas, unknown = houdini(context, self.candidates)
-        return _DroppedAssumption(assumption, others, replace(context, invariants=lemmas), unknown)
+        context = replace(context, invariants=lemmas).with_shared_solvers()
+        return _DroppedAssumption(assumption, others, context, unknown)
 
 
 def required_assumptions(

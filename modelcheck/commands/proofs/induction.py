@@ -70,7 +70,7 @@ class InductionProver:
             if name != EVALUATION and not goals_by_name[name].over_steps
         ]
         inductive, unknown = houdini(context, candidates)
-        context = replace(context, invariants=inductive)
+        context = replace(context, invariants=inductive).with_shared_solvers()
         proved = {each.name for each in inductive}
         results: list[tuple[Goal, ProofResult]] = []
         obstacle: ProofResult | None = unknown if stopped is None else Unknown(stopped, "")

@@ -77,12 +77,14 @@ from modelcheck.symbolic.smt.cancellation import (
     memory_watchdog,
     translate_z3_errors,
 )
-from modelcheck.symbolic.smt.solver import Deadline, Unknown
+from modelcheck.symbolic.smt.solver import Deadline, Unknown, Unsat
 
 _TIME_SHARE_DIVISOR: Final = 4
 """The inverse of the share of the time that is reserved for a secondary search."""
 _INFERENCE_TIMEOUT_PER_CLAIM_S: Final = 5.0
 """The time per claim for Spacer on a counter system, before lemma inference is tried."""
+_MANY_GOALS: Final = 32
+"""With more goals, 1-induction is exhausted before any goal gets a query of its own."""
 _NO_CERTIFICATE_NOTE: Final = (
     "no certificate: time limit reached before its obligations were generated"
 )
@@ -248,7 +250,10 @@ class _ProofSession:
             self.proofs[EVALUATION] = prove_by_induction(context, no_error_goal(context.system), 1)
         wanted = self._selected_goals(base_context)
         all_goals = [*wanted, *self._unselected_goals(base_context)]
-        lemmas_need_claims = unknown is None and len(inductive) < len(candidates)
+        if unknown is None and len(wanted) > _MANY_GOALS:
+            context = self._prove_in_bulk(context, candidates, all_goals)
+        known = {each.name for each in context.invariants}
+        lemmas_need_claims = unknown is None and any(each.name not in known for each in candidates)
         if lemmas_need_claims:
             self._prove_mutually(context, candidates, all_goals)
         context = self._prove_sequentially(context, wanted, unknown)
@@ -257,24 +262,55 @@ class _ProofSession:
             if unknown is None and not lemmas_need_claims:
                 self._prove_mutually(context, candidates, all_goals)
 
+    def _prove_in_bulk(
+        self, context: ProofContext, candidates: Iterable[Goal], all_goals: Sequence[Goal]
+    ) -> ProofContext:
+        """Prove the claims that need only 1-induction, alone or mutually.
+
+        A failed attempt at k-induction encodes the whole system again, and so does each induction
+        of a certificate.  Hence the invariants form one induction, and the step claims another.
+        """
+        context, first = context.with_shared_solvers(), len(self.inductions)
+        known = {each.name for each in context.invariants}
+        for goal in (each for each in all_goals if not each.over_steps and each.name not in known):
+            if isinstance(context.check_one_step(goal), Unsat):
+                context = self._record_induction(context, (goal,))
+                self._merge_inductions(first)
+        context = self._record_induction(
+            context, _mutually_inductive(context, candidates, all_goals)
+        )
+        self._merge_inductions(first)
+        first, names = len(self.inductions), tuple(each.name for each in context.invariants)
+        for goal in (each for each in all_goals if each.over_steps):
+            if isinstance(context.check_one_step(goal), Unsat):
+                self.inductions.append(InductionProof((goal.name,), 1))
+                self.proofs[goal.name] = Proved(1, names)
+                self._merge_inductions(first)
+        return context
+
+    def _merge_inductions(self, first: int) -> None:
+        """Replace the 1-inductions from index `first` on by a joint one, which they imply."""
+        claims = tuple(name for each in self.inductions[first:] for name in each.claims)
+        if claims:
+            self.inductions[first:] = [InductionProof(claims, 1)]
+
+    def _record_induction(self, context: ProofContext, proved: tuple[Goal, ...]) -> ProofContext:
+        """Record a joint 1-induction of invariants, and return a context that assumes them."""
+        if proved:
+            self.inductions.append(InductionProof(tuple(each.name for each in proved), 1))
+        context = replace(context, invariants=(*context.invariants, *proved))
+        known = {each.name for each in context.invariants}
+        for each in proved:
+            self.proofs[each.name] = Proved(1, tuple(sorted(known - {each.name})))
+        return context
+
     def _prove_mutually(
         self, context: ProofContext, candidates: Iterable[Goal], all_goals: Sequence[Goal]
     ) -> None:
         """Prove the remaining claims and lemmas by mutual induction."""
-        known = {each.name for each in context.invariants}
-        claims = [each for each in all_goals if not each.over_steps and each.name != EVALUATION]
-        rest = {each.name: each for each in (*candidates, *claims) if each.name not in known}
-        inductive, _ = houdini(context, rest.values())
-        if not inductive:
-            return
-        names = tuple(each.name for each in inductive)
-        self.inductions.append(InductionProof(names, 1))
-        for each in inductive:
-            lemmas_ = sorted({*known, *names} - {each.name})
-            self.proofs[each.name] = Proved(1, tuple(lemmas_))
-        self._prove_sequentially(
-            replace(context, invariants=(*context.invariants, *inductive)), [*all_goals], None
-        )
+        inductive = _mutually_inductive(context, candidates, all_goals)
+        if inductive:
+            self._prove_sequentially(self._record_induction(context, inductive), [*all_goals], None)
 
     def _prove_with_inference(self, names: tuple[str, ...]) -> list[tuple[Goal, ProofResult]]:
         """Prove the selected claims from inferred invariants, or else inferred lemmas."""
@@ -449,7 +485,7 @@ class _ProofSession:
         self, context: ProofContext, wanted: list[Goal], unknown: Unknown | None
     ) -> ProofContext:
         """Prove goals one at a time until no progress is made, assuming each once proved."""
-        results = self.proofs
+        results, context = self.proofs, context.with_shared_solvers()
         known = {each.name for each in context.invariants}
         while True:
             undecided = [each for each in wanted if not _is_decided(results.get(each.name))]
@@ -485,6 +521,16 @@ class _ProofSession:
             return None
         violation = confirm_violation(spec, name, trace)
         return None if violation is None else violation.trace
+
+
+def _mutually_inductive(
+    context: ProofContext, candidates: Iterable[Goal], goals: Iterable[Goal]
+) -> tuple[Goal, ...]:
+    """Return the largest mutually inductive set of the lemmas and invariants not yet proved."""
+    known = {each.name for each in context.invariants}
+    claims = [each for each in goals if not each.over_steps and each.name != EVALUATION]
+    rest = {each.name: each for each in (*candidates, *claims) if each.name not in known}
+    return houdini(context, rest.values())[0]
 
 
 def _within_iteration_limits(

@@ -548,7 +548,8 @@ def _check_field_aliases(end: AliasState, mutations: _FieldMutations) -> Iterato
                     yield SharedFields(
                         root.name, owner, mutation_span.line, copy, span=points_to.bound_at
                     )
-    for (first, first_points_to), (second, second_points_to) in combinations(fields.items(), 2):
+    for first, second in _sharing_pairs(fields):
+        first_points_to, second_points_to = fields[first], fields[second]
         for level, each in enumerate(first_points_to.shape):
             second_level = first_shared_level(second_points_to.shape, each.objects)
             if second_level is None:
@@ -568,6 +569,17 @@ def _check_field_aliases(end: AliasState, mutations: _FieldMutations) -> Iterato
                     late.name, early.name, mutation_span.line, _copy_hint(level), span=span
                 )
                 break
+
+
+def _sharing_pairs(fields: Mapping[Root, PointsTo]) -> list[tuple[Root, Root]]:
+    """Return the pairs of fields that may have an object in common, in the order of `fields`."""
+    roots = [*fields]
+    holders: dict[Region, list[int]] = {}
+    for index, points_to in enumerate(fields.values()):
+        for region in {each for level in points_to.shape for each in level.objects}:
+            holders.setdefault(region, []).append(index)
+    pairs = {pair for each in holders.values() for pair in combinations(each, 2)}
+    return [(roots[first], roots[second]) for first, second in sorted(pairs)]
 
 
 def _find_mutation_at_or_below(changed: Mapping[int, Span], level: int) -> Span | None:

@@ -25,6 +25,7 @@ from modelcheck.symbolic.encoding.environment import (
     SymbolicEnv,
 )
 from modelcheck.symbolic.encoding.expressions import evaluate_bool
+from modelcheck.symbolic.encoding.frame_rule import FrameRule
 from modelcheck.symbolic.encoding.quantifier_expansion import expand_exists
 from modelcheck.symbolic.smt.terms import (
     Formula,
@@ -233,6 +234,11 @@ class TransitionSystem:
             conjuncts += [implies(test, equal(leaf.primed, term)) for test, term in changes]
             conjuncts.append(disj(equal(leaf.primed, leaf.current), *(test for test, _ in changes)))
         return conj(disj_all(test for test, _ in pairs), *conjuncts)
+
+    @cached_property
+    def frame_rule(self) -> FrameRule:
+        """The index of the transitions by the variables that they write."""
+        return FrameRule(self)
 
     @cached_property
     def raises(self) -> Formula:

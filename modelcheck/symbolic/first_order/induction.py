@@ -138,6 +138,9 @@ class InductionProver:
         for query in self.conditions.queries[name]:
             if query in cores:
                 continue
+            if query.is_framed:
+                cores[query] = _Core(frozenset({name}))
+                continue
             result = self._solve_error(query) if name == EVALUATION else self._solve_claim(query)
             if not isinstance(result, _Core):
                 self.failures[name] = result

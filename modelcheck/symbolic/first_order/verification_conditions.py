@@ -7,11 +7,13 @@ auxiliary symbols get the same names when a certificate is rechecked.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Final
 
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.expr import Call, FieldRead, Happened, Possible
 from modelcheck.ir.module import NormalClaim
+from modelcheck.ir.traversal import walk
 from modelcheck.symbolic.first_order.environment import CardinalityDefinition
 from modelcheck.symbolic.first_order.transition_system import (
     EncodedClaim,
@@ -20,7 +22,7 @@ from modelcheck.symbolic.first_order.transition_system import (
 )
 from modelcheck.symbolic.induction.k_induction import EVALUATION
 from modelcheck.symbolic.smt.cancellation import CancellationCheck
-from modelcheck.symbolic.smt.terms import Formula, conj, neg, z3
+from modelcheck.symbolic.smt.terms import Formula, as_term, conj, neg, subterms_with_op, z3
 from modelcheck.symbolic.values.algebra import EncodingError
 
 _EVALUATED_KINDS: Final = frozenset(
@@ -40,7 +42,8 @@ class Query:
     """One case of a proof: `premise` and `failure` must be unsatisfiable together.
 
     Only a query with `has_pre_state` may assume invariants.  One with a `raiser` asks whether that
-    claim raises, which a proof of the claim already excludes.
+    claim raises, which a proof of the claim already excludes.  One that `is_framed` is
+    about an invariant and a step that writes none of its fields, so it needs no solver.
     """
 
     name: str
@@ -48,6 +51,7 @@ class Query:
     premise: tuple[Formula, ...]
     failure: Formula
     raiser: str | None = None
+    is_framed: bool = False
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -109,10 +113,10 @@ class _QueryEncoder:
                 continue
             after = self._encode_in_post_states(claim)
             if claim.kind.has_counterexamples:
+                before = invariants.get(claim.name)
+                framed = () if before is None else self._framed_steps(claim, before, after)
                 queries[claim.name] = tuple(
-                    _make_query(
-                        _step_label(step), step, (step.enabled, each.side_axioms), neg(each.holds)
-                    )
+                    replace(_preservation_query(step, each), is_framed=step in framed)
                     for step, each in after
                 )
             errors += [
@@ -181,9 +185,36 @@ class _QueryEncoder:
             self.unencoded = self.unencoded or f"whether `{claim.name}` raises"
             return []
 
+    def _framed_steps(
+        self, claim: NormalClaim, before: Formula, after: list[tuple[Transition, EncodedClaim]]
+    ) -> set[Transition]:
+        """Return the actions that write no field of an invariant, which is `before` before them."""
+        nodes = [*walk(claim.condition)]
+        if any(isinstance(each, Call | Happened | Possible) for each in nodes):
+            return set()
+        reads = {each.name for each in nodes if isinstance(each, FieldRead)}
+        framed = {
+            step: each
+            for step, each in after
+            if step.action is not None
+            and all(step.after.fields[name] is self.spec.fields[name] for name in reads)
+        }
+        # With auxiliary symbols, as for a cardinality, a certificate needs the solver's hints.
+        sample = next(iter(framed.values()), None)
+        return {*framed} if sample and _symbols(sample.holds) <= _symbols(before) else set()
+
     def _side_axioms(self, step: Transition) -> tuple[Formula, ...]:
         claims = (each.side_axioms for after, each in self.encoded if after in {None, step})
         return tuple(each for each in (step.axioms, *claims) if each is not True)
+
+
+def _symbols(formula: Formula) -> set[str]:
+    terms = subterms_with_op({z3.Z3_OP_UNINTERPRETED}, [as_term(formula)])
+    return {each.decl().name() for each in terms}
+
+
+def _preservation_query(step: Transition, claim: EncodedClaim) -> Query:
+    return _make_query(_step_label(step), step, (step.enabled, claim.side_axioms), neg(claim.holds))
 
 
 def _step_label(step: Transition) -> str:

@@ -24,6 +24,7 @@ from modelcheck.semantics.results.verdict import Reason
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Step, Trace
 from modelcheck.symbolic.encoding.transition_system import EncodedClaim, TransitionSystem
 from modelcheck.symbolic.encoding.unrolling import Unrolling
+from modelcheck.symbolic.induction.incremental import IncrementalInduction
 from modelcheck.symbolic.induction.model_minimisation import (
     minimise_model,
     minimise_parameters,
@@ -91,6 +92,8 @@ class ProofContext:
     invariants: tuple[Goal, ...] = ()
     shared_unrolling: Unrolling | None = None
     """An unrolling to reuse, so that contexts for one system share its cache."""
+    incremental: IncrementalInduction | None = None
+    """Solvers to reuse from one goal to the next."""
 
     @property
     def unrolling(self) -> Unrolling:
@@ -107,6 +110,17 @@ class ProofContext:
         solver = Solver(self.deadline, finite=self.is_finite)
         solver.add(self.assumptions)
         return solver
+
+    def with_shared_solvers(self) -> ProofContext:
+        """Return a context for proving many goals, while invariants are only added."""
+        return replace(self, incremental=IncrementalInduction(self))
+
+    def check_one_step(self, goal: Goal) -> SolverAnswer | None:
+        """Return the answer of `IncrementalInduction.check`, or `None` if it does not apply."""
+        shared = self.incremental
+        if shared is None or goal.name == EVALUATION or not shared.serves(self):
+            return None
+        return shared.check(self, goal)
 
 
 def claim_goals(system: TransitionSystem, names: Iterable[str] | None = None) -> tuple[Goal, ...]:
@@ -179,40 +193,50 @@ def houdini(
     If the solver gives up, return no goals and its `Unknown`.
     """
     surviving: tuple[Goal, ...] = tuple(candidates)
-    unrolling = context.unrolling
     for frame in (0, 1):
         while surviving:
-            answer = _find_violation(context, surviving, frame)
-            if isinstance(answer, Unknown):
-                return (), answer
-            if isinstance(answer, Unsat):
+            kept = _drop_violated(context, surviving, frame)
+            if isinstance(kept, Unknown):
+                return (), kept
+            if len(kept) == len(surviving):
                 break
-            satisfied = [
-                each
-                for each in surviving
-                if _holds_in_model(answer, unrolling.at_frame(each.formula, frame))
-            ]
-            surviving = tuple(satisfied)
+            surviving = kept
     return surviving, None
 
 
-def _find_violation(context: ProofContext, goals: Sequence[Goal], steps: int) -> SolverAnswer:
-    """Search for a violation in an initial state (`steps` is 0) or after one step (1).
+def _drop_violated(
+    context: ProofContext, goals: Sequence[Goal], steps: int
+) -> tuple[Goal, ...] | Unknown:
+    """Drop goals that are violated in an initial state (`steps` is 0) or after one step (1).
 
-    The step starts in a state where all goals hold.
+    The step starts in a state where all goals hold.  If any is violated, at least one is dropped.
     """
-    unrolling, solver = context.unrolling, context.make_solver()
+    at, solver = context.unrolling.at_frame, context.make_solver()
+    queries = {each: neg(at(each.formula, steps)) for each in goals}
     if steps == 0:
-        solver.add(unrolling.at_frame(context.system.init, 0))
+        solver.add(at(context.system.init, 0))
     else:
-        _assert_step(solver, context, unrolling, 0)
-        solver.add(*(unrolling.at_frame(each.formula, 0) for each in goals))
-    queries = [neg(unrolling.at_frame(each.formula, steps)) for each in goals]
-    if not context.is_finite:
-        queries = [disj_all(queries)]
+        _assert_step(solver, context, context.unrolling, 0)
+        solver.add(*(at(each.formula, 0) for each in goals))
+        for each in goals:
+            changes = context.system.frame_rule.may_change(each.formula)
+            queries[each] = conj(at(changes, 0), queries[each])
     # A SAT solver is much faster on the separate queries than on their disjunction.
-    answers = map(solver.check, queries)
-    return next((each for each in answers if not isinstance(each, Unsat)), Unsat())
+    groups = [(each,) for each in goals] if context.is_finite else [goals]
+    for group in groups:
+        asked = [each for each in group if each in queries]
+        answer = solver.check(disj_all(queries[each] for each in asked))
+        if isinstance(answer, Unknown):
+            return answer
+        if isinstance(answer, Sat):
+            queries = {
+                each: query
+                for each, query in queries.items()
+                if is_true_in(answer.model, at(each.formula, steps))
+            }
+            if all(each in queries for each in asked):
+                return Unknown(Reason.UNKNOWN, "a model that violates none of the lemmas")
+    return tuple(queries)
 
 
 def prove_by_induction(context: ProofContext, goal: Goal, max_k: int) -> ProofResult:
@@ -220,6 +244,8 @@ def prove_by_induction(context: ProofContext, goal: Goal, max_k: int) -> ProofRe
 
     For each `k` the base case, of `k - 1` steps, is checked first.
     """
+    if isinstance(context.check_one_step(goal), Unsat):
+        return Proved(1, tuple(each.name for each in context.invariants))
     system, unrolling = context.system, context.unrolling
     base, step = context.make_solver(), context.make_solver()
     if goal.name == EVALUATION:
@@ -410,7 +436,3 @@ def _refute_if_no_init(answer: SolverAnswer, values: Mapping[str, int]) -> Refut
             return answer
         case Unsat():
             return Refuted(Trace((NO_INITIAL_STATE,)), values)
-
-
-def _holds_in_model(answer: Sat, formula: Formula) -> bool:
-    return is_true_in(answer.model, formula)
