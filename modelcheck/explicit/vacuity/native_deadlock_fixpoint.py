@@ -22,6 +22,7 @@ from modelcheck.explicit.codegen.llvm.dsl import (
 from modelcheck.explicit.jit.compiler import OptLevel, compile_module, load_objects
 from modelcheck.explicit.kernel.hash_table import NOT_FOUND, define_find
 from modelcheck.explicit.kernel.state_vector import hash_state, states_differ
+from modelcheck.explicit.store.worker_buffers import U64Array
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -32,8 +33,8 @@ if TYPE_CHECKING:
 
 _MAX_SUCCESSORS: Final = 1 << 12
 """The most successors that a hidden deadlock may have."""
-_BATCH_SIZE: Final = 1 << 18
-"""The number of states per native call."""
+_BATCH_SIZE: Final = 1 << 10
+"""The number of states per native call, which no limit can interrupt."""
 
 
 def prune_to_fixpoint(result: SearchResult, code: CompiledSpec, final: int) -> None:
@@ -41,12 +42,12 @@ def prune_to_fixpoint(result: SearchResult, code: CompiledSpec, final: int) -> N
     _engine, clear = _compile_pruner(code)  # the engine owns the function
     words = code.layout.words
     out, actions = (
-        (ctypes.c_uint64 * (words * _MAX_SUCCESSORS))(),
+        U64Array(words * _MAX_SUCCESSORS),
         (ctypes.c_uint16 * _MAX_SUCCESSORS)(),
     )
     arguments = (
         result.arrays.context_address,
-        ctypes.addressof(out),
+        out.address,
         ctypes.addressof(actions),
         final,
     )

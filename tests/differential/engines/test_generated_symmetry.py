@@ -96,7 +96,7 @@ def compare_with_and_without_symmetry(generated: GeneratedSpec, folder: Path, nu
     assert symmetry_invariant_summary(on) == symmetry_invariant_summary(off), (
         f"{generated.text}\n\nwith symmetry: {on}\n\nwithout: {off}"
     )
-    if on.note is not None:
+    if on.symmetry.group_order < symmetry_group(program.module).order:
         return "raising"
     assert on.statistics.distinct <= off.statistics.distinct
     has_constraint = any(each.kind is ClaimKind.CONSTRAINT for each in program.module.claims)

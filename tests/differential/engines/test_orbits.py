@@ -128,7 +128,8 @@ def test_symmetry_does_not_hide_order_dependent_exceptions(name: str) -> None:
     on = explore(program, options, native_options(opt_level=OptLevel.FULL))
     off = explore(program, options, native_options(is_symmetric=False))
     assert comparable_summary(on, options) == comparable_summary(off, options)
-    assert (on.note is None) is (name == "Chosen")
+    assert (not on.slowdowns) is (name == "Chosen")
+    assert all(each.cause.span.line for each in on.slowdowns)
     assert explore_in_python(program, options).properties == off.properties
 
 

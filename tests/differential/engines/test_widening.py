@@ -51,7 +51,7 @@ def test_widening_keeps_symmetry_and_avoids_the_slow_path(name: str, orbits: int
         with forced_widening(resumes=True):
             resumed = explore_natively(program, ALL, native)
     assert summarise(resumed) == summarise(estimated)
-    assert (resumed.symmetry.group_order, resumed.note) == (6, None)
+    assert (resumed.symmetry.group_order, resumed.slowdowns) == (6, ())
     assert orbits in {None, resumed.statistics.distinct}  # multisets of three counters
 
 
