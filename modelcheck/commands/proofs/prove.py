@@ -77,7 +77,7 @@ from modelcheck.symbolic.smt.cancellation import (
     memory_watchdog,
     translate_z3_errors,
 )
-from modelcheck.symbolic.smt.solver import Deadline, Unknown, Unsat
+from modelcheck.symbolic.smt.solver import Deadline, Unknown
 
 _TIME_SHARE_DIVISOR: Final = 4
 """The inverse of the share of the time that is reserved for a secondary search."""
@@ -273,7 +273,7 @@ class _ProofSession:
         context, first = context.with_shared_solvers(), len(self.inductions)
         known = {each.name for each in context.invariants}
         for goal in (each for each in all_goals if not each.over_steps and each.name not in known):
-            if isinstance(context.check_one_step(goal), Unsat):
+            if context.is_one_step_inductive(goal):
                 context = self._record_induction(context, (goal,))
                 self._merge_inductions(first)
         context = self._record_induction(
@@ -282,7 +282,7 @@ class _ProofSession:
         self._merge_inductions(first)
         first, names = len(self.inductions), tuple(each.name for each in context.invariants)
         for goal in (each for each in all_goals if each.over_steps):
-            if isinstance(context.check_one_step(goal), Unsat):
+            if context.is_one_step_inductive(goal):
                 self.inductions.append(InductionProof((goal.name,), 1))
                 self.proofs[goal.name] = Proved(1, names)
                 self._merge_inductions(first)

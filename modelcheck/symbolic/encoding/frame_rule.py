@@ -12,22 +12,26 @@ from typing import TYPE_CHECKING
 from modelcheck.symbolic.smt.terms import Formula, Term, disj_all, subterms_with_op, z3
 
 if TYPE_CHECKING:
-    from modelcheck.symbolic.encoding.transition_system import TransitionSystem
+    from collections.abc import Iterable, Sequence
 
 
 class FrameRule:
     """Finds the transitions of a system that can change the value of a state predicate."""
 
-    def __init__(self, system: TransitionSystem) -> None:
-        """Index the transitions by the variables that they write."""
-        self._selections = [system.selector == index for index in range(len(system.transitions))]
-        by_index: list[list[int]] = [[] for _ in system.variables]
-        for index, transition in enumerate(system.transitions):
-            for variable in transition.writes:
-                by_index[variable].append(index)
-        self._constants = (*system.current, *system.parameters.values())  # keeps the ids in use
-        self._writers: dict[int, list[int]] = {each.get_id(): [] for each in self._constants}
-        self._writers |= zip((each.get_id() for each in system.current), by_index, strict=True)
+    def __init__(
+        self,
+        selector: Term,
+        variables: Sequence[Term],
+        parameters: Iterable[Term],
+        writes: Sequence[Iterable[int]],
+    ) -> None:
+        """Take the state variables, and for each transition the indexes of those that it writes."""
+        self._selections = [selector == index for index in range(len(writes))]
+        self._symbols = (*variables, *parameters)  # keeps their ids in use
+        self._writers: dict[int, list[int]] = {each.get_id(): [] for each in self._symbols}
+        for index, written in enumerate(writes):
+            for each in written:
+                self._writers[variables[each].get_id()].append(index)
         self._cache: dict[int, tuple[Term, frozenset[int]]] = {}
 
     def writers(self, predicate: Formula) -> frozenset[int]:

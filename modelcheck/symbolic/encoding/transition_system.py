@@ -238,7 +238,8 @@ class TransitionSystem:
     @cached_property
     def frame_rule(self) -> FrameRule:
         """The index of the transitions by the variables that they write."""
-        return FrameRule(self)
+        writes = [each.writes for each in self.transitions]
+        return FrameRule(self.selector, self.current, self.parameters.values(), writes)
 
     @cached_property
     def raises(self) -> Formula:

@@ -2,72 +2,74 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from modelcheck.symbolic.smt.solver import Solver, SolverAnswer, Unsat
-from modelcheck.symbolic.smt.terms import conj, neg
+from modelcheck.symbolic.smt.solver import Deadline, Solver, SolverAnswer, Unsat
+from modelcheck.symbolic.smt.terms import Formula, conj, neg
 
 if TYPE_CHECKING:
-    from modelcheck.symbolic.induction.k_induction import Goal, ProofContext
+    from collections.abc import Sequence
+
+    from modelcheck.symbolic.encoding.unrolling import Unrolling
 
 
+@dataclass(eq=False)
 class IncrementalInduction:
-    """Checks goals in a context whose list of invariants only grows."""
+    """Checks goals relative to a list of invariants that only grows.
 
-    def __init__(self, context: ProofContext) -> None:
-        """Take the context; nothing is encoded before the first query."""
-        self._context = context
-        self._unrolling = context.unrolling
-        self._invariants: tuple[Goal, ...] = ()
-        self._asserted = 0
+    Nothing is encoded before the first query.
+    """
 
-    def serves(self, context: ProofContext) -> bool:
-        """Return whether everything that the solvers assume may be assumed in `context`."""
-        own = self._context
-        return (
-            context.system is own.system
-            and context.assumptions is own.assumptions
-            and context.deadline is own.deadline
-            and context.invariants[: len(self._invariants)] == self._invariants
-        )
+    unrolling: Unrolling
+    assumptions: Formula
+    deadline: Deadline
+    is_finite: bool
+    asserted: tuple[Formula, ...] = ()
+    """The invariants that the solver of the step assumes in both of its states."""
 
-    def check(self, context: ProofContext, goal: Goal) -> SolverAnswer | None:
-        """Search for a step that violates `goal`; return `None` if the base case is not proved.
+    def assumes_only(self, invariants: Sequence[Formula]) -> bool:
+        """Return whether the invariants asserted so far are a prefix of these."""
+        pairs = zip(self.asserted, invariants, strict=False)
+        return len(self.asserted) <= len(invariants) and all(own is each for own, each in pairs)
 
-        `Unsat` proves the goal.  A state predicate is assumed before the step, and only the
-        transitions that write one of its variables are tried.  A step predicate gets neither.
-        Requires: `serves(context)`; the goal is not `evaluation`.
+    def check_state_goal(self, goal: Formula, invariants: Sequence[Formula]) -> SolverAnswer:
+        """Search for an initial state that violates `goal`, or a step that falsifies it.
+
+        Only the transitions that write one of its variables are tried.
+        Requires: `assumes_only(invariants)`.
         """
-        self._invariants = context.invariants
-        at = self._unrolling.at_frame
-        if goal.over_steps:
-            return self._step_solver().check(neg(at(goal.formula, 0)))
-        if not isinstance(self._base.check(neg(at(goal.formula, 0))), Unsat):
-            return None
-        changes = context.system.frame_rule.may_change(goal.formula)
+        at = self.unrolling.at_frame
+        initially = self._base.check(neg(at(goal, 0)))
+        if not isinstance(initially, Unsat):
+            return initially
+        changes = self.unrolling.system.frame_rule.may_change(goal)
         if changes is False:
             return Unsat()
-        violation = at(conj(changes, goal.formula), 0), neg(at(goal.formula, 1))
-        return self._step_solver().check(*violation)
+        return self._step_solver(invariants).check(at(conj(changes, goal), 0), neg(at(goal, 1)))
+
+    def check_step_goal(self, goal: Formula, invariants: Sequence[Formula]) -> SolverAnswer:
+        """Search all transitions for a step that violates `goal`.
+
+        Requires: `assumes_only(invariants)`.
+        """
+        return self._step_solver(invariants).check(neg(self.unrolling.at_frame(goal, 0)))
 
     @cached_property
     def _base(self) -> Solver:
-        solver = self._context.make_solver()
-        solver.add(self._unrolling.at_frame(self._context.system.init, 0))
+        solver = Solver(self.deadline, finite=self.is_finite)
+        solver.add(self.assumptions, self.unrolling.at_frame(self.unrolling.system.init, 0))
         return solver
 
     @cached_property
     def _step(self) -> Solver:
-        solver, system = self._context.make_solver(), self._context.system
-        at = self._unrolling.at_frame
-        solver.add(at(system.step, 0), at(system.domain, 0), at(system.domain, 1))
+        solver = Solver(self.deadline, finite=self.is_finite)
+        system, at = self.unrolling.system, self.unrolling.at_frame
+        solver.add(self.assumptions, at(system.step, 0), at(system.domain, 0), at(system.domain, 1))
         return solver
 
-    def _step_solver(self) -> Solver:
-        """Return the solver of one step, with all invariants asserted in both of its states."""
-        for each in self._invariants[self._asserted :]:
-            if not each.over_steps:
-                self._step.add(*(self._unrolling.at_frame(each.formula, n) for n in (0, 1)))
-        self._asserted = len(self._invariants)
+    def _step_solver(self, invariants: Sequence[Formula]) -> Solver:
+        new, self.asserted = invariants[len(self.asserted) :], tuple(invariants)
+        self._step.add(*(self.unrolling.at_frame(each, frame) for each in new for frame in (0, 1)))
         return self._step

@@ -113,14 +113,26 @@ class ProofContext:
 
     def with_shared_solvers(self) -> ProofContext:
         """Return a context for proving many goals, while invariants are only added."""
-        return replace(self, incremental=IncrementalInduction(self))
+        shared = IncrementalInduction(
+            self.unrolling, self.assumptions, self.deadline, self.is_finite
+        )
+        return replace(self, incremental=shared)
 
-    def check_one_step(self, goal: Goal) -> SolverAnswer | None:
-        """Return the answer of `IncrementalInduction.check`, or `None` if it does not apply."""
+    def is_one_step_inductive(self, goal: Goal) -> bool:
+        """Return whether the shared solvers prove `goal`; they never try `evaluation`."""
         shared = self.incremental
-        if shared is None or goal.name == EVALUATION or not shared.serves(self):
-            return None
-        return shared.check(self, goal)
+        known = [each.formula for each in self.invariants if not each.over_steps]
+        if (
+            shared is None
+            or goal.name == EVALUATION
+            or shared.unrolling.system is not self.system
+            or shared.assumptions is not self.assumptions
+            or shared.deadline is not self.deadline
+            or not shared.assumes_only(known)
+        ):
+            return False
+        check = shared.check_step_goal if goal.over_steps else shared.check_state_goal
+        return isinstance(check(goal.formula, known), Unsat)
 
 
 def claim_goals(system: TransitionSystem, names: Iterable[str] | None = None) -> tuple[Goal, ...]:
@@ -244,7 +256,7 @@ def prove_by_induction(context: ProofContext, goal: Goal, max_k: int) -> ProofRe
 
     For each `k` the base case, of `k - 1` steps, is checked first.
     """
-    if isinstance(context.check_one_step(goal), Unsat):
+    if context.is_one_step_inductive(goal):
         return Proved(1, tuple(each.name for each in context.invariants))
     system, unrolling = context.system, context.unrolling
     base, step = context.make_solver(), context.make_solver()

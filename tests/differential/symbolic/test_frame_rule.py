@@ -31,7 +31,7 @@ from modelcheck.symbolic.induction.k_induction import (
     houdini,
     prove_by_induction,
 )
-from modelcheck.symbolic.smt.solver import Deadline, Sat, Solver, Unsat
+from modelcheck.symbolic.smt.solver import Deadline, Sat, Solver
 from modelcheck.symbolic.smt.terms import iff, neg
 
 ROUTES: Final = """
@@ -370,7 +370,7 @@ def test_the_solver_confirms_the_frame_rule_on_generated_specs(tmp_path: Path, n
         plain = replace(context, invariants=lemmas)
         shared = plain.with_shared_solvers()
         for goal in goals:
-            if isinstance(shared.check_one_step(goal), Unsat):
+            if shared.is_one_step_inductive(goal):
                 assert isinstance(prove_by_induction(plain, goal, 1), Proved), goal.name
 
 
@@ -388,9 +388,11 @@ def test_the_system_is_encoded_as_often_for_many_claims_as_for_few(
 ) -> None:
     solvers: list[None] = []
     monkeypatch.setattr(prove_module, "_MANY_GOALS", 0)
+    create = Solver.__init__
     monkeypatch.setattr(
-        "modelcheck.symbolic.induction.k_induction.Solver",
-        lambda *args, **options: solvers.append(None) or Solver(*args, **options),
+        Solver,
+        "__init__",
+        lambda *args, **options: solvers.append(None) or create(*args, **options),
     )
     counts: list[int] = []
     for actions in (4, 8):
