@@ -14,6 +14,12 @@ CheckedItem: TypeAlias = Claim | Refinement
 
 _VIOLATIONS = {each for each in ClaimKind if each.has_counterexamples}
 
+SKIPPABLE_KINDS: Final = {ClaimKind.INVARIANT, ClaimKind.COVER}
+"""The state claims that have no effect on the search unless they are selected."""
+
+SKIPPED_CLAIMS_SYMBOL: Final = "skipped_claims"
+"""The LLVM symbol of a word with the bits of the claims that `judge` skips."""
+
 _P = TypeVar("_P", Claim, CheckedItem)
 
 MAX_CLAIM_BITS: Final = DEADLOCK
@@ -28,12 +34,14 @@ class ClaimMasks:
     """Masks over the result of `judge`; `steps` masks the violations of `judge_step`.
 
     `violations` may include `DEADLOCK` and `RAISED`, and `steps` may include `RAISED`.
+    `unselected` has the invariants and covers that `judge` need not evaluate.
     """
 
     violations: int = 0
     excluded: int = 0
     final: int = 0
     steps: int = 0
+    unselected: int = 0
 
 
 @dataclass(frozen=True)
@@ -63,6 +71,8 @@ class ClaimBits:
             steps=_claim_mask(self.steps, _VIOLATIONS, names)
             | _shared_bit_mask(self.overflow_steps, names)
             | raised,
+            unselected=_claim_mask(self.states, SKIPPABLE_KINDS, None)
+            & ~_claim_mask(self.states, SKIPPABLE_KINDS, names),
         )
 
 

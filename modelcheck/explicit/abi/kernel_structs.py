@@ -38,7 +38,7 @@ _CACHE_LINE_WORDS: Final = 8
 """Words per cache line. Fields that different threads write are kept apart, to avoid false sharing.
 """
 
-_CACHE_ENTRIES: Final = 1 << 11
+_CACHE_ENTRIES: Final = 1 << 13
 """Most duplicates follow closely, so a larger cache of recent successors gains little."""
 
 _CACHE_WORDS: Final = 1 << 15

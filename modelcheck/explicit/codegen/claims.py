@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final
@@ -68,10 +69,12 @@ class ClaimEmitter:
         *,
         over_steps: bool,
         first: int = 0,
+        skipped: Value | None = None,
     ) -> None:
         """Emit the function `name`, which returns one bit per claim, starting at bit `first`.
 
-        The claims in `overflow` all share `SHARED_BIT`.
+        The claims in `overflow` all share `SHARED_BIT`.  `skipped` is an array of one word, with
+        the bits of the claims that are not evaluated.
         """
         unit = self.actions.unit
         signature = llvm.FunctionType(I64, (_WORDS, _WORDS) if over_steps else (_WORDS,))
@@ -101,8 +104,9 @@ class ClaimEmitter:
                 continue
             has_probes = bool(self.instrumented.clause_indexes(claim.name))
             instrumented = self.instrumented.instrumented_claim(claim) if has_probes else claim
-            _emit_claim_bit(context, instrumented, bit_index, mask, scope)
-            flush_probes(emitter, unit.module)
+            with _unless_skipped(emitter, skipped, bit_index):
+                _emit_claim_bit(context, instrumented, bit_index, mask, scope)
+                flush_probes(emitter, unit.module)
         builder.ret(builder.load(mask))
         finalise_function(emitter, start)
 
@@ -178,6 +182,18 @@ class ClaimEmitter:
         emitter.for_range(load_word(struct, emitter.constant(table.count_field)), evaluate_entry)
         builder.ret(builder.load(mask))
         finalise_function(emitter, start)
+
+
+def _unless_skipped(
+    emitter: FunctionEmitter, skipped: Value | None, bit: int
+) -> AbstractContextManager[object]:
+    if skipped is None:
+        return nullcontext()
+    builder, zero = emitter.builder, emitter.constant(0)
+    flag = builder.and_(
+        builder.load(builder.gep(skipped, [zero, zero])), emitter.constant(1 << bit)
+    )
+    return emitter.if_then(builder.icmp_unsigned("==", flag, zero))
 
 
 def _emit_claim_bit(

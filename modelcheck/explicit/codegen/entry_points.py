@@ -18,7 +18,12 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
-from modelcheck.explicit.abi.claim_bits import MAX_CLAIM_BITS, ClaimBits, assign_claim_bits
+from modelcheck.explicit.abi.claim_bits import (
+    MAX_CLAIM_BITS,
+    SKIPPED_CLAIMS_SYMBOL,
+    ClaimBits,
+    assign_claim_bits,
+)
 from modelcheck.explicit.abi.coverage_bitmap import abstract_actions
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.abi.kernel_structs import MAX_ACTIONS
@@ -30,7 +35,7 @@ from modelcheck.explicit.codegen.claims import ClaimEmitter
 from modelcheck.explicit.codegen.compilation_unit import CompilationUnit
 from modelcheck.explicit.codegen.coverage import declare_coverage_bitmap
 from modelcheck.explicit.codegen.initial_states import emit_init_enumerator
-from modelcheck.explicit.codegen.llvm.emitter import LLVMObject
+from modelcheck.explicit.codegen.llvm.emitter import I64, LLVMObject
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module
 from modelcheck.passes.coverage_instrumentation import instrument_claims
@@ -69,7 +74,10 @@ def compile_claims(
     )
     module, first = claims.actions.unit.module, len(claims.instrumented.clauses)
     declare_coverage_bitmap(module, first + len(abstract_actions(spec)))
-    claims.emit_claim_checker("judge", bits.states, bits.overflow_states, over_steps=False)
+    skipped = module.add_global_array(SKIPPED_CLAIMS_SYMBOL, llvm.array(I64, 1), [0])
+    claims.emit_claim_checker(
+        "judge", bits.states, bits.overflow_states, over_steps=False, skipped=skipped
+    )
     if bits.steps:
         claims.emit_claim_checker("judge_step", bits.steps, bits.overflow_steps, over_steps=True)
     return module

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import Final, assert_never
 
+from modelcheck.explicit.abi.claim_bits import SKIPPED_CLAIMS_SYMBOL
 from modelcheck.explicit.abi.kernel_structs import YIELD_SYMBOL
 from modelcheck.explicit.abi.state_ids import StateIdFormat
 from modelcheck.explicit.codegen.llvm.binding import LLVMObject, binding
@@ -36,6 +37,13 @@ class Kernel:
     """Canonicalises the state at an address in place; `None` without symmetry reduction."""
     recanonicalise: Callable[[int, int, int], int] | None = None
     """Canonicalises a range of stored states; `None` without symmetry reduction."""
+    skipped_claims_address: int = 0
+    """The address of the mask of claims that `judge` skips; 0 if it has none."""
+
+    def skip_claims(self, mask: int) -> None:
+        """Make `judge` skip the claims with these bits, which must be of `SKIPPABLE_KINDS`."""
+        if self.skipped_claims_address:
+            ctypes.c_uint64.from_address(self.skipped_claims_address).value = mask
 
 
 class OptLevel(Enum):
@@ -123,6 +131,7 @@ def load_kernel(objects: Iterable[bytes], words: int, id_format: StateIdFormat) 
         engine,
         canonical_type(canonical) if canonical else None,
         rehash_type(engine.get_function_address("recanonicalise")) if canonical else None,
+        engine.get_global_value_address(SKIPPED_CLAIMS_SYMBOL),
     )
 
 

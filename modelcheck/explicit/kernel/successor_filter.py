@@ -46,7 +46,6 @@ from modelcheck.explicit.kernel.hash_table import (
 )
 from modelcheck.explicit.kernel.state_vector import copy_state, hash_state, states_differ
 
-_GROUP_WORDS: Final = 4
 _CACHES: Final = (WorkerField.SUCCESSOR_CACHE, WorkerField.CANONICAL_CACHE)
 
 
@@ -110,11 +109,11 @@ class _Stages:
 
     def drop_recent(self) -> None:
         """Drop the successors in the caches; canonicalise and hash the others."""
-        self._drop_cached(WorkerField.SUCCESSOR_CACHE, is_last=not self._has_symmetry)
+        self._drop_cached(WorkerField.SUCCESSOR_CACHE)
         if self._has_symmetry:
             with self._code.when(self._search[SearchField.NO_SYMMETRY].equals(0)):
                 self._canonicalise()
-                self._drop_cached(WorkerField.CANONICAL_CACHE, is_last=True)
+                self._drop_cached(WorkerField.CANONICAL_CACHE)
 
     def look_up(self) -> None:
         self._code.call("kernel.filter_visited", self._search, self._worker)
@@ -169,47 +168,22 @@ class _Stages:
 
         self._for_each_candidate(visit)
 
-    def _drop_cached(self, field: WorkerField, *, is_last: bool) -> None:
-        """Drop the successors in a cache, and enter the others.
+    def _drop_cached(self, field: WorkerField) -> None:
+        """Drop the successors in a cache, and enter the others."""
+        code, words = self._code, self._words
+        cache, hashes = self._worker.load_array(field), self._worker.load_array(WorkerField.HASHES)
 
-        The last cache also prefetches their buckets, so that this overlaps with its own work.
-        A group of narrow states is read before any is written: a processor may not load past a
-        store whose address is still unknown, which would serialise the loop.
-        """
-        code, words, search, worker = self._code, self._words, self._search, self._worker
-        cache, hashes = worker.load_array(field), worker.load_array(WorkerField.HASHES)
-        out = worker.load_array(WorkerField.SUCCESSORS)
-        candidates = worker.load_array(WorkerField.CANDIDATES, POSITION_BITS)
-        table, buckets = search.load_array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
-        group, total = max(1, _GROUP_WORDS // words), worker[WorkerField.CANDIDATE_COUNT]
-        count, or_new_hit = code.variable(0), self._step_hit_test()
-
-        def read(index: U64) -> tuple[U64, U64, Array, U64]:
-            position = candidates[code.select(index < total, index, total - 1)]
-            state = out.offset(position * words)
-            hash_ = hash_state(code, words, state)
+        def is_missing(position: U64, state: Array) -> Bool:
+            hash_ = hashes[position] = hash_state(code, words, state)
             entry = cache.offset(hash_.high_product(cache_entries(words)) * words)
-            is_missing = states_differ(code, words, entry, state).differs(0)
-            is_kept = or_new_hit(is_missing, position) & (index < total)
-            if is_last:
-                bucket_at(
-                    table, code.select(is_kept, home_bucket_index(hash_, buckets), 0)
-                ).prefetch()
-            return position, hash_, entry, is_kept.as_u64()
+            difference = states_differ(code, words, entry, state)
+            copy_state(code, words, state, entry)
+            return difference.differs(0)
 
-        first = code.variable(0)
-        with code.loop() as loop:
-            loop.break_if(first.get() >= total)
-            for position, hash_, entry, kept in [read(first.get() + n) for n in range(group)]:
-                copy_state(code, words, out.offset(position * words), entry)
-                hashes[position] = hash_
-                candidates[count.get()] = position
-                count.set(count.get() + kept)
-            first.set(first.get() + group)
-        worker[WorkerField.CANDIDATE_COUNT] = count.get()
+        self._retain(is_missing)
 
     def prefetch_states(self) -> None:
-        """Prefetch the stored state that each bucket's tags point to, or the next bucket."""
+        """Prefetch the buckets, then the stored state that a tag points to or the next bucket."""
         code, words, id_format, search = self._code, self._words, self._id_format, self._search
         table, buckets = search.load_array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
         store = search.load_array(SearchField.STORE)
@@ -228,6 +202,7 @@ class _Stages:
             overflows = matches.equals(0) & count.equals(id_format.slots)
             bucket.offset(overflows.as_u64() * BUCKET_BYTES).prefetch()
 
+        self._for_each_candidate(lambda position, _: home(position).prefetch())
         self._for_each_candidate(prefetch_state)
 
     def drop_visited(self) -> None:

@@ -25,6 +25,7 @@ from modelcheck.explicit.abi.kernel_structs import (
 )
 from modelcheck.explicit.capacities.widening import LayoutOverflow
 from modelcheck.explicit.jit.compiler import Kernel
+from modelcheck.explicit.jit.future import Future
 from modelcheck.explicit.limits import (
     STOP_EXCEPTIONS,
     LimitMonitor,
@@ -48,8 +49,14 @@ _MAX_WORK_PER_CALL: Final = 1 << 40
 _REHASH_WORDS: Final = 1 << 21
 """The size of the states that one native call rehashes."""
 
-_CHUNK_STEPS: Final = 1024
+_MIN_CHUNK_STEPS: Final = 1024
 """The target number of transitions in the chunk of states that a worker takes."""
+
+_CHUNK_WORDS: Final = 4096
+"""Narrow states come in longer chunks, in which a worker's cache finds more duplicates."""
+
+_CHUNKS_PER_WORKER: Final = 8
+"""The fewest longer chunks that share a level evenly."""
 
 _MEMORY_CHECK_INTERVAL_BYTES: Final = 16 << 20
 """The growth of the store between two checks of the machine's free memory."""
@@ -119,6 +126,7 @@ class _ParallelBFS:
     ) -> None:
         self._kernel, self._optimised_kernel = kernel, optimised_kernel
         self._kernels = [kernel]
+        kernel.skip_claims(masks.unselected)
         self._cpu_seconds = 0.0
         self._masks = masks
         self._fallback = fallback
@@ -301,7 +309,7 @@ class _ParallelBFS:
             (SearchField.RANGE_START, base),
             (SearchField.RESUME_POSITION, skip),
             (SearchField.RANGE_STOP, until),
-            (SearchField.CHUNK_SIZE, self._chunk_size()),
+            (SearchField.CHUNK_SIZE, self._chunk_size(until - base)),
             (SearchField.PAUSE_AT, generated + self._work_per_call),
             (SearchField.STATUS, Status.DONE),
             (SearchField.TICKET, 0),
@@ -315,10 +323,8 @@ class _ParallelBFS:
         )[0]
         elapsed = time.perf_counter() - start
         if self._optimised_kernel is not None and self._cpu_seconds > self._config.tier_up_s:
-            (self._kernel,), self._optimised_kernel = (
-                self._call_on_pool(self._optimised_kernel),
-                None,
-            )
+            self._kernel, self._optimised_kernel = Future(self._optimised_kernel).result(), None
+            self._kernel.skip_claims(self._masks.unselected)
             self._kernels.append(self._kernel)
         status = Status(context[SearchField.STATUS])
         if status is not Status.DONE:
@@ -333,9 +339,11 @@ class _ParallelBFS:
             )
         return status
 
-    def _chunk_size(self) -> int:
-        steps = self._context[SearchField.GENERATED_COUNT] // max(1, self._expanded) + 1
-        return max(1, min(_CHUNK_STEPS // steps, _CHUNK_STEPS // 4))
+    def _chunk_size(self, states: int) -> int:
+        steps = max(4, self._context[SearchField.GENERATED_COUNT] // max(1, self._expanded) + 1)
+        share = states // (_CHUNKS_PER_WORKER * self._config.workers)
+        longer = min(_CHUNK_WORDS // (steps * self._kernel.words), share)
+        return max(1, _MIN_CHUNK_STEPS // steps, longer)
 
     # Each call holds a reference to the search, which keeps its memory alive.
 

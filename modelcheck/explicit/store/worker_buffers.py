@@ -42,14 +42,11 @@ class WorkerBuffers:
     """A worker's buffers for `capacity` successors.  `context` is indexed by `WorkerField`."""
 
     def __init__(self, worker_id: int, words: int, id_format: StateIdFormat, capacity: int) -> None:
-        """Map the buffers; pages are committed as they are written.
-
-        Each has a spare element, to which the kernel's branch-free loops may write.
-        """
+        """Map the buffers; pages are committed as they are written."""
         self.words, self.capacity = words, capacity
         self.context = U64Array(WORKER_CONTEXT_WORDS)
         sizes = _bytes_per_successor(words, id_format).items()
-        self._regions = {field: Region(size * (capacity + 1)) for field, size in sizes}
+        self._regions = {field: Region(size * capacity) for field, size in sizes}
         self._regions[WorkerField.ACTION_COUNTS] = Region((MAX_ACTIONS + 1) * WORD_BYTES)
         for field in (WorkerField.SUCCESSOR_CACHE, WorkerField.CANONICAL_CACHE):
             self._regions[field] = Region(cache_entries(words) * words * WORD_BYTES)

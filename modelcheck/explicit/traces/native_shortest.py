@@ -24,6 +24,7 @@ from modelcheck.explicit.codegen.llvm.dsl import (
     Loop,
     declare_function,
     define_function,
+    has_function,
 )
 from modelcheck.explicit.jit.compiler import OptLevel, load_objects
 from modelcheck.explicit.jit.tiered_compilation import compile_cached
@@ -79,9 +80,12 @@ class _SweepField(IntEnum):
     BEGIN = auto()
     """The range of ids of the next level."""
     END = auto()
+    FILTER = auto()
+    """A Bloom filter of the labelled states, with one hash.  It saves most table lookups."""
 
 
 _SWEEP_CONTEXT_WORDS: Final = 9
+_FILTER_WORDS: Final = 1 << 14
 
 _Sweep: TypeAlias = Callable[[int, int, int, int], int]
 """Labels a range of state ids; returns its end, or the first id on which it bails out."""
@@ -127,6 +131,7 @@ class NativePathOracle:
         self._context = U64Array(_SWEEP_CONTEXT_WORDS)
         sizes = {
             _SweepField.FAULTS: arrays.stored_count * _FAULT_BITS // 8,
+            _SweepField.FILTER: _FILTER_WORDS * 8,
             _SweepField.IS_FAULT: len(is_fault),
             _SweepField.OUT: _MAX_SUCCESSORS * arrays.words * 8,
             _SweepField.ACTIONS: _MAX_SUCCESSORS * ACTION_ID_BITS // 8,
@@ -176,6 +181,8 @@ class NativePathOracle:
             if state_id < until:
                 faults = slow_path(self._fallback.to_interned(self._search.state(state_id)))
                 self._faults[state_id] = 0 if faults is None else faults + 1
+                if faults is not None:  # only compiled code can hash it, so let every state pass
+                    ctypes.memset(self._context[_SweepField.FILTER], 0xFF, _FILTER_WORDS * 8)
                 state_id += 1
 
     def _faults_if_hit(self, before: InternedState | None, after: Outcome) -> int | None:
@@ -309,10 +316,19 @@ def _define_sweep(
                 count = code.call("expand", source, out, actions, code.u64(_MAX_SUCCESSORS))
                 loop.break_if(count > _MAX_I64)
                 emit_body(code, loop, search, sweep, state, source, count)
+                with code.when(sweep.load_array(_SweepField.FAULTS, _FAULT_BITS)[state].differs(0)):
+                    word, bit = _filter_position(sweep, hash_state(code, words, source))
+                    word[0] = word[0] | bit
             cursor.set(state + 1)
         code.ret(cursor.get())
 
     define_function(module, name, (64, 64, 0, 0), emit, is_public=True)
+
+
+def _filter_position(sweep: Array, hash_: U64) -> tuple[Array, U64]:
+    """Emit the word of the Bloom filter for a hash, and the mask of its bit."""
+    word = sweep.load_array(_SweepField.FILTER).offset(hash_.high_product(_FILTER_WORDS))
+    return word, hash_.code.u64(1) << (hash_ & 63)
 
 
 def _define_deadlock_sweep(module: LLVMObject, words: int) -> None:
@@ -351,14 +367,21 @@ def _define_level_sweep(module: LLVMObject, words: int) -> None:
             sweep.load_array(_SweepField.FAULTS, _FAULT_BITS),
             sweep.load_array(_SweepField.OUT),
         )
+        table, buckets = search.load_array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
+        store, free_bucket = search.load_array(SearchField.STORE), code.alloca_array(1)
+        begin, end = sweep[_SweepField.BEGIN], sweep[_SweepField.END]
         with code.for_range(0, count) as step:
-            target_id = code.call("number", search, out.offset(step * words))
-            with code.when(
-                (target_id >= sweep[_SweepField.BEGIN]) & (target_id < sweep[_SweepField.END])
-            ):
-                remaining = faults[target_id]
-                with code.when(remaining.differs(0)):
-                    _emit_relaxation(code, sweep, state, step, remaining)
+            after = out.offset(step * words)
+            if has_function(module, "canonical"):
+                code.call("canonical", after)
+            hash_ = hash_state(code, words, after)
+            word, bit = _filter_position(sweep, hash_)
+            with code.when((word[0] & bit).differs(0)):
+                target = code.call("kernel.find", table, buckets, store, hash_, after, free_bucket)
+                with code.when((target >= begin) & (target < end)):
+                    remaining = faults[target]
+                    with code.when(remaining.differs(0)):
+                        _emit_relaxation(code, sweep, state, step, remaining)
 
     _define_sweep(module, "near", words, emit_body)
 
