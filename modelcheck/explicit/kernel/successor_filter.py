@@ -16,6 +16,7 @@ up again when it is committed, so the stages affect only the speed.
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import nullcontext
 from typing import Final
 
 from modelcheck.explicit.abi.kernel_structs import (
@@ -45,6 +46,9 @@ from modelcheck.explicit.kernel.hash_table import (
     match_tags,
 )
 from modelcheck.explicit.kernel.state_vector import copy_state, hash_state, states_differ
+
+_BRANCH_FREE_WORDS: Final = 4
+"""Hashing a self-loop of this size costs less than a mispredicted branch."""
 
 _CACHES: Final = (WorkerField.SUCCESSOR_CACHE, WorkerField.CANONICAL_CACHE)
 
@@ -95,7 +99,9 @@ class _Stages:
     def take_all(self) -> None:
         """List every successor, canonicalised and hashed."""
         self._list_successors(lambda _, __: self._code.u64(0).equals(0))
-        self._canonicalise_and_hash()
+        if self._has_symmetry:
+            with self._code.when(self._search[SearchField.NO_SYMMETRY].equals(0)):
+                self._canonicalise()
 
     def drop_self_loops(self) -> None:
         """List the successors that differ from their parents, which are canonical already."""
@@ -108,7 +114,7 @@ class _Stages:
         )
 
     def drop_recent(self) -> None:
-        """Drop the successors in the caches; canonicalise and hash the others."""
+        """Drop the successors in the caches, and canonicalise the others."""
         self._drop_cached(WorkerField.SUCCESSOR_CACHE)
         if self._has_symmetry:
             with self._code.when(self._search[SearchField.NO_SYMMETRY].equals(0)):
@@ -119,7 +125,7 @@ class _Stages:
         self._code.call("kernel.filter_visited", self._search, self._worker)
 
     def _list_successors(self, is_kept: Callable[[U64, Array], Bool]) -> None:
-        """Count and check every step, and list those for which `is_kept(parent, target)`."""
+        """Count and check every step; list and hash the targets with `is_kept(parent, target)`."""
         code, words, search, worker = self._code, self._words, self._search, self._worker
         out, taken = (
             worker.load_array(WorkerField.SUCCESSORS),
@@ -128,6 +134,7 @@ class _Stages:
         actions = worker.load_array(WorkerField.ACTIONS, ACTION_ID_BITS)
         parents = worker.load_array(WorkerField.PARENTS, self._id_format.bits)
         candidates = worker.load_array(WorkerField.CANDIDATES, POSITION_BITS)
+        hashes = worker.load_array(WorkerField.HASHES)
         with code.for_range(0, search[SearchField.ACTION_SLOTS]) as action:
             taken[action] = 0
         count, or_new_hit = code.variable(0), self._step_hit_test()
@@ -138,6 +145,8 @@ class _Stages:
             if self._has_step_claims:
                 self._judge_step(position, parent, state)
             keep = or_new_hit(is_kept(parent, state), position)
+            with code.when(keep) if words > _BRANCH_FREE_WORDS else nullcontext():
+                hashes[position] = hash_state(code, words, state)
             candidates[count.get()] = position
             count.set(count.get() + keep.as_u64())
         worker[WorkerField.CANDIDATE_COUNT] = count.get()
@@ -151,20 +160,12 @@ class _Stages:
             bits[position] = code.call("judge_step", before, state)
 
     def _canonicalise(self) -> None:
-        def visit(_: U64, state: Array) -> None:
-            self._return_if_halted()
-            self._code.call("canonical", state)
-
-        self._for_each_candidate(visit)
-
-    def _canonicalise_and_hash(self) -> None:
-        code, hashes = self._code, self._worker.load_array(WorkerField.HASHES)
-        if self._has_symmetry:
-            with code.when(self._search[SearchField.NO_SYMMETRY].equals(0)):
-                self._canonicalise()
+        hashes = self._worker.load_array(WorkerField.HASHES)
 
         def visit(position: U64, state: Array) -> None:
-            hashes[position] = hash_state(code, self._words, state)
+            self._return_if_halted()
+            self._code.call("canonical", state)
+            hashes[position] = hash_state(self._code, self._words, state)
 
         self._for_each_candidate(visit)
 
@@ -174,8 +175,7 @@ class _Stages:
         cache, hashes = self._worker.load_array(field), self._worker.load_array(WorkerField.HASHES)
 
         def is_missing(position: U64, state: Array) -> Bool:
-            hash_ = hashes[position] = hash_state(code, words, state)
-            entry = cache.offset(hash_.high_product(cache_entries(words)) * words)
+            entry = cache.offset(hashes[position].high_product(cache_entries(words)) * words)
             difference = states_differ(code, words, entry, state)
             copy_state(code, words, state, entry)
             return difference.differs(0)

@@ -30,6 +30,9 @@ _ADDRESS_SPACE_SLACK = 64 << 20
 _SCAN_CHUNK_BYTES = 1 << 20
 """How many flags are copied at a time to be scanned."""
 
+_SMALL_TABLE_BYTES = 64 << 20
+"""Up to this size a table quadruples, which saves two thirds of the rehashing; then it doubles."""
+
 _MIN_BUDGET_BYTES = 1 << 16
 """A budget this small is not halved again."""
 
@@ -128,7 +131,8 @@ class ArrayStateStore(StateStore):
         Returns `False`, changing nothing, if the budget does not allow it.
         """
         buckets = self.context[SearchField.BUCKETS]
-        larger = max(2 * buckets, -(-wanted // self.id_format.max_load))
+        factor = 4 if 4 * buckets * BUCKET_BYTES <= _SMALL_TABLE_BYTES else 2
+        larger = max(factor * buckets, -(-wanted // self.id_format.max_load))
         larger = min(larger, self._max_buckets())
         if self._state_capacity(larger) < wanted:
             return False

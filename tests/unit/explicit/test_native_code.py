@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ctypes
 from pathlib import Path
 
 import pytest
@@ -35,6 +36,22 @@ def test_code_is_compiled_unoptimised_first_and_optimised_once_on_demand(
     assert code.compile_optimised is not None
     code.compile_optimised()
     assert levels[3:] == [OptLevel.LIGHT, OptLevel.FULL, OptLevel.FULL]
+
+
+def test_compiled_code_skips_the_claims_that_are_not_selected() -> None:
+    module = load_program(ISIS.with_name("two_phase_commit.py"), "TwoPhaseCommit").module
+    code = compile_spec(module, TRIVIAL_GROUP, Cache(None), max_budget_bytes(None))
+    prototype = ctypes.CFUNCTYPE(ctypes.c_uint64, ctypes.POINTER(ctypes.c_uint64))
+    judge = prototype(code.kernel.engine.get_function_address("judge"))
+    # Every manager is present (3 bits) and has aborted (2 bits each).
+    state = ctypes.c_uint64((1 << 9) - 1 << code.layout.slot("rm").offset)
+
+    def hits(*names: str) -> list[str]:
+        code.kernel.skip_claims(code.bits.masks(frozenset(names)).unselected)
+        return [each.name for bit, each in enumerate(code.bits.states) if judge(state) >> bit & 1]
+
+    assert hits("all_aborted") == ["all_aborted"]
+    assert hits("tc_consistent") == []
 
 
 def test_a_variant_reuses_the_compiled_claims_of_its_base_spec(
