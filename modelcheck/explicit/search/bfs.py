@@ -136,7 +136,7 @@ class _ParallelBFS:
         self._monitor = monitor
         words, id_format = kernel.words, kernel.id_format
         self._buffers = self._allocate_buffers(config.buffer_capacity)
-        self._slow_path_buffer = WorkerBuffers(config.workers, words, id_format, 1)
+        self._slow_path_buffer = WorkerBuffers(config.workers, words, id_format, 1, config.actions)
         budget = MemoryBudget.available(config.limits.memory_bytes)
         if resumption is not None:  # its memory is about to be released
             budget = MemoryBudget(budget.bytes + resumption.search.bytes)
@@ -384,7 +384,8 @@ class _ParallelBFS:
 
     def _allocate_buffers(self, capacity: int) -> list[WorkerBuffers]:
         words, id_format = self._kernel.words, self._kernel.id_format
-        return [WorkerBuffers(n, words, id_format, capacity) for n in range(self._config.workers)]
+        actions, workers = self._config.actions, self._config.workers
+        return [WorkerBuffers(n, words, id_format, capacity, actions) for n in range(workers)]
 
     def _expand_on_slow_path(self, state_id: int) -> None:
         with self._resumable_at(state_id):

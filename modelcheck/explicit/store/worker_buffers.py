@@ -41,13 +41,20 @@ class U64Array:
 class WorkerBuffers:
     """A worker's buffers for `capacity` successors.  `context` is indexed by `WorkerField`."""
 
-    def __init__(self, worker_id: int, words: int, id_format: StateIdFormat, capacity: int) -> None:
-        """Map the buffers; pages are committed as they are written."""
+    def __init__(
+        self,
+        worker_id: int,
+        words: int,
+        id_format: StateIdFormat,
+        capacity: int,
+        actions: int = MAX_ACTIONS,
+    ) -> None:
+        """Map the buffers, for at most `actions` actions; a page is committed when written."""
         self.words, self.capacity = words, capacity
         self.context = U64Array(WORKER_CONTEXT_WORDS)
         sizes = _bytes_per_successor(words, id_format).items()
         self._regions = {field: Region(size * capacity) for field, size in sizes}
-        self._regions[WorkerField.ACTION_COUNTS] = Region((MAX_ACTIONS + 1) * WORD_BYTES)
+        self._regions[WorkerField.ACTION_COUNTS] = Region((actions + 1) * WORD_BYTES)
         for field in (WorkerField.SUCCESSOR_CACHE, WorkerField.CANONICAL_CACHE):
             self._regions[field] = Region(cache_entries(words) * words * WORD_BYTES)
         for field, region in self._regions.items():
