@@ -12,6 +12,7 @@ from support.oracles.brute_force_orbits import Canonicaliser, all_permutations
 from support.oracles.engine_comparison import forced_sparse
 from support.thoroughness import example_count
 
+from modelcheck.explicit.symmetry.colour_refinement import refinement_stages
 from modelcheck.explicit.symmetry.group import SortPartition, SymmetryGroup
 from modelcheck.explicit.symmetry.value_permutation import Permutation, permute_state, permute_value
 from modelcheck.ir.bit_width import bit_width, cardinality
@@ -274,3 +275,31 @@ def test_the_canonical_state_is_constant_on_an_orbit_of_sparse_collections(
     data: st.DataObject, found: list[Type], group: SymmetryGroup
 ) -> None:
     check_canonical_forms(data, tuple(found), group, is_sparse=True)
+
+
+LOG = ListType(record_type([IntType(0, 2), MESSAGE]), 2)
+PACKET = UnionType(
+    (
+        RecordType("Ask", (("source", PROCESS), ("term", IntType(-1, 1)), ("target", PROCESS))),
+        RecordType("Push", (("log", LOG), ("source", PROCESS), ("now", BOOL))),
+        RecordType("Vote", (("voters", SetType(PROCESS)), ("last", MapType(PLACE, MESSAGE)))),
+    )
+)
+WIDE = IntType(0, 1 << 60)
+
+
+@pytest.mark.parametrize(
+    "packet",
+    [PACKET, record_type([PROCESS, WIDE, PACKET]), record_type([PROCESS, WIDE, WIDE, PACKET])],
+    ids=["one word", "two words", "unpacked"],
+)
+@settings(SETTINGS, max_examples=example_count(5, 100))
+@given(st.data())
+def test_the_canonical_state_is_constant_on_an_orbit_when_refined_in_stages(
+    packet: Type, data: st.DataObject
+) -> None:
+    network = storage_type(BagType(packet, 2), lambda _: MAX_KEYS)
+    types_ = (network, MapType(PROCESS, PROCESS), SetType(MESSAGE), MapType(PROCESS, LOG))
+    group = sample_groups()[4]
+    assert len(refinement_stages(cached_canonicaliser(types_, group).layout, group)) == 3
+    check_canonical_forms(data, types_, group)

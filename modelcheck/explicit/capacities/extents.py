@@ -48,6 +48,13 @@ class Extents:
             for place, size in collection_sizes(declared, value).items():
                 self.sizes[place] = max(size, self.sizes.get(place, 0))
 
+    def merge(self, other: Extents) -> None:
+        for place, bounds in other.ranges.items():
+            for bound in bounds:
+                self.add_number(place, bound)
+        for own, theirs in ((self.lengths, other.lengths), (self.sizes, other.sizes)):
+            own.update({place: max(size, own.get(place, 0)) for place, size in theirs.items()})
+
     def add_number(self, place: str, number: int) -> None:
         low, high = self.ranges.get(place, (number, number))
         self.ranges[place] = min(low, number), max(high, number)

@@ -56,10 +56,11 @@ def sample_walks(
         fields, value = system.program.module.fields, system.instances.field_value
         new = [each for each in enumerate(state) if each not in seen]
         values = [(fields[n], value(n, id_)) for n, id_ in new if needs_capacity(fields[n])]
-        extents.add_values(values)
+        measured = extents_of(values)
+        extents.merge(measured)
         for checker in claims.refinements:
             extents.add_values(image_values(checker, state))
-        if extents_of(values).exceeds(_EXPLOSIVE_INT, _EXPLOSIVE_SIZE):
+        if measured.exceeds(_EXPLOSIVE_INT, _EXPLOSIVE_SIZE):
             return False
         seen.update(new)
         return True

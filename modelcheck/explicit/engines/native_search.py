@@ -11,10 +11,15 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.abi.packing import unpack_state
+from modelcheck.explicit.abi.state_layout import state_layout
 from modelcheck.explicit.capacities.widening import Capacities, LayoutOverflow
 from modelcheck.explicit.jit.bailout_diagnosis import BailoutDiagnosis
 from modelcheck.explicit.jit.compiler import OptLevel
-from modelcheck.explicit.jit.tiered_compilation import CompiledSpec, compile_spec
+from modelcheck.explicit.jit.tiered_compilation import (
+    CompiledSpec,
+    compile_spec,
+    first_optimised_level,
+)
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, stop_reason
 from modelcheck.explicit.liveness.native.precompilation import LivenessPrecompiler
 from modelcheck.explicit.search.bfs import parallel_bfs
@@ -110,7 +115,8 @@ class NativeSearch:
             and resumption is not None
             and resumption.checkpoint.cpu_seconds > previous.code.tier_up_after_s
         )
-        code, liveness_code = self._compile(module, OptLevel.FULL if is_hot else None)
+        opt_level = first_optimised_level(state_layout(module)) if is_hot else None
+        code, liveness_code = self._compile(module, opt_level)
         is_symmetric = self.group.order > 1
         fallback = monitor.run_with_limits(
             lambda: WideningFallback(

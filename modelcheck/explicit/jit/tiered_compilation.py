@@ -5,16 +5,16 @@ from __future__ import annotations
 import ctypes
 import functools
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
-from typing import Final
+from typing import Final, TypeAlias
 
 from modelcheck.explicit.abi.claim_bits import ClaimBits, assign_claim_bits
 from modelcheck.explicit.abi.state_ids import StateIdFormat, state_id_format
 from modelcheck.explicit.abi.state_layout import WORD_BITS, Layout, state_layout
 from modelcheck.explicit.codegen.llvm.binding import binding, compiler_version
 from modelcheck.explicit.jit.cache import Cache, cache_key
-from modelcheck.explicit.jit.compiler import Kernel, OptLevel, compile_module, load_kernel
+from modelcheck.explicit.jit.compiler import Kernel, OptLevel, Tier, compile_module, load_kernel
 from modelcheck.explicit.jit.future import Future
 from modelcheck.explicit.kernel.config import KernelConfig
 from modelcheck.explicit.symmetry.permutations import SymmetryGroup
@@ -22,8 +22,17 @@ from modelcheck.host.build_id import build_id
 from modelcheck.ir.digest import module_digest
 from modelcheck.ir.module import Module
 
-_TIER_UP_S_PER_BYTE: Final = 3.5e-6
-"""Search time per byte of unoptimised code after which optimising pays: two thirds of its cost."""
+_ObjectCode: TypeAlias = tuple[bytes, OptLevel]
+
+_TIER_UP_S_PER_BYTE: Final = {
+    (OptLevel.NONE, OptLevel.FULL): 3.5e-6,
+    (OptLevel.NONE, OptLevel.LIGHT): 1.5e-6,
+    (OptLevel.LIGHT, OptLevel.FULL): 1.2e-4,
+}
+"""Search time per byte of code after which the higher level pays.
+
+From unoptimised code, that is two thirds of its cost. The last step gains only a quarter.
+"""
 
 
 @dataclass(frozen=True)
@@ -32,7 +41,7 @@ class CompiledSpec:
 
     A search starts with `kernel`. If some of it is unoptimised, a search that lasts longer than
     `tier_up_after_s` should switch to the equivalent, faster kernel that `compile_optimised`
-    returns.
+    returns, and later to that kernel's `next_tier`, if any.
     """
 
     kernel: Kernel
@@ -102,26 +111,38 @@ def compile_spec(
     )
     first_tier = compiler.compile_first_tier(ir_units, background(layout.words, id_format))
 
-    def compile_optimised() -> Kernel:
-        pairs = zip(ir_units, first_tier, strict=True)
-        best = [
-            code if level is ir_unit.top_level else compiler.compile_optimised(ir_unit)
-            for ir_unit, (code, level) in pairs
-        ]
-        return load_kernel(best, layout.words, id_format)
+    def load(objects: list[_ObjectCode]) -> Kernel:
+        kernel = load_kernel([code for code, _ in objects], layout.words, id_format)
+        pairs = list(zip(ir_units, objects, strict=True))
+        pending = [each for ir_unit, each in pairs if each[1] is not ir_unit.top_level]
+        if not pending:
+            return kernel
+        is_unoptimised = any(level is OptLevel.NONE for _, level in pending)
+        target = first_optimised_level(layout) if is_unoptimised else OptLevel.FULL
+        after_s = sum(
+            len(code) * _TIER_UP_S_PER_BYTE.get((level, target), 0) for code, level in pending
+        )
+
+        def compile_next() -> Kernel:
+            return load([compiler.raise_level(ir_unit, each, target) for ir_unit, each in pairs])
+
+        return replace(kernel, next_tier=Tier(after_s, compile_next))
 
     # An interrupt while acquiring llvmlite's lock could leave it held. This thread receives the
     # interrupts, so it does not call LLVM.
-    objects = [code for code, _ in first_tier]
-    kernel = Future(lambda: load_kernel(objects, layout.words, id_format)).result()
-    unoptimised_bytes = sum(len(code) for code, level in first_tier if level is OptLevel.NONE)
-    return CompiledSpec(
-        kernel,
-        compile_optimised if unoptimised_bytes else None,
-        unoptimised_bytes * _TIER_UP_S_PER_BYTE,
-        layout,
-        bits,
-    )
+    kernel = Future(lambda: load(first_tier)).result()
+    tier = kernel.next_tier
+    if tier is None:
+        return CompiledSpec(kernel, None, 0.0, layout, bits)
+    return CompiledSpec(kernel, tier.compile, tier.after_s, layout, bits)
+
+
+def first_optimised_level(layout: Layout) -> OptLevel:
+    """Return the level that follows `NONE`.
+
+    Code for sparse collections is long and gains little from `FULL`, so it has a tier in between.
+    """
+    return OptLevel.LIGHT if any(slot.is_boxed for slot in layout.slots) else OptLevel.FULL
 
 
 @dataclass(frozen=True)
@@ -134,9 +155,11 @@ class _IRModule:
 
     def acceptable_levels(self, requested: OptLevel | None) -> tuple[OptLevel, ...]:
         """Return the acceptable optimisation levels, the highest first."""
-        if requested is None:
-            return (self.top_level, OptLevel.NONE)
-        return (OptLevel.NONE if requested is OptLevel.NONE else self.top_level,)
+        levels = (OptLevel.FULL, OptLevel.LIGHT, OptLevel.NONE)
+        if requested is OptLevel.NONE:
+            return (requested,)
+        first, last = levels.index(self.top_level), levels.index(requested or OptLevel.NONE)
+        return levels[first : max(first, last) + 1]
 
 
 @dataclass(frozen=True)
@@ -145,7 +168,7 @@ class _CachingCompiler:
 
     Object code is keyed by its IR text, which several specs may share; a second entry maps a
     module's identity to that key. `toolchain` is part of every key. `opt_level`, if given,
-    overrides tiering.
+    is the level of the first tier.
     """
 
     cache: Cache
@@ -154,7 +177,7 @@ class _CachingCompiler:
 
     def compile_first_tier(
         self, ir_units: tuple[_IRModule, ...], background: Iterator[None]
-    ) -> list[tuple[bytes, OptLevel]]:
+    ) -> list[_ObjectCode]:
         """Return the quickest-to-obtain code of each module, with its optimisation level.
 
         While LLVM compiles one module, `background` advances and the next module's IR is generated.
@@ -165,7 +188,7 @@ class _CachingCompiler:
             next(background, None)
         return [(code() if callable(code) else code, opt_level) for code, opt_level in results]
 
-    def _best_cached(self, ir_unit: _IRModule) -> tuple[bytes, OptLevel] | None:
+    def _best_cached(self, ir_unit: _IRModule) -> _ObjectCode | None:
         """Return the most optimised cached code, if any."""
         for opt_level in ir_unit.acceptable_levels(self.opt_level):
             cached = self._load_cached(ir_unit, opt_level)
@@ -180,10 +203,14 @@ class _CachingCompiler:
             partial(self._compile_and_store, ir_unit, ir_unit.text(), opt_level)
         ).result, opt_level
 
-    def compile_optimised(self, ir_unit: _IRModule) -> bytes:
-        return self._load_cached(ir_unit, ir_unit.top_level) or self._compile_and_store(
-            ir_unit, ir_unit.text(), ir_unit.top_level
-        )
+    def raise_level(self, ir_unit: _IRModule, current: _ObjectCode, level: OptLevel) -> _ObjectCode:
+        """Return code of at least `level`, or of the module's top level if that is lower."""
+        levels = ir_unit.acceptable_levels(level)
+        if current[1] in levels:
+            return current
+        lowest = levels[-1]
+        cached = self._load_cached(ir_unit, lowest)
+        return cached or self._compile_and_store(ir_unit, ir_unit.text(), lowest), lowest
 
     def _load_cached(self, ir_unit: _IRModule, opt_level: OptLevel) -> bytes | None:
         name = self.cache.load(self._identity_key(ir_unit, opt_level))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import product
 from pathlib import Path
 from typing import Final
 
@@ -20,7 +21,10 @@ from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.explicit.engines.python_reachable_states import reference_reachable_states
 from modelcheck.explicit.engines.random_walk import SimulationOptions
 from modelcheck.explicit.engines.simulation import simulate
-from modelcheck.explicit.jit.compiler import OptLevel
+from modelcheck.explicit.jit import tiered_compilation
+from modelcheck.explicit.jit.cache import Cache
+from modelcheck.explicit.jit.compiler import OptLevel, compile_module
+from modelcheck.explicit.jit.native_engine_options import NativeOptions
 from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.explicit.symmetry.value_permutation import permute_state
 from modelcheck.ir.sparse import sparsify, storage_type, value_type
@@ -81,6 +85,29 @@ def test_symmetry_reduction_keeps_one_state_per_orbit(name: str, depth: int | No
     options = Options(Limits(depth=depth), keep_going=True)
     result = explore_natively(program, options, native_options(opt_level=OptLevel.NONE))
     assert (result.statistics.distinct, result.slowdowns) == (len(orbits), ())
+
+
+def test_the_engines_agree_on_short_and_long_arrays_of_records() -> None:
+    program, options = load_program(NESTED, "Crowded"), Options(keep_going=True)
+    result = explore_native(program, options, 1, (OptLevel.NONE,))
+    assert result == explore(program, options)
+    assert result.statistics.distinct == 1 + 3 * 70
+
+
+def test_every_tier_of_sparse_code_finds_the_same_states(monkeypatch: pytest.MonkeyPatch) -> None:
+    levels: list[OptLevel] = []
+
+    def compile_and_record(text: str, level: OptLevel) -> bytes:
+        levels.append(level)
+        return compile_module(text, level)
+
+    rates = dict.fromkeys(product(OptLevel, OptLevel), 0.0)
+    monkeypatch.setattr(tiered_compilation, "_TIER_UP_S_PER_BYTE", rates)
+    monkeypatch.setattr(tiered_compilation, "compile_module", compile_and_record)
+    program, options = load_program(NESTED, "Flooding"), Options(properties=frozenset({"deadlock"}))
+    result = explore_natively(program, options, NativeOptions(cache=Cache(None), workers=1))
+    assert result.statistics.distinct == 10  # multisets of three nodes: idle, sent or arrived
+    assert list(dict.fromkeys(levels)) == [OptLevel.NONE, OptLevel.LIGHT, OptLevel.FULL]
 
 
 def test_a_large_set_is_stored_in_the_smaller_form() -> None:

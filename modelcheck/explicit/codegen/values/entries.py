@@ -17,14 +17,15 @@ from modelcheck.explicit.codegen.values.array_runtime import Keep, call_allocati
 from modelcheck.explicit.codegen.values.bit_fields import has_bit, popcount
 from modelcheck.explicit.codegen.values.canonical_order import key_comparator, search_entries
 from modelcheck.explicit.codegen.values.cells import (
+    cell_words,
     entry_address,
     entry_cell_type,
     entry_stride,
     load_cell,
-    load_entry,
     load_words,
     spill_words,
     store_cell,
+    word_address,
 )
 from modelcheck.explicit.codegen.values.containers import (
     bag_count,
@@ -124,7 +125,10 @@ def for_each_item(
     def visit(_: TypedValue, item: TypedValue) -> None:
         body(item)
 
-    for_each_entry(emitter, collection, visit)
+    if is_boxed(collection.type) and not is_always_empty(collection.type):
+        emitter.for_range(collection.parts[0], lambda n: body(item_at(emitter, collection, n)))
+    else:
+        for_each_entry(emitter, collection, visit)
 
 
 def entry_count(emitter: FunctionEmitter, collection: TypedValue) -> Value:
@@ -137,7 +141,9 @@ def entry_count(emitter: FunctionEmitter, collection: TypedValue) -> Value:
 def item_at(emitter: FunctionEmitter, collection: TypedValue, position: Value) -> TypedValue:
     """Emit the value or count of the entry of a map or bag at `position`, which must exist."""
     if is_boxed(collection.type):
-        return load_entry(emitter, collection, position).parts[1]
+        entry = entry_address(emitter, collection, position)
+        address = word_address(emitter, entry, cell_words(element_type(collection.type)))
+        return load_cell(emitter, address, *item_types(collection.type))
     if isinstance(collection.type, MapType):
         return map_value_at(emitter, collection, position)
     (count_type,) = item_types(collection.type)

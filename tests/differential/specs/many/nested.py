@@ -121,6 +121,38 @@ class Families(Spec):
         return len(set(self.picked)) == len(self.picked)
 
 
+class Crowded(Spec):
+    """A set and a bag of records grow through every size at which the search for a key changes."""
+
+    members: set[Entry]
+    copies: Counter[Entry]
+
+    @init
+    def start(self) -> None:
+        self.members = set()
+        self.copies = Counter()
+
+    @action
+    def add(self, n: Node) -> None:
+        require(len(self.members) < 70 and all(each.author == n for each in self.members))
+        entry = Entry(len(self.members) * 37 % 71, n)
+        self.members.add(entry)
+        self.copies[entry] += 2
+
+    @action
+    def add_again(self, m: Entry) -> None:
+        require(m in self.members)
+        self.members.add(m)
+
+    @invariant
+    def agree(self, n: Node) -> bool:
+        terms = {each.term for each in self.members if each.author == n}
+        return all(
+            (Entry(term, n) in self.members) == (term in terms) == (self.copies[Entry(term, n)] > 0)
+            for term in range(0, 71, 5)
+        )
+
+
 class Growing(Spec):
     """The abstract spec of `Flooding`."""
 
