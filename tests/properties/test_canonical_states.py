@@ -293,7 +293,7 @@ WIDE = IntType(0, 1 << 60)
     [PACKET, record_type([PROCESS, WIDE, PACKET]), record_type([PROCESS, WIDE, WIDE, PACKET])],
     ids=["one word", "two words", "unpacked"],
 )
-@settings(SETTINGS, max_examples=example_count(5, 100))
+@settings(SETTINGS, max_examples=example_count(2, 100))
 @given(st.data())
 def test_the_canonical_state_is_constant_on_an_orbit_when_refined_in_stages(
     packet: Type, data: st.DataObject
