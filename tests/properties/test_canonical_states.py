@@ -303,3 +303,14 @@ def test_the_canonical_state_is_constant_on_an_orbit_when_refined_in_stages(
     group = sample_groups()[4]
     assert len(refinement_stages(cached_canonicaliser(types_, group).layout, group)) == 3
     check_canonical_forms(data, types_, group)
+
+
+@pytest.mark.parametrize("size", [2, 3])
+def test_the_excluded_bit_does_not_affect_the_canonical_state(size: int) -> None:
+    sort = SortType("Node", size, symmetric=True)
+    group = SymmetryGroup((SortPartition(sort, (tuple(range(size)),)),))
+    edges = SetType(RecordType("Edge", (("source", sort), ("target", sort))))
+    canonical = Canonicaliser.compile((Field("edges", edges),), group, has_excluded_bit=True)
+    excluded = canonical.layout.excluded_mask
+    for graph in range(1 << size * size):
+        assert canonical(graph | excluded) == canonical(graph) | excluded

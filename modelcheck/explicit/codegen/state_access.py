@@ -225,6 +225,13 @@ def set_excluded_if(
     builder.store(builder.or_(builder.load(last), bit), last)
 
 
+def clear_excluded(emitter: FunctionEmitter, layout: Layout, state: Value) -> None:
+    """Clear the state's excluded bit."""
+    builder = emitter.builder
+    last = builder.gep(state, [emitter.constant(layout.words - 1)])
+    builder.store(builder.and_(builder.load(last), emitter.constant(~(1 << WORD_BITS - 1))), last)
+
+
 def is_excluded(emitter: FunctionEmitter, layout: Layout, state: Value) -> Value:
     """Emit a test of the state's excluded bit."""
     last = emitter.builder.gep(state, [emitter.constant(layout.words - 1)])

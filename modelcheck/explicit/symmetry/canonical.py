@@ -16,7 +16,7 @@ from typing import Final
 from modelcheck.explicit.abi.state_layout import Layout
 from modelcheck.explicit.codegen import llvm
 from modelcheck.explicit.codegen.llvm.emitter import I64, FunctionEmitter, LLVMObject
-from modelcheck.explicit.codegen.state_access import is_excluded, set_excluded_if
+from modelcheck.explicit.codegen.state_access import clear_excluded, is_excluded, set_excluded_if
 from modelcheck.explicit.symmetry.canonical_labelling import emit_canonical_labelling
 from modelcheck.explicit.symmetry.column_layout import StridedBits, find_columns
 from modelcheck.explicit.symmetry.column_sort import ColumnSortEmitter
@@ -68,8 +68,10 @@ def emit_canonical(module: LLVMObject, layout: Layout, group: SymmetryGroup) -> 
     for classes, segments in plan.columns:
         sorting.sort_columns(state, segments, classes.classes)
     if search is not None:
+        if excluded is not None:  # the state is compared with images, which have only the fields
+            clear_excluded(emitter, layout, state)
         builder.call(search, [state])
-        if excluded is not None:  # permuting copies only the fields
+        if excluded is not None:
             set_excluded_if(emitter, layout, excluded, state)
     builder.ret_void()
     llvm.IRBuilder(entry).branch(start)

@@ -51,8 +51,10 @@ class Canonicaliser:
     engine: Any  # an untyped llvmlite object that owns the code
 
     @staticmethod
-    def compile(fields: tuple[Field, ...], group: SymmetryGroup) -> Canonicaliser:
-        layout = layout_fields(fields)
+    def compile(
+        fields: tuple[Field, ...], group: SymmetryGroup, *, has_excluded_bit: bool = False
+    ) -> Canonicaliser:
+        layout = layout_fields(fields, has_excluded_bit=has_excluded_bit)
         module = llvm.Module("canonical")
         emit_canonical(module, layout, group)
         binding.initialize_native_target()
