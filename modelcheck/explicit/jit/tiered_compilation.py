@@ -26,7 +26,7 @@ _ObjectCode: TypeAlias = tuple[bytes, OptLevel]
 
 _TIER_UP_S_PER_BYTE: Final = {
     (OptLevel.NONE, OptLevel.FULL): 3.5e-6,
-    (OptLevel.NONE, OptLevel.LIGHT): 1.5e-6,
+    (OptLevel.NONE, OptLevel.LIGHT): 2.5e-6,
     (OptLevel.LIGHT, OptLevel.FULL): 1.2e-4,
 }
 """Search time per byte of code after which the higher level pays.
