@@ -22,6 +22,14 @@ KernelFunction = Callable[[int, int], int]
 """A kernel function that takes the addresses of the search and worker contexts."""
 
 
+@dataclass(frozen=True, slots=True)
+class Tier:
+    """A faster kernel, which is worth compiling after `after_s` CPU seconds of search."""
+
+    after_s: float
+    compile: Callable[[], Kernel]
+
+
 @dataclass(frozen=True, slots=True, eq=False)
 class Kernel:
     """The loaded BFS kernel of one spec; see `kernel.entry_points`."""
@@ -39,6 +47,7 @@ class Kernel:
     """Canonicalises a range of stored states; `None` without symmetry reduction."""
     skipped_claims_address: int = 0
     """The address of the mask of claims that `judge` skips; 0 if it has none."""
+    next_tier: Tier | None = None
 
     def skip_claims(self, mask: int) -> None:
         """Make `judge` skip the claims with these bits, which must be of `SKIPPABLE_KINDS`."""
@@ -68,7 +77,7 @@ class OptLevel(Enum):
 
 
 _INLINING: Final = ("always_inliner",)
-_LIGHT_PASSES: Final = (*_INLINING, "sroa", "simplify_cfg")
+_LIGHT_PASSES: Final = (*_INLINING, "sroa", "aggressive_dce", "simplify_cfg")
 """The passes of `LIGHT`. `NONE` runs no passes: level-0 code generation gains nothing from them."""
 
 

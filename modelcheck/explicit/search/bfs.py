@@ -24,7 +24,7 @@ from modelcheck.explicit.abi.kernel_structs import (
     WorkerField,
 )
 from modelcheck.explicit.capacities.widening import LayoutOverflow
-from modelcheck.explicit.jit.compiler import Kernel
+from modelcheck.explicit.jit.compiler import Kernel, Tier
 from modelcheck.explicit.jit.future import Future
 from modelcheck.explicit.limits import (
     STOP_EXCEPTIONS,
@@ -124,7 +124,8 @@ class _ParallelBFS:
         has_initial_violation: Callable[[], bool],
         resumption: Resumption | None,
     ) -> None:
-        self._kernel, self._optimised_kernel = kernel, optimised_kernel
+        self._kernel = kernel
+        self._next_tier = Tier(config.tier_up_s, optimised_kernel) if optimised_kernel else None
         self._kernels = [kernel]
         kernel.skip_claims(masks.unselected)
         self._cpu_seconds = 0.0
@@ -322,9 +323,10 @@ class _ParallelBFS:
             *(partial(self._run_worker, buffers) for buffers in self._buffers[:count])
         )[0]
         elapsed = time.perf_counter() - start
-        if self._optimised_kernel is not None and self._cpu_seconds > self._config.tier_up_s:
-            self._kernel, self._optimised_kernel = Future(self._optimised_kernel).result(), None
+        if self._next_tier is not None and self._cpu_seconds > self._next_tier.after_s:
+            self._kernel = Future(self._next_tier.compile).result()
             self._kernel.skip_claims(self._masks.unselected)
+            self._next_tier = self._kernel.next_tier
             self._kernels.append(self._kernel)
         status = Status(context[SearchField.STATUS])
         if status is not Status.DONE:
