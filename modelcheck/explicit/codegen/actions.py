@@ -26,6 +26,7 @@ from modelcheck.explicit.codegen.state_access import (
     states_equal,
 )
 from modelcheck.ir.module import Action
+from modelcheck.passes.field_promotion import promote_fields
 from modelcheck.passes.guard_hoisting import hoist_guards
 
 BUFFER_FULL: Final = -1
@@ -165,6 +166,7 @@ def _emit_action_function(unit: CompilationUnit, action: Action) -> _ActionFunct
     # an unpruned run evaluates everything anyway
     if may_choose(body.body) and not unit.is_thorough:
         body = hoist_guards(body)
+    body = promote_fields(body)
     parameters = body.parameters
     names = [f"number.{each.name}" for each in parameters]
     if any(slot.is_boxed for slot in unit.layout.slots):

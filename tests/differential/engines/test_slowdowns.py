@@ -25,7 +25,7 @@ SPECS: Final = '''"""Specs that are slow to check."""
 from collections import Counter
 from typing import Annotated, Final
 
-from annotated_types import Interval
+from annotated_types import Interval, MaxLen
 
 from modelcheck.lang import *
 
@@ -47,14 +47,17 @@ class Phases(Spec):
     def tick(self) -> None:
         require(self.n < 7)
         if self.n == 1:
-            self.n += 8  # bounds
-            self.n -= 8
+            self.overshoot()
         if self.n in {2, 3}:
             require(self.n * 2**62 > 0)  # overflow
         if self.n == 4:
             for _ in range(70):
                 require(oneof([True]))  # choices
         self.n += 1
+
+    def overshoot(self) -> None:
+        self.n += 8  # bounds
+        self.n -= 8
 
     @invariant
     def positive(self) -> bool:
@@ -103,6 +106,29 @@ class Tally(Votes):
         tally = Counter(self.votes.values())
         tally[v] += 1
         require(tally[v] >= 4)
+
+
+class Checked(Spec):
+    sent: dict[Node, Annotated[int, Interval(ge=0, le=2)]]
+    recent: Annotated[list[bool], MaxLen(1)]
+
+    @init
+    def start(self) -> None:
+        self.sent = {n: 0 for n in Node}
+        self.recent = []
+
+    @action
+    def send(self, n: Node) -> None:
+        self.sent[n] += 1
+        require(self.sent[n] <= 2)
+
+    @action
+    def log(self, v: bool) -> None:
+        self.recent.append(v)
+        if len(self.recent) == 1:
+            return
+        if len(self.recent) > 1:
+            self.recent.pop(0)
 
 
 class Live(Votes):
@@ -184,6 +210,12 @@ def test_a_constant_that_leaves_no_symmetry_is_named(path: Path) -> None:
 def test_a_local_counter_keeps_symmetry(path: Path) -> None:
     result = check(path, "Tally")
     assert (result.statistics.distinct, result.slowdowns) == (4, ())
+
+
+def test_an_update_that_is_checked_afterwards_stays_on_the_fast_path(path: Path) -> None:
+    result = check(path, "Checked")
+    # Ten multisets of three counts from 0 to 2, and three lists.
+    assert (result.statistics.distinct, result.slowdowns) == (30, ())
 
 
 def test_a_bailout_in_a_temporal_claim_has_its_line(path: Path) -> None:

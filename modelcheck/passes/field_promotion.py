@@ -1,0 +1,143 @@
+"""Scalar promotion: keep a field in a local while a step updates it and then checks the result.
+
+    self.n += 1                       n = self.n
+    require(self.n <= 2)      ->      n += 1
+                                      require(n <= 2)
+                                      self.n = n
+
+Bounds apply only at the end of a step, but compiled code holds a field in its declared type
+throughout.  A local is as wide as its values need, so such a step stays on the fast path.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from typing import cast
+
+from modelcheck.ir.expr import Concat, FieldRead, Local
+from modelcheck.ir.printer.statements import transitive_callees
+from modelcheck.ir.stmt import (
+    Assign,
+    FieldPlace,
+    For,
+    Function,
+    If,
+    KeyPlace,
+    LocalPlace,
+    Place,
+    Require,
+    Return,
+    Stmt,
+)
+from modelcheck.ir.traversal import Node, replace_children, walk
+from modelcheck.ir.type_relations.bounds import erase_bounds
+from modelcheck.ir.type_relations.joins import interval_join
+from modelcheck.ir.types import BagType, IntType, ListType, MapType, Type
+from modelcheck.passes.range_analysis import infer_bounds, infer_local_bounds
+
+
+def promote_fields(function: Function) -> Function:
+    """Return an equivalent action, or `function` itself if no field qualifies.
+
+    A field qualifies if an assignment may exceed its bounds, a later guard or correction reads it,
+    and no helper uses it.
+    """
+    fields = {each.name: each for each in _checked_after_update(function)}
+    if fields:
+        for helper in transitive_callees([function]):
+            for name in _field_names(helper.body, FieldRead) | _field_names(
+                helper.body, FieldPlace
+            ):
+                fields.pop(name, None)
+    loops = (each for each in _nodes(function.body) if isinstance(each, For))
+    if not fields or any(isinstance(node, Return) for each in loops for node in walk(each)):
+        return function
+    loads: list[Stmt] = []
+    stores: list[Stmt] = []
+    for name, each in fields.items():
+        local, span = (f"self.{name}", erase_bounds(each.type)), each.span
+        loads.append(Assign(LocalPlace(*local), FieldRead(name, False, each.type), span=span))
+        stores.append(Assign(each, Local(*local), span=span))
+
+    def rewrite(node: Node) -> Node:
+        match node:
+            case FieldRead(name=name) if name in fields:
+                return Local(f"self.{name}", erase_bounds(node.type), span=node.span)
+            case FieldPlace(name=name) if name in fields:
+                return LocalPlace(f"self.{name}", erase_bounds(node.type), span=node.span)
+            case Assign(place=place, value=Concat() as value) if _root(place).name in fields:
+                longer = replace(value, type=cast("ListType", erase_bounds(value.type)))
+                return replace_children(replace(node, value=longer), rewrite)
+            case If():
+                test = replace_children(replace(node, then=(), otherwise=()), rewrite)
+                return replace(test, then=block(node.then), otherwise=block(node.otherwise))
+            case _:
+                return replace_children(node, rewrite)
+
+    def block(body: tuple[Stmt, ...]) -> tuple[Stmt, ...]:
+        result: list[Stmt] = []
+        for each in body:
+            result += [*(stores if isinstance(each, Return) else ()), cast("Stmt", rewrite(each))]
+        return tuple(result)
+
+    return replace(function, body=(*loads, *block(function.body), *stores))
+
+
+def _checked_after_update(function: Function) -> Iterator[FieldPlace]:
+    """Yield the fields that a guard or a correction reads after an update that may not fit."""
+    updates: dict[str, list[Assign]] = {}
+    for node in _nodes(function.body):
+        match node:
+            case Assign(place=place) if isinstance(root := _root(place), FieldPlace):
+                updates.setdefault(root.name, []).append(node)
+                continue
+            case Require() if updates:
+                checked = _field_names([node.test], FieldRead)
+            case If() if updates:
+                corrected = _field_names((*node.then, *node.otherwise), FieldPlace)
+                checked = _field_names([node.test], FieldRead) & corrected
+            case For() if updates:  # such as `while len(self.q) > 2: self.q.pop(0)`
+                tests = (each.test for each in _nodes(node.body) if isinstance(each, If))
+                checked = _field_names(tests, FieldRead) & _field_names(node.body, FieldPlace)
+            case _:
+                continue
+        for each in (each for name in sorted(checked) for each in updates.get(name, ())):
+            if _may_exceed_bounds(each, function):
+                yield cast("FieldPlace", _root(each.place))
+
+
+def _may_exceed_bounds(assignment: Assign, function: Function) -> bool:
+    """Return whether an integer may be out of range, or a list too long."""
+    env = infer_local_bounds(function, {each.name: each.type for each in function.parameters})
+    match [_place_type(assignment.place), infer_bounds(assignment.value, env)]:
+        case IntType() as target, IntType() as value:
+            return interval_join(target, value) != target
+        case ListType(max_length=int() as limit), ListType(max_length=length):
+            return length is None or length > limit
+        case _:
+            return False
+
+
+def _place_type(place: Place) -> Type | None:
+    if not isinstance(place, KeyPlace):
+        return place.type
+    match _place_type(place.base):
+        case MapType(value=item) | ListType(element=item):
+            return item
+        case BagType(max_count=count):
+            return IntType(0, count)
+        case _:
+            return None
+
+
+def _root(place: Place) -> FieldPlace | LocalPlace:
+    return _root(place.base) if isinstance(place, KeyPlace) else place
+
+
+def _nodes(roots: Iterable[Node]) -> Iterator[Node]:
+    return (node for each in roots for node in walk(each))
+
+
+def _field_names(roots: Iterable[Node], kind: type[FieldRead | FieldPlace]) -> set[str]:
+    return {node.name for node in _nodes(roots) if isinstance(node, kind)}
