@@ -10,13 +10,18 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from enum import Enum
 from typing import Final, assert_never
+from weakref import WeakValueDictionary
 
 from modelcheck.explicit.abi.claim_bits import SKIPPED_CLAIMS_SYMBOL
+from modelcheck.explicit.abi.coverage_bitmap import COVERAGE_SYMBOL
 from modelcheck.explicit.abi.kernel_structs import YIELD_SYMBOL
 from modelcheck.explicit.abi.state_ids import StateIdFormat
 from modelcheck.explicit.codegen.llvm.binding import LLVMObject, binding
 
 _EMPTY: Final = ""
+
+_ENGINES: Final = WeakValueDictionary[int, LLVMObject]()
+"""The live engines of the process, which share llvmlite's one lock with every compilation."""
 
 KernelFunction = Callable[[int, int], int]
 """A kernel function that takes the addresses of the search and worker contexts."""
@@ -47,6 +52,8 @@ class Kernel:
     """Canonicalises a range of stored states; `None` without symmetry reduction."""
     skipped_claims_address: int = 0
     """The address of the mask of claims that `judge` skips; 0 if it has none."""
+    coverage_address: int = 0
+    """The address of the coverage bitmap, which is read even while a compilation holds LLVM."""
     next_tier: Tier | None = None
 
     def skip_claims(self, mask: int) -> None:
@@ -86,6 +93,8 @@ def compile_module(text: str, opt_level: OptLevel = OptLevel.FULL) -> bytes:
 
     Raises: `RuntimeError` if the module is malformed.
     """
+    # Freeing an engine takes the lock, so a search that a limit has ended would wait for this call.
+    _kept_alive = [each() for each in _ENGINES.valuerefs()]
     _initialise_llvm()
     parsed = binding.parse_assembly(text)
     parsed.verify()
@@ -141,6 +150,7 @@ def load_kernel(objects: Iterable[bytes], words: int, id_format: StateIdFormat) 
         canonical_type(canonical) if canonical else None,
         rehash_type(engine.get_function_address("recanonicalise")) if canonical else None,
         engine.get_global_value_address(SKIPPED_CLAIMS_SYMBOL),
+        engine.get_global_value_address(COVERAGE_SYMBOL),
     )
 
 
@@ -155,6 +165,7 @@ def load_objects(objects: Iterable[bytes]) -> LLVMObject:
     for code in objects:
         engine.add_object_file(binding.ObjectFileRef.from_data(code))
     engine.finalize_object()
+    _ENGINES[id(engine)] = engine
     return engine
 
 

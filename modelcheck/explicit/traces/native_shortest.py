@@ -56,7 +56,7 @@ if TYPE_CHECKING:
 
 _MAX_SUCCESSORS: Final = 1 << 14
 """A state with more successors is expanded by the Python engine."""
-_BATCH_SIZE: Final = 1 << 14
+_BATCH_SIZE: Final = 1 << 10
 """The number of states in one uninterruptible native call."""
 _MAX_I64: Final = (1 << 63) - 1
 """Larger values are negative, which is how `expand` bails out."""

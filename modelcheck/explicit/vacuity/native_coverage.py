@@ -6,7 +6,7 @@ import ctypes
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.abi.coverage_bitmap import COVERAGE_SYMBOL, bitmap_words
+from modelcheck.explicit.abi.coverage_bitmap import bitmap_words
 from modelcheck.explicit.vacuity.hidden_deadlock import should_check_hidden_deadlock
 from modelcheck.explicit.vacuity.native_hidden_deadlock import first_hidden_deadlock
 from modelcheck.ir.claims import ClaimKind
@@ -70,6 +70,5 @@ def _read_uncovered_probes(kernel: Kernel, probe_count: int) -> frozenset[int]:
     """Return the probes that this kernel has not hit so far."""
     if not probe_count:
         return frozenset()
-    address = kernel.engine.get_global_value_address(COVERAGE_SYMBOL)
-    words = (ctypes.c_uint64 * bitmap_words(probe_count)).from_address(address)
+    words = (ctypes.c_uint64 * bitmap_words(probe_count)).from_address(kernel.coverage_address)
     return frozenset(n for n in range(probe_count) if words[n // _WORD_BITS] >> n % _WORD_BITS & 1)

@@ -1,0 +1,88 @@
+"""Work that could go on after the time limit does not.  The clock is simulated."""
+
+from __future__ import annotations
+
+import weakref
+from types import SimpleNamespace
+from typing import TYPE_CHECKING
+
+import pytest
+
+from modelcheck.commands.common import engines, growth_watch
+from modelcheck.commands.common.engine_options import EngineOptions
+from modelcheck.commands.common.loader import prepare_single_spec
+from modelcheck.explicit.engines.python_engine import empty_result
+from modelcheck.explicit.jit import compiler
+from modelcheck.explicit.options import Options
+from modelcheck.semantics.results.verdict import Limits, Reason
+
+if TYPE_CHECKING:
+    from modelcheck.commands.common.loader import PreparedSpec
+
+SPEC = """
+from modelcheck.lang import Spec, action, init
+
+class Count(Spec):
+    n: int
+
+    @init
+    def start(self) -> None:
+        self.n = 0
+
+    @action
+    def step(self) -> None:
+        self.n += 1
+"""
+
+
+@pytest.fixture(scope="module")
+def spec(tmp_path_factory: pytest.TempPathFactory) -> PreparedSpec:
+    path = tmp_path_factory.mktemp("deadline") / "count.py"
+    path.write_text(SPEC, encoding="utf-8")
+    return prepare_single_spec(str(path), ())
+
+
+def test_loading_llvm_counts_against_the_limit(
+    spec: PreparedSpec, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    now, limits = [0.0], list[float | None]()
+
+    def explore(_: object, options: Options, *__: object) -> object:
+        limits.append(options.limits.seconds)
+        return empty_result(spec.program, options, Reason.TIME)
+
+    monkeypatch.setattr(engines, "time", SimpleNamespace(monotonic=lambda: now[-1]))
+    monkeypatch.setattr(engines, "native_unavailable_reason", lambda: now.append(3.0))
+    monkeypatch.setattr("modelcheck.explicit.engines.native.explore", explore)
+    engines.explore(spec, Options(Limits(seconds=10)), EngineOptions())
+    assert limits == [7]
+
+
+@pytest.mark.parametrize(("elapsed", "budgets"), [(1, [2]), (20, [0.3]), (21, [])])
+def test_the_growth_probe_ends_soon_after_the_limit(
+    spec: PreparedSpec, elapsed: float, budgets: list[float], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    now, seen = [0.0], list[float]()
+
+    def find_growth(_: object, __: object, seconds: float) -> None:
+        seen.append(seconds)
+
+    monkeypatch.setattr(growth_watch, "time", SimpleNamespace(monotonic=lambda: now[-1]))
+    monkeypatch.setattr("modelcheck.explicit.engines.growth_probe.find_growth", find_growth)
+    watch = growth_watch.GrowthWatch(spec, Limits(seconds=20), None)
+    now.append(elapsed)
+    watch.add_growth(empty_result(spec.program, Options(), Reason.TIME))
+    assert seen == pytest.approx(budgets)
+
+
+def test_no_engine_is_freed_during_a_compilation(monkeypatch: pytest.MonkeyPatch) -> None:
+    loaded = [compiler.load_objects([])]
+    engine, was_alive = weakref.ref(loaded[0]), list[bool]()
+
+    def drop_engine() -> None:
+        loaded.clear()
+        was_alive.append(engine() is not None)
+
+    monkeypatch.setattr(compiler, "_initialise_llvm", drop_engine)
+    compiler.compile_module("", compiler.OptLevel.NONE)
+    assert (was_alive, engine()) == ([True], None)
