@@ -6,7 +6,7 @@ from typing import Final
 
 from modelcheck.explicit.codegen.llvm.dsl import U64, Array, FunctionBuilder
 
-_UNROLL_LIMIT: Final = 8
+_UNROLL_LIMIT: Final = 16
 _LANES: Final = 4
 """The independent chains of multiplications in the hash of a long state."""
 
@@ -46,7 +46,7 @@ def hash_state(code: FunctionBuilder, words: int, state: Array) -> U64:
     Each word is mixed in by a folded 128-bit multiplication, as in wyhash (Wang Yi,
     https://github.com/wangyi-fudan/wyhash).
     """
-    rounds = 0 if words <= _UNROLL_LIMIT else words // _LANES
+    rounds = 0 if words <= 2 * _LANES else words // _LANES
     lanes = [code.variable(0) for _ in range(_LANES if rounds else 0)]
     if rounds:
         with code.for_range(0, rounds) as index:
