@@ -55,7 +55,14 @@ GROUPS: Final = {
         "broadcast_layers",
     ),
     "replicated data": ("g_counter", "g_set", "two_phase_set", "election_voter"),
-    "consensus, commit": ("consensus_vote", "two_phase_commit", "paxos", "raft"),
+    "consensus, commit": (
+        "consensus_vote",
+        "two_phase_commit",
+        "paxos",
+        "multi_paxos",
+        "raft",
+        "raft_messages",
+    ),
     "Byzantine agreement": (
         "byzantine_generals_oral",
         "byzantine_generals_signed",

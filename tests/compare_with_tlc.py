@@ -28,7 +28,7 @@ from support.graph_specs import render_graph_spec
 from support.graph_tla import CONFIG, render_graph_module, with_state_propositions
 from support.oracles.tlc import run_tlc
 from support.oracles.tlc_comparison import ComparisonRow, compare_spec_with_tlc
-from support.spec_library import BOUNDED_SPECS, spec_names
+from support.spec_library import EXPORTABLE_SPECS, spec_names
 
 from modelcheck.explicit.engines.python_engine import explore
 from modelcheck.explicit.jit.compiler import OptLevel
@@ -77,7 +77,7 @@ def compare_random_graphs(seed: int, cases: int) -> int:
 def compare_library_specs(names: list[str], workers: int) -> int:
     """Compare the named specs (default: all), update the report, and return the exit code."""
     files = {name.partition("::")[0] for name in names}
-    paths = [each for each in BOUNDED_SPECS if each.parent.name == "specs"]
+    paths = [each for each in EXPORTABLE_SPECS if each.parent.name == "specs"]
     chosen = [
         (path, name)
         for path in paths

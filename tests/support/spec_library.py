@@ -15,8 +15,13 @@ from support.nearby_states import LazyStateSpace
 
 SPECS: Final = find_specs(Path(__file__).parents[2] / "specs")
 
-BOUNDED_SPECS: Final = [each for each in SPECS if each.stem != "broadcast_layers"]
-"""The specs that have an SMT encoding and a TLA+ export: the layers send unbounded integers."""
+EXPORTABLE_SPECS: Final = [each for each in SPECS if each.stem != "broadcast_layers"]
+"""The specs that have a TLA+ export."""
+
+BOUNDED_SPECS: Final = [
+    each for each in EXPORTABLE_SPECS if each.stem not in {"multi_paxos", "raft_messages"}
+]
+"""The specs that z3 can check quickly: the others send messages with unbounded integers."""
 
 BY_SPEC: Final = pytest.mark.parametrize(
     "path",
