@@ -15,54 +15,65 @@ from comparison.outputs import SearchStatistics, parse_modelcheck_output
 
 OURS: Final = "ours"
 OURS_CACHED: Final = "ours, cached"
+OURS_ONE_WORKER: Final = "ours, cached, 1 worker"
 OURS_SAFETY_ONLY: Final = "ours, safety only"
+
+WORKERS: Final = 2
+"""The number of search threads of every checker that can use several."""
 
 
 @dataclass(frozen=True)
 class Job:
-    """One checker on one row; `commands` writes inputs to a folder and returns what to run."""
+    """One checker on one row; `commands` writes inputs to a folder and returns what to measure."""
 
     row: str
     checker: str
     commands: Callable[[Path], tuple[Command, ...]]
     read: Callable[[str], SearchStatistics]
-    counts: Counts | None
-    limit_s: float
+    counts: Counts
 
 
-def our_jobs(
-    row: str, arguments: tuple[str, ...], counts: Counts | None, cache: Path, limit_s: float
-) -> tuple[Job, ...]:
-    """Return a cold-cache job, which empties `cache` first, and a warm-cache job that reuses it."""
+def our_jobs(case: Case, cache: Path) -> tuple[Job, ...]:
+    """Return modelcheck's jobs for a case, which must run in this order.
 
-    def clear_cache_first(_: Path) -> tuple[Command, ...]:
-        shutil.rmtree(cache, ignore_errors=True)
-        return (command,)
-
-    command = _mc_check_command(arguments, cache)
-    return (
-        Job(row, OURS, clear_cache_first, parse_modelcheck_output, counts, limit_s),
-        Job(row, OURS_CACHED, lambda _: (command,), parse_modelcheck_output, counts, limit_s),
-    )
-
-
-def our_safety_only_job(case: Case, cache: Path, limit_s: float) -> Job:
-    """Return a cold-cache job that checks the case without its liveness claim."""
-    system = replace(case.system, claims=case.system.safety_claims)
-    arguments = case_arguments(replace(case, system=system))
-    job, _ = our_jobs(case.name, arguments, case.counts, cache, limit_s)
-    return replace(job, checker=OURS_SAFETY_ONLY)
+    A cold-cache job empties `cache` first, and the cached jobs after it reuse its code.
+    """
+    jobs = [
+        _our_job(OURS, case, cache, WORKERS, is_cached=False),
+        _our_job(OURS_CACHED, case, cache, WORKERS, is_cached=True),
+    ]
+    if case.system.c_baseline is not None:
+        jobs.append(_our_job(OURS_ONE_WORKER, case, cache, 1, is_cached=True))
+    if case.system.safety_claims:
+        safety = replace(case, system=replace(case.system, claims=case.system.safety_claims))
+        jobs.append(_our_job(OURS_SAFETY_ONLY, safety, cache, WORKERS, is_cached=False))
+    return tuple(jobs)
 
 
 def case_arguments(case: Case) -> tuple[str, ...]:
-    """Return the `mc check` arguments for a case, with symmetry reduction off."""
+    """Return the arguments that select a case's model in `mc check` and `mc export`."""
     sizes = zip(case.system.parameters, case.sizes, strict=True)
     parameters = tuple(word for name, size in sizes for word in ("-p", f"{name}={size}"))
-    claims = tuple(word for name in case.system.claims for word in ("--property", name))
-    return (str(case.system.spec), "--symmetry", "off", *parameters, *claims)
+    return (str(case.system.spec), "--symmetry", "on" if case.uses_symmetry else "off", *parameters)
 
 
-def _mc_check_command(arguments: tuple[str, ...], cache: Path) -> Command:
+def find_mc() -> str:
+    """Return the `mc` of this Python environment, or else the one on the path."""
     mc = Path(sys.executable).with_name("mc")
-    program = (str(mc),) if mc.is_file() else (shutil.which("mc") or "mc",)
-    return Command((*program, "check", *arguments, "--json"), (("MODELCHECK_CACHE", str(cache)),))
+    return str(mc) if mc.is_file() else shutil.which("mc") or "mc"
+
+
+def _our_job(checker: str, case: Case, cache: Path, workers: int, *, is_cached: bool) -> Job:
+    claims = tuple(word for name in case.system.claims for word in ("--property", name))
+    command = Command(
+        (find_mc(), "check", *case_arguments(case), "--workers", str(workers), *claims, "--json"),
+        # An installed package has bytecode, which a checkout must be allowed to write.
+        (("MODELCHECK_CACHE", str(cache)), ("PYTHONDONTWRITEBYTECODE", "")),
+    )
+
+    def commands(_: Path) -> tuple[Command, ...]:
+        if not is_cached:
+            shutil.rmtree(cache, ignore_errors=True)
+        return (command,)
+
+    return Job(case.name, checker, commands, parse_modelcheck_output, case.counts)

@@ -10,16 +10,15 @@ from typing import Final
 BENCHMARKS_DIR: Final = Path(__file__).resolve().parents[1]
 """The `benchmarks` folder."""
 
+_LIBRARY: Final = BENCHMARKS_DIR.parent / "specs"
+
 
 @dataclass(frozen=True)
 class Counts:
-    """Distinct and generated states; generated states are initial states plus all transitions.
-
-    `generated` is `None` if it is not known.
-    """
+    """Distinct and generated states; generated states are initial states plus all transitions."""
 
     distinct: int
-    generated: int | None
+    generated: int
 
 
 @dataclass(frozen=True)
@@ -27,18 +26,23 @@ class System:
     """A benchmark system, with its model for each checker.
 
     `parameters` names its sizes in our spec and `constants` in the peers' models, in the same
-    order; `default_sizes` has the values in those files. A peer without a model is not run: SPIN
-    and Rumur have none for the liveness benchmarks.
+    order; `default_sizes` has the values in those files. A peer without a model is not run.
     """
 
-    title: str
     spec: Path
-    tla: Path
-    promela: Path | None
-    murphi: Path | None
     parameters: tuple[str, ...]
-    constants: tuple[str, ...]
-    default_sizes: tuple[int, ...]
+    tla: Path | None = None
+    is_exported: bool = False
+    """Whether TLC checks the output of `mc export`, instead of `tla`."""
+
+    promela: Path | None = None
+    is_spin_breadth_first: bool = False
+    """Whether SPIN's breadth-first search is faster here than its depth-first search."""
+
+    murphi: Path | None = None
+    c_baseline: Path | None = None
+    constants: tuple[str, ...] = ()
+    default_sizes: tuple[int, ...] = ()
     claims: tuple[str, ...] = ()
     """The claims to check: those that the peers check, without lemmas.  Empty means all."""
 
@@ -55,13 +59,14 @@ class Case:
     system: System
     sizes: tuple[int, ...]
     counts: Counts
+    uses_symmetry: bool = False
 
 
 GRID: Final = System(
-    title="Grid: counters 0..7, each step adds one to one of them",
     spec=BENCHMARKS_DIR / "specs" / "grid.py",
     tla=BENCHMARKS_DIR / "peers" / "tlc" / "Grid.tla",
     promela=BENCHMARKS_DIR / "peers" / "spin" / "grid.pml",
+    is_spin_breadth_first=True,
     murphi=BENCHMARKS_DIR / "peers" / "rumur" / "grid.m",
     parameters=("Counter", "TOP"),
     constants=("COUNTERS", "TOP"),
@@ -69,23 +74,20 @@ GRID: Final = System(
 )
 
 TWO_PHASE: Final = System(
-    title="Two-phase commit: N resource managers, no symmetry",
-    spec=BENCHMARKS_DIR.parent / "specs" / "two_phase_commit.py",
+    spec=_LIBRARY / "two_phase_commit.py",
     tla=BENCHMARKS_DIR / "peers" / "tlc" / "TwoPhaseCommit.tla",
     promela=BENCHMARKS_DIR / "peers" / "spin" / "two_phase_commit.pml",
     murphi=BENCHMARKS_DIR / "peers" / "rumur" / "two_phase_commit.m",
+    c_baseline=BENCHMARKS_DIR / "peers" / "c" / "two_phase_commit.c",
     parameters=("ResourceManager",),
     constants=("N",),
     default_sizes=(8,),
-    claims=("tc_consistent", "all_committed", "all_aborted", "deadlock"),
+    claims=("tc_consistent",),
 )
 
 DECIDED: Final = System(
-    title="Two-phase commit: a commit eventually reaches every resource manager",
     spec=BENCHMARKS_DIR / "specs" / "decided.py",
     tla=BENCHMARKS_DIR / "peers" / "tlc" / "Decided.tla",
-    promela=None,
-    murphi=None,
     parameters=("ResourceManager",),
     constants=("N",),
     default_sizes=(8,),
@@ -93,11 +95,8 @@ DECIDED: Final = System(
 )
 
 TURNS: Final = System(
-    title="A starvation-free lock",
     spec=BENCHMARKS_DIR / "specs" / "turns.py",
     tla=BENCHMARKS_DIR / "peers" / "tlc" / "Turns.tla",
-    promela=None,
-    murphi=None,
     parameters=("Client",),
     constants=("N",),
     default_sizes=(8,),
@@ -105,11 +104,8 @@ TURNS: Final = System(
 )
 
 ALTERNATING_BIT: Final = System(
-    title="The alternating bit protocol over lossy links",
     spec=BENCHMARKS_DIR / "specs" / "alternating_bit.py",
     tla=BENCHMARKS_DIR / "peers" / "tlc" / "AlternatingBit.tla",
-    promela=None,
-    murphi=None,
     parameters=("ROOM",),
     constants=("ROOM",),
     default_sizes=(24,),
@@ -117,6 +113,36 @@ ALTERNATING_BIT: Final = System(
 )
 
 SYSTEMS: Final = (GRID, TWO_PHASE, DECIDED, TURNS, ALTERNATING_BIT)
+"""The systems whose models for the peers are in `benchmarks/peers`."""
+
+RAFT: Final = System(
+    spec=_LIBRARY / "raft_messages.py",
+    parameters=("Server", "Value", "TERMS", "ENTRIES", "IN_FLIGHT"),
+    is_exported=True,
+    claims=(
+        "election_safety",
+        "log_matching",
+        "leader_completeness",
+        "state_machine_safety",
+    ),
+)
+
+MULTI_PAXOS: Final = System(
+    spec=_LIBRARY / "multi_paxos.py",
+    parameters=("Acceptor", "Value", "BALLOTS", "SLOTS"),
+    is_exported=True,
+    claims=("agreement", "proposals_keep_chosen_values"),
+)
+
+BAG: Final = System(
+    spec=BENCHMARKS_DIR / "specs" / "bag_of_messages.py",
+    parameters=("LENGTH",),
+    is_exported=True,
+    claims=("logs_agree",),
+)
+
+ISIS: Final = System(spec=_LIBRARY / "isis.py", parameters=("Message", "Receiver"))
+TWO_PHASE_ALONE: Final = System(spec=TWO_PHASE.spec, parameters=TWO_PHASE.parameters)
 
 
 def substitute_sizes(text: str, case: Case, sign: str) -> str:
@@ -130,6 +156,21 @@ def substitute_sizes(text: str, case: Case, sign: str) -> str:
             message = f"{name} is declared {count} times"
             raise ValueError(message)
     return text
+
+
+def measured_case(
+    name: str, system: System, sizes: tuple[int, ...], counts: Counts, *, uses_symmetry: bool
+) -> Case:
+    """Return a case whose counts have no closed form, with a title that lists its parameters."""
+    values = ", ".join(f"{key}={size}" for key, size in zip(system.parameters, sizes, strict=True))
+    return Case(
+        name=f"{name} symmetry" if uses_symmetry else name,
+        title=f"`{system.spec.name}` {'with' if uses_symmetry else 'without'} symmetry, {values}",
+        system=system,
+        sizes=sizes,
+        counts=counts,
+        uses_symmetry=uses_symmetry,
+    )
 
 
 def grid(counters: int, top: int) -> Case:
@@ -200,7 +241,3 @@ LINKS: Final = Case(
     sizes=(48,),
     counts=Counts(240_000, 14_138_957),
 )
-
-
-ORBITS: Final = {2: 34, 3: 80, 4: 166, 5: 314, 6: 553, 7: 920, 8: 1461, 9: 2232, 10: 3300}
-"""Distinct states of two-phase commit with symmetry reduction, by number of resource managers."""

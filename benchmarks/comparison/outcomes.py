@@ -1,4 +1,4 @@
-"""Run benchmark jobs and summarise their outcomes as medians, ranges and ratios."""
+"""Run benchmark jobs and summarise their outcomes as medians and ranges."""
 
 from __future__ import annotations
 
@@ -18,13 +18,11 @@ from comparison.outputs import SearchStatistics, UnreadableOutputError
 class Outcome:
     """One run of one checker on one row.
 
-    Runs with the same `repetition` were consecutive.  A failed run has a `fault` and no
-    measurement; `stopped` is set if it reached its time limit.
+    A failed run has a `fault` and no measurement; `stopped` is set if it reached its time limit.
     """
 
     row: str
     checker: str
-    repetition: int
     measurement: Measurement | None = None
     statistics: SearchStatistics | None = None
     fault: str | None = None
@@ -33,36 +31,35 @@ class Outcome:
 
 @dataclass(frozen=True)
 class Spread:
-    """The median, minimum and maximum of a sample."""
+    """The median, minimum, maximum and size of a sample."""
 
     median: float
     minimum: float
     maximum: float
+    size: int
 
 
-def run_job(job: Job, repetition: int) -> Outcome:
+def run_job(job: Job, limit_s: float) -> Outcome:
     """Run a job in a temporary folder; a failure or a wrong count gives an outcome with a fault."""
     with tempfile.TemporaryDirectory(prefix="benchmark-") as name:
         folder = Path(name)
         try:
-            measurement = measure(job.commands(folder), folder, job.limit_s)
+            measurement = measure(job.commands(folder), folder, limit_s)
             statistics = job.read(measurement.output)
         except OutOfTimeError as error:
-            return Outcome(job.row, job.checker, repetition, fault=str(error), stopped=True)
+            return Outcome(job.row, job.checker, fault=str(error), stopped=True)
         except (CommandFailedError, UnreadableOutputError) as error:
-            return Outcome(job.row, job.checker, repetition, fault=str(error))
-    if job.counts is not None and not statistics.agrees_with(job.counts):
-        return Outcome(
-            job.row, job.checker, repetition, fault=_format_count_mismatch(statistics, job.counts)
-        )
-    return Outcome(job.row, job.checker, repetition, measurement, statistics)
+            return Outcome(job.row, job.checker, fault=str(error))
+    if not statistics.agrees_with(job.counts):
+        return Outcome(job.row, job.checker, fault=_format_count_mismatch(statistics, job.counts))
+    return Outcome(job.row, job.checker, measurement, statistics)
 
 
 def compute_spread(values: Sequence[float]) -> Spread | None:
     """Return the median, minimum and maximum of `values`, or `None` if there are none."""
     if not values:
         return None
-    return Spread(median(values), min(values), max(values))
+    return Spread(median(values), min(values), max(values), len(values))
 
 
 def wall_time_spread(outcomes: Sequence[Outcome], row: str, checker: str) -> Spread | None:
@@ -93,31 +90,6 @@ def search_time_spread(outcomes: Sequence[Outcome], row: str, checker: str) -> S
     return compute_spread([f.explore_s for f in statistics if f.explore_s is not None])
 
 
-def reported_counts(outcomes: Sequence[Outcome], row: str, checker: str) -> SearchStatistics | None:
-    """Return the counts from a checker's first successful run on a row."""
-    for outcome in _select_outcomes(outcomes, row, checker):
-        if outcome.statistics is not None:
-            return outcome.statistics
-    return None
-
-
-def wall_time_ratio(
-    outcomes: Sequence[Outcome], row: str, checker: str, base: str
-) -> Spread | None:
-    """Return the spread, over repetitions, of the wall time of `checker` over that of `base`."""
-    walls = {
-        (o.checker, o.repetition): o.measurement.wall_s
-        for o in outcomes
-        if o.row == row and o.measurement is not None
-    }
-    repetitions = sorted(
-        repetition for name, repetition in walls if name == checker and (base, repetition) in walls
-    )
-    return compute_spread(
-        [walls[checker, repetition] / walls[base, repetition] for repetition in repetitions]
-    )
-
-
 def format_faults(outcomes: Sequence[Outcome]) -> tuple[str, ...]:
     """Return one line for each distinct failure or wrong count."""
     lines = [f"{o.checker}, {o.row}: {o.fault}" for o in outcomes if o.fault is not None]
@@ -129,8 +101,5 @@ def _select_outcomes(outcomes: Sequence[Outcome], row: str, checker: str) -> lis
 
 
 def _format_count_mismatch(statistics: SearchStatistics, counts: Counts) -> str:
-    expected = f"{counts.distinct:,}"
-    if counts.generated is not None:
-        expected += f" and {counts.generated:,}"
     counted = f"{statistics.distinct:,} distinct and {statistics.generated:,} generated states"
-    return f"found {counted}, not {expected}"
+    return f"found {counted}, not {counts.distinct:,} and {counts.generated:,}"

@@ -24,6 +24,7 @@ _SPIN_TRANSITIONS: Final = re.compile(r"^\s*(\S+) transitions \(= stored\+matche
 _SPIN_ERRORS: Final = re.compile(r"errors: (\d+)")
 _RUMUR: Final = re.compile(r"^\s*(\d+) states, (\d+) rules fired in", re.MULTILINE)
 _RUMUR_INITIAL: Final = 1
+_C_BASELINE: Final = re.compile(r"^(\d+) distinct, (\d+) generated$", re.MULTILINE)
 
 
 class UnreadableOutputError(Exception):
@@ -46,8 +47,7 @@ class SearchStatistics:
 
     def agrees_with(self, counts: Counts) -> bool:
         """Return whether these are the expected counts, to the printed precision."""
-        expected = self.generated if counts.generated is None else counts.generated
-        error = abs(self.generated - expected)
+        error = abs(self.generated - counts.generated)
         return self.distinct == counts.distinct and error <= self.rounding
 
 
@@ -76,6 +76,14 @@ def parse_rumur_output(text: str) -> SearchStatistics:
     if match is None or "No error found" not in text:
         raise UnreadableOutputError(_last_lines(text))
     return SearchStatistics(distinct=int(match[1]), generated=int(match[2]) + _RUMUR_INITIAL)
+
+
+def parse_c_baseline_output(text: str) -> SearchStatistics:
+    """Parse the counts of the C baseline.  Raises: `UnreadableOutputError`."""
+    match = _C_BASELINE.search(text)
+    if match is None:
+        raise UnreadableOutputError(_last_lines(text))
+    return SearchStatistics(distinct=int(match[1]), generated=int(match[2]))
 
 
 def parse_modelcheck_output(text: str) -> SearchStatistics:

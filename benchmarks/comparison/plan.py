@@ -1,111 +1,111 @@
-"""The benchmark schedule, full or quick: which jobs run, in what order and how often."""
+"""The benchmark suites: which cases run, in what order and how often."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from comparison.jobs import Job, case_arguments, our_jobs, our_safety_only_job
+from comparison.jobs import Job, our_jobs
 from comparison.models import (
-    BENCHMARKS_DIR,
+    BAG,
+    ISIS,
     LINKS,
-    ORBITS,
+    MULTI_PAXOS,
+    RAFT,
+    TWO_PHASE_ALONE,
     Case,
     Counts,
     grid,
     lock,
+    measured_case,
     two_phase_commit,
     two_phase_commit_liveness,
 )
-from comparison.peers import Tools, peer_jobs
-
-LIMIT_S: Final = 300.0
-LIVENESS_LIMIT_S: Final = 1200.0
-SPECS: Final = BENCHMARKS_DIR.parent / "specs"
-MAIN_CASES: Final = (grid(7, 7), two_phase_commit(8))
-"""The cases with the most repetitions."""
-
-LIVENESS_CASES: Final = (lock(8), LINKS, two_phase_commit_liveness(8))
-"""The liveness cases; TLC takes minutes on the last one."""
-
-SCALING_CASES: Final = tuple(two_phase_commit(n) for n in range(4, 11))
-OURS_ONLY_ROW: Final = "2pc-10"
-"""The case that only modelcheck runs."""
-
-ORBIT_SIZES: Final = (*ORBITS, 20)
-ISIS: Final = "isis"
-ISIS_LARGE: Final = "isis-3x3"
+from comparison.peers import C_BASELINE, Tools, peer_jobs
 
 
 @dataclass(frozen=True)
-class Group:
-    """Jobs that run in sequence, `repetitions` times."""
+class Suite:
+    """Cases in running order, their total time limit, and the name of their file in `reports/`."""
 
-    name: str
-    jobs: tuple[Job, ...]
-    repetitions: int
-
-
-def symmetry_row_name(managers: int) -> str:
-    """Return the row name for two-phase commit with symmetry reduction."""
-    return f"2pc-{managers} orbits"
+    cases: tuple[Case, ...]
+    limit_s: float
+    report: str
 
 
-def plan_benchmarks(
-    tools: Tools, cache: Path, repetitions: int, *, quick: bool
-) -> tuple[Group, ...]:
-    """Return the groups in running order, with the largest models last.
+START_UP: Final = two_phase_commit(3)
+"""A model so small that modelcheck's memory on it is that of the process alone."""
+
+_BAG: Final = measured_case("bag", BAG, (3,), Counts(186_562, 574_321), uses_symmetry=False)
+
+FULL: Final = Suite(
+    cases=(
+        measured_case(
+            "raft", RAFT, (2, 4, 2, 1, 3), Counts(909_717, 6_358_641), uses_symmetry=False
+        ),
+        measured_case(
+            "raft", RAFT, (3, 2, 2, 1, 1), Counts(394_936, 2_158_815), uses_symmetry=True
+        ),
+        measured_case(
+            "paxos", MULTI_PAXOS, (3, 2, 2, 2), Counts(1_137_497, 8_242_484), uses_symmetry=False
+        ),
+        measured_case(
+            "paxos", MULTI_PAXOS, (4, 1, 2, 2), Counts(160_390, 1_446_300), uses_symmetry=True
+        ),
+        _BAG,
+        two_phase_commit(9),
+        grid(7, 7),
+        measured_case("isis", ISIS, (3, 3), Counts(623_527, 2_960_957), uses_symmetry=True),
+        measured_case(
+            "2pc-20", TWO_PHASE_ALONE, (20,), Counts(54_922, 1_454_413), uses_symmetry=True
+        ),
+    ),
+    limit_s=12.75 * 60,
+    report="benchmarks.md",
+)
+"""Raft and Multi-Paxos are sized so that TLC needs just over a minute on two cores."""
+
+QUICK: Final = Suite(
+    cases=(
+        measured_case("raft", RAFT, (2, 1, 2, 1, 1), Counts(1_727, 6_719), uses_symmetry=False),
+        measured_case("raft", RAFT, (2, 1, 2, 1, 1), Counts(872, 3_388), uses_symmetry=True),
+        measured_case(
+            "paxos", MULTI_PAXOS, (2, 2, 2, 2), Counts(4_268, 19_785), uses_symmetry=False
+        ),
+        measured_case("paxos", MULTI_PAXOS, (2, 2, 2, 2), Counts(1_262, 5_891), uses_symmetry=True),
+        _BAG,
+        two_phase_commit(6),
+        grid(4, 7),
+    ),
+    limit_s=5 * 60.0,
+    report="benchmarks_quick.md",
+)
+"""Small models, to test the harness and the peers' installation."""
+
+LIVENESS: Final = Suite(
+    cases=(lock(8), LINKS, two_phase_commit_liveness(8)),
+    limit_s=10 * 60.0,
+    report="benchmarks_runs.md",
+)
+
+
+def schedule_jobs(
+    cases: Sequence[Case], tools: Tools, cache: Path, repetitions: int
+) -> Iterator[tuple[int, Job]]:
+    """Yield each job with its repetition, counted from 0.
+
+    Every job runs once before any is repeated, so that a time limit drops repetitions first. Only
+    modelcheck and the C baseline are repeated: the other checkers take minutes.
 
     Requires: no other process uses the `cache` folder.
     """
-    reduced_repetitions = 1 if quick else min(repetitions, 3)
-    main = [Group(case.name, _case_jobs(case, tools, cache), repetitions) for case in MAIN_CASES]
-    isis = Group(
-        ISIS, _jobs_without_expected_counts(ISIS, (str(SPECS / "isis.py"),), cache), repetitions
-    )
-    orbits = [
-        Group(symmetry_row_name(n), _symmetry_jobs(n, cache), reduced_repetitions)
-        for n in ORBIT_SIZES
-    ]
-    small = [c for c in SCALING_CASES if c.counts.distinct < MAIN_CASES[1].counts.distinct]
-    large = [c for c in SCALING_CASES if c.counts.distinct > MAIN_CASES[1].counts.distinct]
-    growth = [
-        Group(case.name, _case_jobs(case, tools, cache), reduced_repetitions) for case in small
-    ]
-    if quick:
-        return (isis, *main, *orbits, *growth)
-    sizes = ("-p", "Message=3", "-p", "Receiver=3")
-    larger = _jobs_without_expected_counts(ISIS_LARGE, (str(SPECS / "isis.py"), *sizes), cache)
-    growth += [Group(case.name, _case_jobs(case, tools, cache), 1) for case in large]
-    liveness = [
-        Group(case.name, _liveness_jobs(case, tools, cache), reduced_repetitions)
-        for case in LIVENESS_CASES[:-1]
-    ]
-    liveness.append(
-        Group(LIVENESS_CASES[-1].name, _liveness_jobs(LIVENESS_CASES[-1], tools, cache), 1)
-    )
-    return (isis, *main, *orbits, Group(ISIS_LARGE, larger[:1], 1), *liveness, *growth)
-
-
-def _case_jobs(case: Case, tools: Tools, cache: Path) -> tuple[Job, ...]:
-    ours = our_jobs(case.name, case_arguments(case), case.counts, cache, LIMIT_S)
-    return ours if case.name == OURS_ONLY_ROW else (*ours, *peer_jobs(case, tools, LIMIT_S))
-
-
-def _liveness_jobs(case: Case, tools: Tools, cache: Path) -> tuple[Job, ...]:
-    jobs = (our_safety_only_job(case, cache, LIMIT_S), *_case_jobs(case, tools, cache))
-    return tuple(replace(job, limit_s=LIVENESS_LIMIT_S) for job in jobs)
-
-
-def _jobs_without_expected_counts(
-    row: str, arguments: tuple[str, ...], cache: Path
-) -> tuple[Job, ...]:
-    return our_jobs(row, arguments, None, cache, LIMIT_S)
-
-
-def _symmetry_jobs(managers: int, cache: Path) -> tuple[Job, ...]:
-    arguments = (str(SPECS / "two_phase_commit.py"), "-p", f"ResourceManager={managers}")
-    orbits = ORBITS.get(managers)
-    counts = None if orbits is None else Counts(orbits, None)
-    return our_jobs(symmetry_row_name(managers), arguments, counts, cache, LIMIT_S)
+    if any(case.system.c_baseline is not None for case in cases):
+        yield from ((0, job) for job in our_jobs(START_UP, cache))
+    for repetition in range(repetitions):
+        for case in cases:
+            yield from ((repetition, job) for job in our_jobs(case, cache))
+            for job in peer_jobs(case, tools):
+                if repetition == 0 or job.checker == C_BASELINE:
+                    yield repetition, job

@@ -1,6 +1,5 @@
 from __future__ import annotations
 
-import dataclasses
 import json
 import re
 import sys
@@ -10,15 +9,14 @@ import pytest
 from comparison.jobs import (
     OURS,
     OURS_CACHED,
+    OURS_ONE_WORKER,
     OURS_SAFETY_ONLY,
     Job,
     case_arguments,
     our_jobs,
-    our_safety_only_job,
 )
 from comparison.measure import Command, CommandFailedError, Measurement, OutOfTimeError, measure
 from comparison.models import (
-    ORBITS,
     SYSTEMS,
     TWO_PHASE,
     Case,
@@ -36,19 +34,27 @@ from comparison.outcomes import (
     compute_spread,
     format_faults,
     run_job,
-    wall_time_ratio,
-    wall_time_spread,
 )
 from comparison.outputs import (
     SearchStatistics,
     UnreadableOutputError,
+    parse_c_baseline_output,
     parse_modelcheck_output,
     parse_rumur_output,
     parse_spin_output,
     parse_tlc_output,
 )
-from comparison.peers import TLC, Tools, describe_missing_tools, find_tools, peer_jobs
-from comparison.plan import LIVENESS_CASES, SCALING_CASES, plan_benchmarks
+from comparison.peers import (
+    C_BASELINE,
+    SPIN,
+    TLC,
+    Tools,
+    describe_missing_tools,
+    find_tools,
+    peer_jobs,
+    restrict_config,
+)
+from comparison.plan import FULL, LIVENESS, QUICK, START_UP, Suite, schedule_jobs
 from comparison.report import ReportMetadata, format_report
 
 NO_TOOLS = Tools(java=None, jar=None, spin=None, rumur=None, cc=None)
@@ -101,11 +107,10 @@ def our_report(**changes: object) -> str:
     return json.dumps(report | changes)
 
 
-def timed_outcome(row: str, checker: str, repetition: int, wall_s: float) -> Outcome:
-    measurement = Measurement(wall_s, wall_s, 100 << 20, "")
-    return Outcome(
-        row, checker, repetition, measurement, SearchStatistics(1000, 5000, explore_s=wall_s / 2)
-    )
+def timed_outcome(row: str, checker: str, wall_s: float, peak_mib: int = 100) -> Outcome:
+    measurement = Measurement(wall_s, wall_s, peak_mib << 20, "")
+    explore_s = wall_s - 1 if checker.startswith(OURS) else None
+    return Outcome(row, checker, measurement, SearchStatistics(1, 1, explore_s=explore_s))
 
 
 def test_each_checkers_output_parses_to_the_counts_of_two_phase_commit() -> None:
@@ -113,6 +118,7 @@ def test_each_checkers_output_parses_to_the_counts_of_two_phase_commit() -> None
     assert parse_tlc_output(TLC_OUTPUT).agrees_with(expected)
     assert parse_spin_output(SPIN_OUTPUT).agrees_with(expected)
     assert parse_rumur_output(RUMUR_OUTPUT).agrees_with(expected)
+    assert parse_c_baseline_output("1568 distinct, 8258 generated\n").agrees_with(expected)
     assert parse_modelcheck_output(our_report()).agrees_with(expected)
 
 
@@ -162,64 +168,61 @@ def test_the_counts_are_the_known_ones() -> None:
 
 
 def test_spread_is_median_minimum_and_maximum() -> None:
-    assert compute_spread([3.0, 1.0, 2.0, 10.0]) == Spread(2.5, 1.0, 10.0)
+    assert compute_spread([3.0, 1.0, 2.0, 10.0]) == Spread(2.5, 1.0, 10.0, 4)
     assert compute_spread([]) is None
-
-
-def test_a_ratio_compares_measurements_of_the_same_repetition() -> None:
-    outcomes = (
-        timed_outcome("grid", OURS, 0, 1.0),
-        timed_outcome("grid", TLC, 0, 10.0),
-        timed_outcome("grid", OURS, 1, 4.0),
-        timed_outcome("grid", TLC, 1, 20.0),
-        timed_outcome("grid", TLC, 2, 99.0),
-        timed_outcome("other", TLC, 0, 99.0),
-    )
-    assert wall_time_ratio(outcomes, "grid", TLC, OURS) == Spread(7.5, 5.0, 10.0)
-    assert wall_time_ratio(outcomes, "grid", OURS_CACHED, OURS) is None
-    assert wall_time_spread(outcomes, "grid", OURS) == Spread(2.5, 1.0, 4.0)
 
 
 def test_the_report_shows_what_was_measured_and_what_was_not() -> None:
     outcomes = (
-        timed_outcome("grid-7x7", OURS, 0, 1.0),
-        timed_outcome("grid-7x7", TLC, 0, 10.0),
-        Outcome("grid-7x7", TLC, 1, fault="java ended with exit code 1"),
+        *(timed_outcome("grid-7x7", OURS, wall_s) for wall_s in (9.0, 2.0, 1.0)),
+        timed_outcome("grid-7x7", TLC, 16.0, peak_mib=200),
+        timed_outcome("other", TLC, 99.0),
+        Outcome("grid-7x7", SPIN, fault="pan ended with exit code 1"),
     )
-    about = ReportMetadata("2 cores", "python run.py", ("SPIN: get it",), ("TLC, 2pc-9, turn 1",))
-    page = format_report(outcomes, about)
+    about = ReportMetadata("2 cores", "python run.py", ("Rumur: get it",), ("TLC, 2pc-9",))
+    page = format_report(FULL.cases, outcomes, about)
     cells = [[cell.strip() for cell in line.split("|")[1:-1]] for line in page.splitlines()]
-    row = ["10.00 (10.00 to 10.00)", "10.0 (10.0 to 10.0)", "10.0", "100", "2,000,000"]
-    assert [TLC, *row, "10,000,000", "100"] in cells
-    assert ["grid-7x7", "1,000 / 5,000", "1,000 / 5,000", "-", "-", "-"] in cells
-    for line in ("TLC, grid-7x7: java ended with exit code 1", *about.missing, *about.skipped):
+    assert [row for row in cells if row][2:] == [
+        [OURS, "3", "2.00 (1.00 to 9.00)", "1.0", "2.00", "1.00", "1,048,576", "100", "50"],
+        [TLC, "1", "16.00", "8.0", "16.00", "-", "131,072", "200", "100"],
+    ]
+    for line in ("SPIN, grid-7x7: pan ended with exit code 1", *about.missing, *about.skipped):
         assert f"- {line}\n" in page
-    assert "## ISIS" not in page
-    assert page == format_report(outcomes, about)
+    assert "isis" not in page
+
+
+def test_the_report_compares_one_worker_with_the_c_baseline_and_with_two() -> None:
+    outcomes = (
+        timed_outcome(START_UP.name, OURS_CACHED, 1.0, peak_mib=100),
+        timed_outcome("2pc-9", OURS_CACHED, 2.0, peak_mib=300),
+        timed_outcome("2pc-9", OURS_ONE_WORKER, 3.0),
+        timed_outcome("2pc-9", C_BASELINE, 1.2),
+    )
+    page = format_report(FULL.cases, outcomes, ReportMetadata("", "", (), ()))
+    assert "takes 2.50 times the CPU time of the C baseline" in page
+    assert "the search is 2.00 times as fast as with one, and the whole process 1.50 times" in page
+    assert "a state takes 20.3 bytes" in page
 
 
 def test_a_repeated_failure_is_reported_once() -> None:
-    failed = Outcome("grid", TLC, 0, fault="no memory")
-    assert format_faults([failed, dataclasses.replace(failed, repetition=1)]) == (
-        "TLC, grid: no memory",
-    )
+    failed = Outcome("grid", TLC, fault="no memory")
+    assert format_faults([failed, failed]) == ("TLC, grid: no memory",)
 
 
 def python_job(code: str, counts: Counts) -> Job:
     command = Command((sys.executable, "-c", code))
-    return Job("row", TLC, lambda _: (command,), parse_tlc_output, counts, limit_s=60)
+    return Job("row", TLC, lambda _: (command,), parse_tlc_output, counts)
 
 
 def test_a_job_with_the_expected_counts_is_measured() -> None:
-    outcome = run_job(python_job(f"print({TLC_OUTPUT!r})", Counts(1568, 8258)), repetition=3)
-    assert outcome.repetition == 3
+    outcome = run_job(python_job(f"print({TLC_OUTPUT!r})", Counts(1568, 8258)), limit_s=60)
     assert outcome.statistics == SearchStatistics(1568, 8258)
     assert outcome.measurement is not None
     assert outcome.measurement.peak_bytes > 1 << 20
 
 
 def test_a_job_with_wrong_counts_is_a_fault_without_a_measurement() -> None:
-    outcome = run_job(python_job(f"print({TLC_OUTPUT!r})", Counts(1568, 8259)), repetition=0)
+    outcome = run_job(python_job(f"print({TLC_OUTPUT!r})", Counts(1568, 8259)), limit_s=60)
     assert outcome.measurement is None
     assert outcome.fault is not None
     assert "not 1,568 and 8,259" in outcome.fault
@@ -232,8 +235,7 @@ def test_a_command_is_stopped_at_its_time_limit(tmp_path: Path) -> None:
 
 
 def test_a_job_that_times_out_is_marked_as_stopped() -> None:
-    job = dataclasses.replace(python_job("import time; time.sleep(600)", Counts(1, 1)), limit_s=0.5)
-    outcome = run_job(job, repetition=0)
+    outcome = run_job(python_job("import time; time.sleep(600)", Counts(1, 1)), limit_s=0.5)
     assert outcome.stopped
     assert outcome.measurement is None
 
@@ -273,7 +275,8 @@ def test_the_promela_model_has_an_option_for_every_resource_manager_of_every_cas
     text = TWO_PHASE.promela.read_text(encoding="utf-8")
     options = re.findall(r"^ *:: ([A-Z_]+)\((\d+)\)$", text, re.MULTILINE)
     names = sorted({name for name, _ in options})
-    managers = max(case.sizes[0] for case in SCALING_CASES)
+    managers = 10
+    assert all(case.sizes[0] <= managers for case in FULL.cases if case.system == TWO_PHASE)
     assert len(names) == 5
     assert sorted(options) == sorted((name, str(r)) for name in names for r in range(managers))
 
@@ -295,7 +298,7 @@ def test_our_first_job_starts_with_an_empty_cache(tmp_path: Path) -> None:
     cache = tmp_path / "cache"
     cache.mkdir()
     (cache / "code").write_bytes(b"old")
-    first, second = our_jobs("row", ("spec.py",), None, cache, 1.0)
+    first, second = our_jobs(grid(3, 2), cache)
     (command,) = second.commands(tmp_path)
     assert (cache / "code").exists()
     assert first.commands(tmp_path) == (command,)
@@ -304,7 +307,7 @@ def test_our_first_job_starts_with_an_empty_cache(tmp_path: Path) -> None:
 
 
 def test_the_safety_only_job_omits_the_liveness_claim(tmp_path: Path) -> None:
-    job = our_safety_only_job(two_phase_commit_liveness(3), tmp_path, 1.0)
+    *_, job = our_jobs(two_phase_commit_liveness(3), tmp_path / "cache")
     (command,) = job.commands(tmp_path)
     assert job.checker == OURS_SAFETY_ONLY
     assert command.arguments[-5:] == (
@@ -318,7 +321,7 @@ def test_the_safety_only_job_omits_the_liveness_claim(tmp_path: Path) -> None:
 
 def test_tlc_is_the_only_peer_that_checks_liveness(tmp_path: Path) -> None:
     everything = Tools("java", tmp_path / "tla2tools.jar", "spin", "rumur", "cc")
-    (job,) = peer_jobs(two_phase_commit_liveness(3), everything, 1.0)
+    (job,) = peer_jobs(two_phase_commit_liveness(3), everything)
     (command,) = job.commands(tmp_path)
     assert job.checker == TLC
     assert command.arguments[-1] == "Decided.tla"
@@ -328,16 +331,16 @@ def test_tlc_is_the_only_peer_that_checks_liveness(tmp_path: Path) -> None:
 
 def test_missing_peers_are_reported_and_not_run(tmp_path: Path) -> None:
     assert len(describe_missing_tools(NO_TOOLS)) == 5
-    assert peer_jobs(grid(7, 7), NO_TOOLS, 1.0) == ()
+    assert peer_jobs(grid(7, 7), NO_TOOLS) == ()
     assert find_tools(tmp_path / "no.jar").jar is None
     everything = Tools("java", tmp_path / "tla2tools.jar", "spin", "rumur", "cc")
     assert describe_missing_tools(everything) == ()
-    assert len(peer_jobs(grid(7, 7), everything, 1.0)) == 4
+    assert len(peer_jobs(grid(7, 7), everything)) == 3
 
 
 def test_the_hash_tables_of_the_peers_are_presized(tmp_path: Path) -> None:
     everything = Tools("java", tmp_path / "tla2tools.jar", "spin", "rumur", "cc")
-    _, spin, _, rumur = peer_jobs(two_phase_commit(9), everything, 1.0)
+    *_, spin, rumur = peer_jobs(two_phase_commit(9), everything)
     (table,) = (word for word in spin.commands(tmp_path)[-1].arguments if word.startswith("-w"))
     assert 1 << int(table[2:]) > 10_340_352
     words = rumur.commands(tmp_path)[0].arguments
@@ -347,15 +350,36 @@ def test_the_hash_tables_of_the_peers_are_presized(tmp_path: Path) -> None:
     assert "N: 9;" in (tmp_path / "model.m").read_text(encoding="utf-8")
 
 
-def test_a_quick_plan_omits_the_largest_models(tmp_path: Path) -> None:
-    quick = [group.name for group in plan_benchmarks(NO_TOOLS, tmp_path, 2, quick=True)]
-    full = [group.name for group in plan_benchmarks(NO_TOOLS, tmp_path, 5, quick=False)]
-    assert set(full) - set(quick) == {
-        "isis-3x3",
-        "2pc-9",
-        "2pc-10",
-        *(case.name for case in LIVENESS_CASES),
-    }
-    assert quick[:3] == full[:3] == ["isis", "grid-7x7", "2pc-8"]
-    assert full[-2:] == ["2pc-9", "2pc-10"]
-    assert {f"2pc-{n} orbits" for n in ORBITS} < set(quick)
+def test_every_checker_runs_once_before_the_fast_ones_are_repeated(tmp_path: Path) -> None:
+    tools = Tools("java", tmp_path / "tla2tools.jar", None, None, "cc")
+    jobs = schedule_jobs((two_phase_commit(9), grid(7, 7)), tools, tmp_path, repetitions=2)
+    runs = [(job.row, job.checker) for _, job in jobs if not job.checker.startswith(OURS_CACHED)]
+    assert runs == [
+        (START_UP.name, OURS),
+        *(("2pc-9", checker) for checker in (OURS, C_BASELINE, TLC)),
+        *(("grid-7x7", checker) for checker in (OURS, TLC)),
+        *(("2pc-9", checker) for checker in (OURS, C_BASELINE)),
+        ("grid-7x7", OURS),
+    ]
+
+
+@pytest.mark.parametrize("suite", [FULL, QUICK, LIVENESS], ids=lambda suite: suite.report)
+def test_the_cases_of_a_suite_have_distinct_names(suite: Suite) -> None:
+    names = [START_UP.name, *(case.name for case in suite.cases)]
+    assert len(set(names)) == len(names)
+
+
+def test_tlc_checks_only_the_invariants_of_an_exported_model_that_we_check() -> None:
+    model = "SPECIFICATION Spec\nCONSTANTS SLOTS = 2\n"
+    exported = f"{model}INVARIANTS\n  TypeOK\n  NoDeadlock\n  agreement\nPROPERTIES other\n"
+    cases = {case.name: case for case in FULL.cases}
+    expected = f"{model}INVARIANTS agreement proposals_keep_chosen_values\n"
+    assert restrict_config(exported, cases["paxos"]) == expected
+    assert restrict_config(exported, cases["paxos symmetry"]) == f"{expected}SYMMETRY Symmetry\n"
+
+
+@pytest.mark.skipif(find_tools(None).cc is None, reason="needs a C compiler")
+def test_the_c_baseline_has_the_closed_form_counts() -> None:
+    job, *_ = peer_jobs(two_phase_commit(5), find_tools(None))
+    outcome = run_job(job, limit_s=60)
+    assert (outcome.checker, outcome.statistics) == (C_BASELINE, SearchStatistics(8_832, 58_146))
