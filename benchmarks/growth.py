@@ -146,7 +146,7 @@ def time_mc(folder: Path, *arguments: str, exit_codes: Sequence[int] = (0,)) -> 
 def time_why(claim: str, folder: Path, steps: int) -> float:
     """Return the CPU time of `mc why` on a saved counterexample."""
     (folder / "spec.py").write_text(relay_spec(claim, steps), encoding="utf-8")
-    violated = (0, 12, 13)
+    violated = (0, 12, 13, 20)  # 20: the point of no return is beyond the state limit
     time_mc(folder, "check", "spec.py", "--report", "json", "-o", "run.json", exit_codes=violated)
     return time_mc(folder, "why", "run.json", exit_codes=violated)
 

@@ -39,7 +39,8 @@ def _prove_claims(
     try:
         with translate_z3_errors():
             if sorts_among(spec.loaded.module, for_all):
-                return ParameterizedProver(spec, file, for_all, deadline).proved_names() & {*names}
+                prover = ParameterizedProver(spec, file, for_all, deadline, for_certificate=False)
+                return prover.proved_names() & {*names}
             models = NO_MODELS
             if for_all:
                 models = search_small_counter_systems(

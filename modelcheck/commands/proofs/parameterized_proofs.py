@@ -65,6 +65,8 @@ class ParameterizedProver:
     file: LoadedFile
     names: tuple[str, ...]
     deadline: Deadline
+    for_certificate: bool = True
+    """Whether `conditions` must be exactly those that a recheck regenerates."""
 
     @cached_property
     def normal(self) -> NormalModule:
@@ -109,7 +111,9 @@ class ParameterizedProver:
                 unbounded.definitions,
                 unbounded.counters,
             )
-            return verification_conditions(spec, self.deadline.check_cancelled)
+            return verification_conditions(
+                spec, self.deadline.check_cancelled, for_certificate=self.for_certificate
+            )
         except EncodingError as error:
             raise ConfigError(NotEncodable(str(error), self.spec.spec)) from None
 

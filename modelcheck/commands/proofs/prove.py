@@ -213,7 +213,9 @@ class _ProofSession:
             advice = f"find lemmas with `mc prove {self.spec.spec} --find`, and paste them"
             raise ConfigError(RequiresFixedSize("--find", listed, advice))
         self.violations = self._find_violated_lemmas()
-        prover = ParameterizedProver(self.spec, self.file, names, self.proof_deadline)
+        prover = ParameterizedProver(
+            self.spec, self.file, names, self.proof_deadline, self.request.wants_certificate
+        )
         proofs, self.needs = prover.prove_claims()
         outline = proof_outline(prover.conditions, prover.outcomes)
         certificate = self._build_certificate(

@@ -17,7 +17,12 @@ from modelcheck.source.diagnostic import InternalError
 from modelcheck.symbolic.first_order.case_splitting import split_cases
 from modelcheck.symbolic.first_order.model_finding import ModelFinder, make_model_finder
 from modelcheck.symbolic.first_order.negation_normal_form import NnfConverter, NnfFormula
-from modelcheck.symbolic.first_order.verification_conditions import Query, VerificationConditions
+from modelcheck.symbolic.first_order.verification_conditions import (
+    MANY_INVARIANTS,
+    Query,
+    VerificationConditions,
+    symbol_names,
+)
 from modelcheck.symbolic.induction.k_induction import EVALUATION
 from modelcheck.symbolic.smt.solver import Deadline, Sat, SolverAnswer, Unknown, Unsat
 from modelcheck.symbolic.smt.terms import Formula
@@ -119,6 +124,10 @@ class InductionProver:
         invariants = {name: read(each) for name, each in conditions.invariants.items()}
         return {_DOMAIN: read(conditions.domain), **self._assumptions, **invariants}
 
+    @cached_property
+    def _symbols(self) -> Mapping[str, set[str]]:
+        return {name: symbol_names(each) for name, each in self.conditions.invariants.items()}
+
     def _prove_invariants(self) -> None:
         """Compute the largest mutually inductive set of invariants."""
         pending = [*self.conditions.invariants]
@@ -174,6 +183,22 @@ class InductionProver:
         hypotheses = self._hypotheses if query.has_pre_state else self._assumptions
         hypotheses = {name: each for name, each in hypotheses.items() if name not in self.failures}
         formulas = (*query.premise, failure)
+        if query.has_pre_state and len(self.conditions.invariants) > MANY_INVARIANTS:
+            # Each iteration asserts one hypothesis, so irrelevant ones would use up the schedule.
+            symbols = symbol_names(*formulas)
+            unrelated = {name for name, own in self._symbols.items() if own.isdisjoint(symbols)}
+            related = {name: each for name, each in hypotheses.items() if name not in unrelated}
+            result = self._search(formulas, related, schedule)
+            if isinstance(result, _Core) or len(related) == len(hypotheses):
+                return result
+        return self._search(formulas, hypotheses, schedule)
+
+    def _search(
+        self,
+        formulas: Sequence[Formula],
+        hypotheses: Mapping[str, NnfFormula],
+        schedule: Sequence[int],
+    ) -> _Core | NotInductive | Unknown:
         finder = self._make_finder(formulas, hypotheses, self.attempt)
         answer = finder.solve(schedule[0])
         for limit in schedule[1:]:

@@ -25,6 +25,9 @@ from modelcheck.symbolic.smt.cancellation import CancellationCheck
 from modelcheck.symbolic.smt.terms import Formula, as_term, conj, neg, subterms_with_op, z3
 from modelcheck.symbolic.values.algebra import EncodingError
 
+MANY_INVARIANTS: Final = 32
+"""A spec with more invariants is large: most of them are irrelevant to any one step."""
+
 _EVALUATED_KINDS: Final = frozenset(
     (
         ClaimKind.INVARIANT,
@@ -80,19 +83,24 @@ class VerificationConditions:
 
 
 def verification_conditions(
-    spec: FirstOrderSystem, check_cancelled: CancellationCheck
+    spec: FirstOrderSystem, check_cancelled: CancellationCheck, *, for_certificate: bool = True
 ) -> VerificationConditions:
     """Encode all queries of a spec.
 
+    Unless `for_certificate`, an invariant of a large spec is encoded once for all actions that
+    write none of its fields, which changes the names of the auxiliary symbols.
+
     Raises: `EncodingError` for a claim that cannot be encoded; whatever `check_cancelled` raises.
     """
-    return _QueryEncoder(spec, check_cancelled).encode_all()
+    is_large = len(spec.claims_of_kind(ClaimKind.INVARIANT)) > MANY_INVARIANTS
+    return _QueryEncoder(spec, check_cancelled, is_large and not for_certificate).encode_all()
 
 
 @dataclass(eq=False)
 class _QueryEncoder:
     spec: FirstOrderSystem
     check_cancelled: CancellationCheck
+    shares_encodings: bool
     encoded: list[tuple[Transition | None, EncodedClaim]] = field(
         default_factory=list[tuple[Transition | None, EncodedClaim]]
     )
@@ -111,12 +119,18 @@ class _QueryEncoder:
         for claim in spec.normal.claims:
             if claim.kind not in _EVALUATED_KINDS:
                 continue
-            after = self._encode_in_post_states(claim)
+            independent = self._independent_steps(claim)
+            after = self._encode_in_post_states(claim, independent)
             if claim.kind.has_counterexamples:
-                before = invariants.get(claim.name)
-                framed = () if before is None else self._framed_steps(claim, before, after)
+                # With auxiliary symbols of its own, a certificate needs the solver's hints.
+                sample = next((each for step, each in after if step in independent), None)
+                is_same = sample is not None and (
+                    symbol_names(sample.holds) <= symbol_names(invariants[claim.name])
+                )
                 queries[claim.name] = tuple(
-                    replace(_preservation_query(step, each), is_framed=step in framed)
+                    replace(
+                        _preservation_query(step, each), is_framed=is_same and step in independent
+                    )
                     for step, each in after
                 )
             errors += [
@@ -169,15 +183,23 @@ class _QueryEncoder:
         }
         return {name: conj(each.holds, each.side_axioms) for name, each in encoded.items()}
 
-    def _encode_in_post_states(self, claim: NormalClaim) -> list[tuple[Transition, EncodedClaim]]:
+    def _encode_in_post_states(
+        self, claim: NormalClaim, independent: set[Transition]
+    ) -> list[tuple[Transition, EncodedClaim]]:
         spec = self.spec
         steps = (
             spec.transitions
             if spec.source_claim(claim.name).over_steps
             else (spec.init_transition, *spec.transitions)
         )
+        shared = independent if self.shares_encodings else set[Transition]()
         try:
-            return [(each, self._encode_claim(claim, each)) for each in steps]
+            first = next((each for each in steps if each in shared), None)
+            common = first and self._encode_claim(claim, first)
+            return [
+                (each, common if common and each in shared else self._encode_claim(claim, each))
+                for each in steps
+            ]
         except EncodingError:
             if claim.kind.has_counterexamples:
                 raise
@@ -185,31 +207,28 @@ class _QueryEncoder:
             self.unencoded = self.unencoded or f"whether `{claim.name}` raises"
             return []
 
-    def _framed_steps(
-        self, claim: NormalClaim, before: Formula, after: list[tuple[Transition, EncodedClaim]]
-    ) -> set[Transition]:
-        """Return the actions that write no field of an invariant, which is `before` before them."""
+    def _independent_steps(self, claim: NormalClaim) -> set[Transition]:
+        """Return the actions that write no field that `claim` reads, if it is a state invariant."""
         nodes = [*walk(claim.condition)]
-        if any(isinstance(each, Call | Happened | Possible) for each in nodes):
+        if claim.kind is not ClaimKind.INVARIANT or any(
+            isinstance(each, Call | Happened | Possible) for each in nodes
+        ):
             return set()
         reads = {each.name for each in nodes if isinstance(each, FieldRead)}
-        framed = {
-            step: each
-            for step, each in after
-            if step.action is not None
-            and all(step.after.fields[name] is self.spec.fields[name] for name in reads)
+        return {
+            step
+            for step in self.spec.transitions
+            if all(step.after.fields[name] is self.spec.fields[name] for name in reads)
         }
-        # With auxiliary symbols, as for a cardinality, a certificate needs the solver's hints.
-        sample = next(iter(framed.values()), None)
-        return {*framed} if sample and _symbols(sample.holds) <= _symbols(before) else set()
 
     def _side_axioms(self, step: Transition) -> tuple[Formula, ...]:
         claims = (each.side_axioms for after, each in self.encoded if after in {None, step})
         return tuple(each for each in (step.axioms, *claims) if each is not True)
 
 
-def _symbols(formula: Formula) -> set[str]:
-    terms = subterms_with_op({z3.Z3_OP_UNINTERPRETED}, [as_term(formula)])
+def symbol_names(*formulas: Formula) -> set[str]:
+    """Return the names of the uninterpreted symbols in the formulas."""
+    terms = subterms_with_op({z3.Z3_OP_UNINTERPRETED}, [*map(as_term, formulas)])
     return {each.decl().name() for each in terms}
 
 

@@ -13,9 +13,15 @@ from growth import INDEPENDENT, MUTUAL, STEP_CLAIMS, ring_spec
 from support.oracles.method_comparison import limited_z3
 from support.thoroughness import fuzz_spec_count
 
-from modelcheck.commands.common.loader import load_target, prepare_spec, resolve_single_target
+from modelcheck.commands.common.loader import (
+    load_target,
+    prepare_single_spec,
+    prepare_spec,
+    resolve_single_target,
+)
 from modelcheck.commands.proofs import prove as prove_module
 from modelcheck.commands.proofs.certificates import serialize_certificate
+from modelcheck.commands.proofs.manifest_proofs import reprove_claims
 from modelcheck.commands.proofs.recheck import recheck_certificate
 from modelcheck.commands.proofs.request import ProveRequest
 from modelcheck.commands.proofs.smt_encoding import encode_spec
@@ -344,6 +350,16 @@ def test_sorts_of_any_size_skip_the_solver_but_keep_every_obligation(
     assert result.certificate is not None
     assert "was_asked: join" in {each.name for each in result.certificate.inductions[0].obligations}
     assert_rechecks(result, spec)
+
+
+def test_the_shortcuts_for_many_invariants_prove_no_false_claim(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for module in ("induction", "verification_conditions"):
+        monkeypatch.setattr(f"modelcheck.symbolic.first_order.{module}.MANY_INVARIANTS", 0)
+    spec = prepare_single_spec(write_spec(tmp_path, ANY_SIZE), ())
+    names = [*(each.name for each in spec.loaded.module.claims), "evaluation"]
+    assert reprove_claims(spec, names, 3600, ("Node",)) == {"was_asked", "few", "evaluation"}
 
 
 @pytest.mark.parametrize("number", range(fuzz_spec_count(6)))
