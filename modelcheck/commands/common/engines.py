@@ -63,32 +63,30 @@ def run_simulation(
     spec: PreparedSpec, options: SimulationOptions, observer: ProgressObserver | None = None
 ) -> Result:
     """Run a random simulation, natively if that is possible and worth the compile time."""
+    start, program, names = time.monotonic(), spec.program, options.properties
+
+    def remaining() -> SimulationOptions:
+        return replace(options, limits=options.limits.remaining_after(time.monotonic() - start))
+
     from modelcheck.explicit.engines.simulation import simulate  # slow to load
 
-    program, names = spec.program, options.properties
     if options.runs * options.max_length < _MIN_NATIVE_SIMULATION_STEPS or spec.loaded.reasons:
-        return simulate(program, options, observer)
-    for each in program.module.refinements:
-        if names is None or each.name in names:
-            reason, fix = (
-                "compiled simulation checks no refinement",
-                "select other claims with `--property`",
-            )
-            return _in_python(
-                simulate(program, options, observer), Cause(reason, fix, each.function.span)
-            )
-    if unavailable := native_unavailable_reason():
-        return _in_python(simulate(program, options, observer), Cause(unavailable))
-    from modelcheck.explicit.abi.fallback_exceptions import Unsupported
-    from modelcheck.explicit.engines.native_simulation import simulate_natively
+        return simulate(program, remaining(), observer)
+    if refined := [e for e in program.module.refinements if names is None or e.name in names]:
+        fix = "select other claims with `--property`"
+        cause = Cause("compiled simulation checks no refinement", fix, refined[0].function.span)
+    elif unavailable := native_unavailable_reason():
+        cause = Cause(unavailable)
+    else:
+        from modelcheck.explicit.abi.fallback_exceptions import Unsupported
+        from modelcheck.explicit.engines.native_simulation import simulate_natively
 
-    native, start = native_options(EngineOptions()), time.monotonic()
-    try:
-        return simulate_natively(program, options, native, observer)
-    except Unsupported as unsupported:
-        remaining = options.limits.remaining_after(time.monotonic() - start)
-        result = simulate(program, replace(options, limits=remaining), observer)
-        return _in_python(result, _located_cause(unsupported, spec))
+        native = native_options(EngineOptions())
+        try:
+            return simulate_natively(program, remaining(), native, observer)
+        except Unsupported as unsupported:
+            cause = _located_cause(unsupported, spec)
+    return _in_python(simulate(program, remaining(), observer), cause)
 
 
 def first_compiled_module(spec: PreparedSpec) -> Typed:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ctypes
 import time
+from collections import Counter
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, TypeAlias
 
@@ -16,14 +17,17 @@ from modelcheck.explicit.claim_hits import Hit
 from modelcheck.explicit.cpython.spec_model import SpecModel
 from modelcheck.explicit.engines.random_walk import ReferenceStepper, SimulationOptions, Successor
 from modelcheck.explicit.engines.simulation import simulate
+from modelcheck.explicit.jit.bailout_diagnosis import UNKNOWN_CAUSE, BailoutDiagnosis
 from modelcheck.explicit.jit.tiered_compilation import compile_spec
 from modelcheck.explicit.model import INIT_ACTION
 from modelcheck.explicit.search.initial_states import enumerate_initial_states, iter_packed_states
+from modelcheck.explicit.search.slow_path_log import SlowPathLog
 from modelcheck.explicit.search.widening_fallback import WideningFallback
 from modelcheck.explicit.store.memory import max_budget_bytes
 from modelcheck.explicit.store.worker_buffers import U64Array
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.semantics.results.slowdown import Cause
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -60,20 +64,22 @@ def simulate_natively(
     start = time.monotonic()
     capacities: Capacities | None = None
     overflow: LayoutOverflow | None = None
+    log = SlowPathLog()
 
     def make_stepper(system: TransitionSystem) -> NativeStepper:  # runs within the limits
         nonlocal capacities
         capacities = capacities or Capacities(program, options.max_length)
         if overflow is not None:
             capacities.widen(overflow)
-        return NativeStepper(system, options.properties, native, capacities.module)
+        return NativeStepper(system, options.properties, native, capacities.module, log)
 
     while True:
         limits = options.limits.remaining_after(time.monotonic() - start)
         try:
-            return simulate(program, replace(options, limits=limits), observer, make_stepper)
+            result = simulate(program, replace(options, limits=limits), observer, make_stepper)
+            return replace(result, slowdowns=log.slowdowns)
         except LayoutOverflow as error:
-            overflow = error
+            overflow, log = error, SlowPathLog()
 
 
 class NativeStepper:
@@ -87,11 +93,12 @@ class NativeStepper:
         names: frozenset[str] | None,
         native: NativeOptions,
         compiled: Typed | None = None,
+        log: SlowPathLog | None = None,
     ) -> None:
         """Compile the spec and select the claims in `names`, or all.
 
         `compiled` is the spec with capacities, if it needs any; every method may then raise
-        `LayoutOverflow`.
+        `LayoutOverflow`.  `log` receives the steps on the slow path, except evaluation errors.
         Raises: `Unsupported` if the spec cannot be compiled.
         """
         module = compiled or system.program.module
@@ -99,7 +106,8 @@ class NativeStepper:
         self._code = code = compile_spec(
             module, TRIVIAL_GROUP, native.cache, max_bytes, native.opt_level
         )
-        self._cache = native.cache
+        self._cache, self._log = native.cache, log
+        self._diagnosis = BailoutDiagnosis(module, native.cache, is_thorough=False)
         self._fallback = WideningFallback(system, code.layout, code.bits, None, compiled=module)
         self._system, self._python_stepper = system, ReferenceStepper(SpecModel(system), names)
         words = code.layout.words
@@ -155,8 +163,7 @@ class NativeStepper:
         self._before.raw = state
         count = self._expand(self._before, self._out.address, self._actions, _MAX_SUCCESSORS)
         if count < 0:
-            self._fallback.require_room_for_steps(int.from_bytes(state, "little"))
-            return self._pack_successors(self._python_stepper.successors(self._to_interned(state)))
+            return self._expand_on_slow_path(state)
         size, raw = self._size, ctypes.string_at(self._out.address, count * self._size)
         successors = [
             (self._actions[index], raw[index * size : (index + 1) * size]) for index in range(count)
@@ -166,6 +173,30 @@ class NativeStepper:
             if self._step_constraint_mask
             else successors
         )
+
+    def _expand_on_slow_path(self, state: _PackedState) -> Sequence[Successor]:
+        packed = int.from_bytes(state, "little")
+        self._fallback.require_room_for_steps(packed)
+        successors = self._python_stepper.successors(self._to_interned(state))
+        if self._log is not None and all(after is not None for _, after in successors):
+            cause = self._diagnosis.in_steps(packed) or self._too_many(successors)
+            self._log.add_expansion(cause, packed, [packed])  # a walk takes one of the steps
+        return self._pack_successors(successors)
+
+    def _too_many(self, successors: Sequence[Successor]) -> Cause:
+        """Return the cause for a full buffer, at the action with the most steps."""
+        if not successors:
+            return UNKNOWN_CAUSE
+        ((index, _),) = Counter(each for each, _ in successors).most_common(1)
+        action = self._system.program.module.actions[index]
+        reason = f"a state has {_MAX_SUCCESSORS:,} successors or more"
+        return Cause(reason, "split the choices over several steps", action.function.span)
+
+    def _log_claims(self, state: _PackedState, *claimed: _PackedState) -> None:
+        """Log the step from `state`, on which the claims about the states `claimed` bail out."""
+        source, *states = (int.from_bytes(each, "little") for each in (state, *claimed))
+        if self._log is not None and (cause := self._diagnosis.in_claims(*states)):
+            self._log.add_step_check(cause, source, states[-1])
 
     def check_step(self, before: PyObject, after: PyObject, /) -> tuple[Sequence[Hit], bool]:
         """Return the hits of a step and its target, and whether a constraint excludes either."""
@@ -178,7 +209,11 @@ class NativeStepper:
             for state in filter(None, (before, after)):
                 self._fallback.require_room_for_claims(int.from_bytes(state, "little"))
             interned = None if before is None else self._to_interned(before)
-            return self._python_stepper.check_step(interned, self._to_interned(after))
+            hits, is_cut = self._python_stepper.check_step(interned, self._to_interned(after))
+            is_error = any(each.kind is ClaimKind.EVALUATION for each in hits)
+            if (state_bits | step_bits) < 0 and not is_error:
+                self._log_claims(before or after, *([after] if state_bits < 0 else [before, after]))
+            return hits, is_cut
         hits = self._hits_by_mask.get((step_bits, state_bits))
         if hits is None:
             hits = [hit for n, hit in self._steps if step_bits >> n & 1]

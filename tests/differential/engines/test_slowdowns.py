@@ -11,12 +11,17 @@ from unittest.mock import patch
 import pytest
 from support.engines import load_program, native_options
 
-from modelcheck.api.check import check as check_file
+from modelcheck.api.result_conversion import to_check_result
+from modelcheck.commands.check import check as check_file
+from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.explicit.abi.bailouts import Bailout
 from modelcheck.explicit.engines.native import explore
+from modelcheck.explicit.engines.native_simulation import simulate_natively
 from modelcheck.explicit.engines.python_engine import explore as explore_in_python
+from modelcheck.explicit.engines.random_walk import SimulationOptions
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.options import Options
+from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import Result
 
@@ -190,6 +195,18 @@ def test_each_cause_has_its_line_and_its_steps(path: Path) -> None:
     assert replace(result, engine="python") == explore_in_python(load_program(path, "Phases"), ALL)
 
 
+def test_a_simulation_reports_the_same_causes(path: Path) -> None:
+    walk, native = SimulationOptions(1, 10, seed=1), native_options(opt_level=OptLevel.NONE)
+    steps = by_comment(simulate_natively(load_program(path, "Phases"), walk, native))
+    assert {name: each[2] for name, each in steps.items()} == {
+        "final": 1,
+        "bounds": 1,
+        "overflow": 2,
+        "choices": 1,
+        "claim": 1,
+    }
+
+
 def test_an_error_that_depends_on_the_order_turns_symmetry_off(path: Path) -> None:
     expected = Bailout.INDEX.value[0], (Effect.NO_SYMMETRY,), 0
     assert by_comment(check(path, "Skipped")) == {"skipped": expected}
@@ -232,7 +249,9 @@ def test_a_bailout_in_init_has_its_line(path: Path) -> None:
 
 
 def test_the_note_the_json_and_the_api_agree(path: Path) -> None:
-    result = check_file(f"{path}::Phases")
+    (outcome,) = check_file(CheckRequest(f"{path}::Phases"))
+    assert isinstance(outcome, Outcome)
+    result = to_check_result(outcome, ())
     report, line = (
         json.loads(result.report("json")),
         1 + SPECS[: SPECS.index("# overflow")].count("\n"),
