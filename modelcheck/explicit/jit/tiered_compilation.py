@@ -26,13 +26,16 @@ _ObjectCode: TypeAlias = tuple[bytes, OptLevel]
 
 _TIER_UP_S_PER_BYTE: Final = {
     (OptLevel.NONE, OptLevel.FULL): 3.5e-6,
-    (OptLevel.NONE, OptLevel.LIGHT): 2.5e-6,
+    (OptLevel.NONE, OptLevel.LIGHT): 3.5e-6,
     (OptLevel.LIGHT, OptLevel.FULL): 1.2e-4,
 }
 """Search time per byte of code after which the higher level pays.
 
-From unoptimised code, that is two thirds of its cost. The last step gains only a quarter.
+From unoptimised code, that is about its cost or less. The last step gains only a quarter.
 """
+
+_LONG_CODE_BYTES: Final = 64_000
+"""Longer unoptimised code takes a second or more to compile at `FULL`."""
 
 
 @dataclass(frozen=True)
@@ -113,20 +116,20 @@ def compile_spec(
 
     def load(objects: list[_ObjectCode]) -> Kernel:
         kernel = load_kernel([code for code, _ in objects], layout.words, id_format)
-        pairs = list(zip(ir_units, objects, strict=True))
-        pending = [each for ir_unit, each in pairs if each[1] is not ir_unit.top_level]
-        if not pending:
+        targets = [_next_level(*each, layout) for each in zip(ir_units, objects, strict=True)]
+        steps = list(zip(ir_units, objects, targets, strict=True))
+        delays_s = [
+            len(code) * _TIER_UP_S_PER_BYTE[level, target]
+            for _, (code, level), target in steps
+            if level is not target
+        ]
+        if not delays_s:
             return kernel
-        is_unoptimised = any(level is OptLevel.NONE for _, level in pending)
-        target = first_optimised_level(layout) if is_unoptimised else OptLevel.FULL
-        after_s = sum(
-            len(code) * _TIER_UP_S_PER_BYTE.get((level, target), 0) for code, level in pending
-        )
 
         def compile_next() -> Kernel:
-            return load([compiler.raise_level(ir_unit, each, target) for ir_unit, each in pairs])
+            return load([compiler.raise_level(*each) for each in steps])
 
-        return replace(kernel, next_tier=Tier(after_s, compile_next))
+        return replace(kernel, next_tier=Tier(sum(delays_s), compile_next))
 
     # An interrupt while acquiring llvmlite's lock could leave it held. This thread receives the
     # interrupts, so it does not call LLVM.
@@ -137,11 +140,16 @@ def compile_spec(
     return CompiledSpec(kernel, tier.compile, tier.after_s, layout, bits)
 
 
-def first_optimised_level(layout: Layout) -> OptLevel:
-    """Return the level that follows `NONE`.
+def _next_level(ir_unit: _IRModule, current: _ObjectCode, layout: Layout) -> OptLevel:
+    code, level = current
+    is_long = level is OptLevel.NONE and len(code) > _LONG_CODE_BYTES
+    if is_long and ir_unit.top_level is OptLevel.FULL:
+        return first_optimised_level(layout)
+    return ir_unit.top_level
 
-    Code for sparse collections is long and gains little from `FULL`, so it has a tier in between.
-    """
+
+def first_optimised_level(layout: Layout) -> OptLevel:
+    """Return the level that follows `NONE` for long code: sparse code has a tier in between."""
     return OptLevel.LIGHT if any(slot.is_boxed for slot in layout.slots) else OptLevel.FULL
 
 
@@ -204,13 +212,11 @@ class _CachingCompiler:
         ).result, opt_level
 
     def raise_level(self, ir_unit: _IRModule, current: _ObjectCode, level: OptLevel) -> _ObjectCode:
-        """Return code of at least `level`, or of the module's top level if that is lower."""
-        levels = ir_unit.acceptable_levels(level)
-        if current[1] in levels:
+        """Return the module's code at `level`."""
+        if current[1] is level:
             return current
-        lowest = levels[-1]
-        cached = self._load_cached(ir_unit, lowest)
-        return cached or self._compile_and_store(ir_unit, ir_unit.text(), lowest), lowest
+        cached = self._load_cached(ir_unit, level)
+        return cached or self._compile_and_store(ir_unit, ir_unit.text(), level), level
 
     def _load_cached(self, ir_unit: _IRModule, opt_level: OptLevel) -> bytes | None:
         name = self.cache.load(self._identity_key(ir_unit, opt_level))

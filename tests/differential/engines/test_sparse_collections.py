@@ -103,11 +103,12 @@ def test_every_tier_of_sparse_code_finds_the_same_states(monkeypatch: pytest.Mon
 
     rates = dict.fromkeys(product(OptLevel, OptLevel), 0.0)
     monkeypatch.setattr(tiered_compilation, "_TIER_UP_S_PER_BYTE", rates)
+    monkeypatch.setattr(tiered_compilation, "_LONG_CODE_BYTES", 0)
     monkeypatch.setattr(tiered_compilation, "compile_module", compile_and_record)
     program, options = load_program(NESTED, "Flooding"), Options(properties=frozenset({"deadlock"}))
     result = explore_natively(program, options, NativeOptions(cache=Cache(None), workers=1))
     assert result.statistics.distinct == 10  # multisets of three nodes: idle, sent or arrived
-    assert list(dict.fromkeys(levels)) == [OptLevel.NONE, OptLevel.LIGHT, OptLevel.FULL]
+    assert levels == [OptLevel.NONE] * 3 + [OptLevel.LIGHT] * 3 + [OptLevel.FULL] * 2
 
 
 def test_a_large_set_is_stored_in_the_smaller_form() -> None:
