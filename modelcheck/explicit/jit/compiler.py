@@ -94,7 +94,7 @@ def compile_module(text: str, opt_level: OptLevel = OptLevel.FULL) -> bytes:
     Raises: `RuntimeError` if the module is malformed.
     """
     # Freeing an engine takes the lock, so a search that a limit has ended would wait for this call.
-    _kept_alive = [each() for each in _ENGINES.valuerefs()]
+    engines = [each() for each in _ENGINES.valuerefs()]
     _initialise_llvm()
     parsed = binding.parse_assembly(text)
     parsed.verify()
@@ -116,7 +116,9 @@ def compile_module(text: str, opt_level: OptLevel = OptLevel.FULL) -> bytes:
                     simplifying.run(function, passes)
         case _:
             assert_never(opt_level)
-    return bytes(machine.emit_object(parsed))
+    code = bytes(machine.emit_object(parsed))
+    engines.clear()
+    return code
 
 
 def _run_passes(names: Iterable[str], module: LLVMObject, passes: LLVMObject) -> None:
