@@ -159,6 +159,7 @@ class Module:
     )
     """False on the Python tier, where a module has declarations only: see `ir.opaque`."""
     histories: tuple[History, ...] = field(default=(), kw_only=True, compare=False, repr=False)
+    """Where the histories are, for reports. Their fields and claims are listed with the others."""
 
     def claims_of_kind(self, kind: ClaimKind) -> tuple[Claim, ...]:
         """Return the claims of one kind, in source order."""

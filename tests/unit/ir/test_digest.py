@@ -34,7 +34,16 @@ KINDS = [
     )
     if isinstance(kind, type) and is_dataclass(kind)
 ]
-NON_SEMANTIC_FIELDS = {"span", "doc", "path", "given_in", "_index", "unused_parameters", "fixed"}
+NON_SEMANTIC_FIELDS = {
+    "span",
+    "doc",
+    "path",
+    "given_in",
+    "_index",
+    "unused_parameters",
+    "fixed",
+    "histories",
+}
 """Fields that no step or claim depends on: documentation, locations and derived data."""
 
 EMPTY = Module(
