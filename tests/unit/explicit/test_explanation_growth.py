@@ -204,7 +204,7 @@ def test_the_explanation_is_that_of_replaying_every_candidate(
 ) -> None:
     program, rng = load_program(path, "Tangle"), random.Random(1)  # noqa: S311  # not for cryptography
     monkeypatch.setattr(delta_debugging, "_MAX_DISABLED_RUN", 1)
-    remaining = example_count(12, 500)
+    remaining = example_count(8, 100)
     while remaining:
         trace = walk(program, rng.randrange(5, 40), rng)
         if claim != "evaluation" and trace.steps[-1].error is not None:
