@@ -141,8 +141,12 @@ BAG: Final = System(
     claims=("logs_agree",),
 )
 
-ISIS: Final = System(spec=_LIBRARY / "isis.py", parameters=("Message", "Receiver"))
-TWO_PHASE_ALONE: Final = System(spec=TWO_PHASE.spec, parameters=TWO_PHASE.parameters)
+ISIS: Final = System(
+    spec=_LIBRARY / "isis.py", parameters=("Message", "Receiver"), claims=("total_order",)
+)
+TWO_PHASE_ALONE: Final = System(
+    spec=TWO_PHASE.spec, parameters=TWO_PHASE.parameters, claims=TWO_PHASE.claims
+)
 
 
 def substitute_sizes(text: str, case: Case, sign: str) -> str:
