@@ -7,7 +7,10 @@ run, and checks every variant and more states of every spec.
 from __future__ import annotations
 
 import os
-from typing import Final
+from collections.abc import Sequence
+from typing import Final, TypeVar
+
+_T = TypeVar("_T")
 
 FUZZ_SPECS: Final = os.environ.get("FUZZ_SPECS")
 IS_FULL: Final = FUZZ_SPECS is not None
@@ -21,3 +24,8 @@ def fuzz_spec_count(default: int) -> int:
 def example_count(default: int, thorough: int) -> int:
     """Return how many examples a property test should try."""
     return thorough if IS_FULL else default
+
+
+def every_other(cases: Sequence[_T]) -> Sequence[_T]:
+    """Return half of the cases, or all of them in a thorough run."""
+    return cases if IS_FULL else cases[::2]

@@ -25,9 +25,9 @@ from modelcheck.source.diagnostic import SpecError
 SPECS: Final = 36
 SEED: Final = 0
 """This seed's specs cover the whole IR; few other seeds do."""
-POOL_SIZE: Final = 180 if IS_FULL else 24
+POOL_SIZE: Final = 180 if IS_FULL else 16
 """The number of states explored per spec, in BFS order."""
-SAMPLE_SIZE: Final = POOL_SIZE if IS_FULL else 8
+SAMPLE_SIZE: Final = POOL_SIZE if IS_FULL else 4
 """The size of the diverse sample of those states that is compared."""
 MEAN_STATES: Final = SAMPLE_SIZE // 2
 MAX_REJECTED: Final = 0.1

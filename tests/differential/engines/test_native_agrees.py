@@ -42,7 +42,7 @@ from modelcheck.semantics.results.verdict import Limits
 from modelcheck.semantics.trace import State
 
 ROOT: Final = Path(__file__).parents[3]
-SPECS: Final = fuzz_spec_count(60)
+SPECS: Final = fuzz_spec_count(40)
 """The number of generated specs."""
 TEMPORAL_SPECS: Final = fuzz_spec_count(12)
 """The number of generated specs with temporal claims."""

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 from support.spec_library import BOUNDED_SPECS, load_cached_file, main_spec_name, variant_names
-from support.thoroughness import IS_FULL
+from support.thoroughness import IS_FULL, every_other
 
 from modelcheck.commands.bmc import run_bmc
 from modelcheck.commands.common.engine_options import DEFAULT_ENGINE_OPTIONS
@@ -86,13 +86,15 @@ def verdict_names(result: Result) -> dict[str, str]:
     }
 
 
-CLASSES = [
-    (path, name)
-    for path in BOUNDED_SPECS
-    if path.parent.name == "specs"
-    for name in (main_spec_name(path), *(variant_names(path)[: None if IS_FULL else 1]))
-    if name == main_spec_name(path) or path.stem in DEPTHS.keys() - WITHOUT_VARIANTS
-]
+CLASSES = every_other(
+    [
+        (path, name)
+        for path in BOUNDED_SPECS
+        if path.parent.name == "specs"
+        for name in (main_spec_name(path), *(variant_names(path)[: None if IS_FULL else 1]))
+        if name == main_spec_name(path) or path.stem in DEPTHS.keys() - WITHOUT_VARIANTS
+    ]
+)
 
 
 @pytest.mark.parametrize(

@@ -161,7 +161,7 @@ def test_an_inferred_invariant_is_reported_with_the_assumptions_it_needs() -> No
         ("srikanth_toueg.py::AcceptanceOfTwo", ("relay_when_quiet",)),
         ("bracha.py::DeliveryOfTwo", ("totality_when_quiet",)),
         ("bracha.py::AmplificationOfOne", ("integrity", "totality_when_quiet")),
-    ][: None if IS_FULL else 3],
+    ][: None if IS_FULL else 2],
 )
 def test_a_variant_yields_a_counterexample_that_replays(
     variant: str, claims: tuple[str, ...]
