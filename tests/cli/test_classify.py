@@ -425,3 +425,9 @@ def test_an_infinite_search_for_sequential_consistency_ends_by_default(classifie
     assert summary(row) == {"linearizable": 2, "sequentially_consistent": "inconclusive"}
     assert "bound the number of calls" in row["notes"][-1]
     assert result["exit_code"] == 20
+
+
+def test_the_suggested_history_is_over_the_sort_that_receives(capsys):
+    isis = Path(__file__).parents[2] / "specs" / "isis.py"
+    assert run(["classify", str(isis)]) != 0
+    assert "BroadcastHistory(Receiver)" in capsys.readouterr().err

@@ -265,8 +265,10 @@ def _search(
 
 
 def _no_history(context: SpecContext, spec: LoadedSpec) -> NoHistory:
-    # By convention, an action's first parameter is the process that takes it.
-    actors = (each for action in spec.module.actions for each in action.function.parameters[:1])
+    # By convention, an action's first parameter is the process that takes it. Receivers tend to
+    # act last, and a sender may be identified by its message.
+    actions = reversed(spec.module.actions)
+    actors = (each for action in actions for each in action.function.parameters[:1])
     sorts = (each.type.name for each in actors if isinstance(each.type, SortType))
     ranges = (name for name, each in context.file.namespace.items() if isinstance(each, range))
     processes = next(sorts, None) or next(ranges, "range(3)")
