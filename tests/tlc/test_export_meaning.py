@@ -63,7 +63,7 @@ def test_tlc_finds_the_violation_and_its_trace_replays(
     assert code == 0, capsys.readouterr()
 
 
-def test_tuples_are_told_apart_by_length_and_model_values_are_untyped(capsys) -> None:
+def test_tuples_are_distinguished_by_length_and_model_values_are_untyped(capsys) -> None:
     assert run(["export", str(SPECS / "tuples.py")]) == 0
     module = capsys.readouterr().out
     assert "Len(m) = 3" in module

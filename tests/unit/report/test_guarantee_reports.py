@@ -279,7 +279,7 @@ def test_a_subclass_in_a_component_keeps_the_explanations_that_it_inherits(vote:
     assert "&lt;b&gt;`&#34; decided 10 (step 1)" in result.report("html")
 
 
-def test_the_events_of_init_and_of_each_history_are_told_apart(vote: Outcome) -> None:
+def test_the_events_of_init_and_of_each_history_are_distinguished(vote: Outcome) -> None:
     result = to_check_result(vote)
     run = result.claims["other.termination"].run
     assert run is not None
