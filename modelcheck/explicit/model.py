@@ -11,6 +11,8 @@ from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
+from modelcheck.logs.events import matches
+
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
@@ -140,6 +142,17 @@ class Model(ABC):
     def action_successors(self, action: int, state: ModelState, /) -> Iterator[Transition]:
         """Yield the transitions of one action from a state."""
         return (each for each in self.successors(state) if each[0] == action)
+
+    def matching_successors(
+        self, action: int, arguments: tuple[object, ...], state: ModelState, /
+    ) -> Iterator[Transition]:
+        """Yield the transitions of one action whose arguments match these, which may have `ANY`."""
+        transitions = self.action_successors(action, state)
+        return (each for each in transitions if all(map(matches, arguments, each[1])))
+
+    def view(self, state: ModelState, /) -> object:
+        """Return an object whose attributes are the fields of a state, only to be read."""
+        return state
 
     def find_transition(
         self,

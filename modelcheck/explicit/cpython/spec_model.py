@@ -85,6 +85,10 @@ class SpecModel(Model):
         """Run only this action."""
         return self.system.action_successors(action, state)
 
+    def view(self, state: InternedState, /) -> object:
+        """Return an instance of the spec."""
+        return self.system.instances.instance_over(state)
+
     def find_transition(
         self,
         action: int,

@@ -1,0 +1,88 @@
+"""Logged events in terms of a model: partial steps, observations and their partial order."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from enum import Enum
+from typing import Any, Final, NamedTuple, TypeAlias
+
+
+class _Wildcard(Enum):
+    ANY = "ANY"
+
+    def __repr__(self) -> str:
+        return "ANY"
+
+
+ANY: Final[Any] = _Wildcard.ANY
+"""Stands for a value that was not logged: an argument, a choice, or an item of a record."""
+
+
+def matches(pattern: object, value: object) -> bool:
+    """Return whether `value` equals `pattern`, in whose tuples and records `ANY` is a wildcard."""
+    if pattern is ANY:
+        return True
+    if isinstance(pattern, tuple) and isinstance(value, tuple):
+        return (
+            type(pattern) is type(value)
+            and len(pattern) == len(value)
+            and all(map(matches, pattern, value))
+        )
+    return pattern == value
+
+
+class Origin(NamedTuple):
+    """The place of an entry in a log; lines count from 1."""
+
+    path: str
+    line: int
+
+
+class Observation(NamedTuple):
+    """A logged value of a location, which is a function of an instance of the spec.
+
+    The location has this value after the step.  With `is_suffix` it is a list, and the step appends
+    exactly these items to it.
+    """
+
+    location: Callable[[Any], object]
+    value: object
+    is_suffix: bool = False
+
+
+class StepPattern(NamedTuple):
+    """The steps that could have produced an event.
+
+    `action` is an index into the model's signature, or `None` for an observation without a step.
+    `arguments` has one of the model's objects, or `ANY`, for each parameter.  `choices` is `None`
+    if they were not logged; the result of a sequential object's method is its only choice.
+    """
+
+    action: int | None
+    arguments: tuple[object, ...] = ()
+    choices: tuple[object, ...] | None = None
+    observations: tuple[Observation, ...] = ()
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class LogEvent:
+    """An entry of a log, or a call with its return, which one of `patterns` must explain.
+
+    For each `(chain, count)` in `after`, the first `count` events of that chain precede this event;
+    what precedes an earlier event of its own chain need not be repeated.  `rank` only says what to
+    try first.  An optional event, a call without a return, is last in its chain and precedes none.
+    """
+
+    origin: Origin
+    name: str
+    patterns: tuple[StepPattern, ...]
+    after: tuple[tuple[int, int], ...] = ()
+    rank: float = 0
+    is_optional: bool = False
+    returned: Origin | None = None
+    """Where a call returns."""
+
+
+Chains: TypeAlias = tuple[tuple[LogEvent, ...], ...]
+"""A partial order of events, as the totally ordered events of each process."""
