@@ -164,6 +164,8 @@ def main() -> None:
         process.start()
     for process in processes:
         process.join()
+    for listener in listeners.values():
+        listener.close()
     raise SystemExit(any(process.exitcode for process in processes))
 
 
