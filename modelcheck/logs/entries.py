@@ -1,0 +1,99 @@
+"""The entries of log files, as read and before they are mapped to a spec."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from enum import Enum
+from typing import Any, Final, Literal, TypeAlias
+
+from modelcheck.logs.events import Origin
+
+RESERVED_KEYS: Final = frozenset(
+    {"event", "process", "time", "clock", "call", "return", "result", "call_id"}
+)
+"""The keys that have a meaning in the log format itself."""
+
+LineParser: TypeAlias = Callable[[str], Mapping[str, object] | None]
+"""Translates a line to an object of the JSON format, or to `None` to skip it."""
+
+
+class _Missing(Enum):
+    NO_RESULT = "NO_RESULT"
+
+
+NO_RESULT: Final = _Missing.NO_RESULT
+"""The result of a call that logged none, as opposed to `null`."""
+
+
+class Outcome(Enum):
+    """How a call ended."""
+
+    RETURNED = "returned"
+    FAILED = "failed"
+    """Jepsen's `:fail` without an error, as for a compare-and-set that found another value."""
+    OPEN = "open"
+    """It timed out or never returned, so it takes effect at any later time, or never."""
+
+
+@dataclass(slots=True)
+class Call:
+    """The completion of a call."""
+
+    outcome: Outcome = Outcome.OPEN
+    result: object = NO_RESULT
+    returned: Origin | None = None
+    return_time: object = None
+    is_jepsen: bool = False
+    """Jepsen's result is the completion's `:value`, which for an update repeats the argument."""
+
+
+@dataclass(slots=True, eq=False)
+class Entry:
+    """An event, or a call with its completion.  `fields` has all its keys, as JSON values."""
+
+    path: str
+    line: int
+    process: str
+    name: str
+    fields: dict[str, Any]
+    call: Call | None = None
+
+    @property
+    def origin(self) -> Origin:
+        return Origin(self.path, self.line)
+
+
+class Skip(Enum):
+    """Why a line is not an entry."""
+
+    BLANK = "blank lines"
+    OTHER_OUTPUT = "lines of other output"
+    NO_EVENT = "objects without an event"
+    NEMESIS = "nemesis operations"
+    ABORTED = "calls that failed with an error"
+    TRUNCATED = "truncated last lines"
+
+
+@dataclass(slots=True)
+class LogFile:
+    """The entries of a file, in the order of their lines, and what was skipped."""
+
+    path: str
+    format: Literal["json", "jepsen", "custom"] = "json"
+    entries: list[Entry] = field(default_factory=list[Entry])
+    skipped: dict[Skip, int] = field(default_factory=dict[Skip, int])
+    first_skipped: dict[Skip, int] = field(default_factory=dict[Skip, int])
+    """The first line of each kind in `skipped`."""
+    is_truncated: bool = False
+
+    @property
+    def is_history(self) -> bool:
+        """Whether the file is a whole history, rather than one process of a log."""
+        return self.format == "jepsen"
+
+    def skip(self, reason: Skip, line: int) -> None:
+        """Count a skipped line."""
+        self.skipped[reason] = self.skipped.get(reason, 0) + 1
+        self.first_skipped.setdefault(reason, line)
+        self.is_truncated |= reason is Skip.TRUNCATED
