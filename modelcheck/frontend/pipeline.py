@@ -208,14 +208,16 @@ def _check(module: Typed, context: LoweringContext) -> tuple[Typed, tuple[Diagno
         from modelcheck.frontend.rewrites.default_reads import insert_defaults
 
         module = insert_defaults(module)
-    violations = run_checks(_with_all_claim_bodies(module))
+    limits_bindings = not context.loaded.is_grown
+    violations = run_checks(_with_all_claim_bodies(module), limits_bindings=limits_bindings)
     if any(isinstance(each, ALIAS_DIAGNOSTICS) for each in violations):
         # Imported here to keep start-up fast.
         from modelcheck.frontend.references.propagation import resolve_references
 
         resolved = resolve_references(module)
         if not writes_in_expressions(_with_all_claim_bodies(resolved)):
-            module, violations = resolved, run_checks(_with_all_claim_bodies(resolved))
+            module = resolved
+            violations = run_checks(_with_all_claim_bodies(module), limits_bindings=limits_bindings)
     if context.has_ordered_dicts and all(isinstance(e, ORDER_DIAGNOSTICS) for e in violations):
         from modelcheck.frontend.rewrites.association_lists import store_as_association_lists
 

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, ClassVar, Final, Self, TypeVar
 
 if TYPE_CHECKING:
@@ -15,6 +16,9 @@ _E = TypeVar("_E")
 
 MAX_SIZE: Final = 4096
 """Each element is allocated as an object, and far fewer are feasible to check."""
+
+size_limit: Final = ContextVar("size_limit", default=MAX_SIZE)
+"""The size of the largest sort that can be declared; it is raised to fit a spec to a log."""
 
 
 class SizeError(ValueError):
@@ -54,10 +58,10 @@ class Sort(metaclass=SortMeta):
     def __init_subclass__(cls, *, size: int | None = None) -> None:
         """Create the `size` elements of the sort. Without `size` the class is abstract.
 
-        Raises: `SizeError` unless `size` is between 1 and `MAX_SIZE`.
+        Raises: `SizeError` unless `size` is between 1 and `size_limit`.
         """
         super().__init_subclass__()
-        if size is not None and not 1 <= size <= MAX_SIZE:
+        if size is not None and not 1 <= size <= size_limit.get():
             raise SizeError(cls.__name__, size)
         elements = tuple(object.__new__(cls) for _ in range(size or 0))
         for index, element in enumerate(elements):
@@ -88,11 +92,12 @@ class Sort(metaclass=SortMeta):
 
     def __reduce__(self) -> tuple[object, tuple[object, ...]]:
         """Pickle by sort and index, to preserve identity."""
-        return _element_at, (type(self), self.index)
+        return element_at, (type(self), self.index)
 
 
-def _element_at(sort: type[_E], index: int) -> _E:
-    return list(sort)[index]  # type: ignore[call-overload,no-any-return]  # see SortMeta
+def element_at(sort: type[_E], index: int) -> _E:
+    """Return the element of a sort with this index, in constant time."""
+    return sort._elements[index]  # type: ignore[attr-defined,no-any-return]  # noqa: SLF001  # see SortMeta
 
 
 class Symmetric(Sort):

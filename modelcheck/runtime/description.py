@@ -101,6 +101,8 @@ class ParameterDomain:
 
     values: tuple[PyObject, ...] | Callable[..., Iterable[PyObject]]
     hint: TypeHint
+    is_listed: bool = True
+    """False if, at the sizes of a log, the hint admits too many values to list."""
 
 
 @dataclass(frozen=True, eq=False)

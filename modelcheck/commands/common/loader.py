@@ -131,16 +131,28 @@ def load_target(
     Raises: `SpecError` and `ConfigError` as `load_spec_file` does, and MC117 if one parameter is
     set under two names.
     """
-    parameters = index_overrides(overrides)
-    try:
-        file = load_spec_file(target.path, parameters)
-    except SpecError as error:
-        raise with_remaining_errors(error, target.path, parameters, target.class_name) from None
-    _check_no_parameter_set_twice(file, overrides if command_line is None else command_line)
+    file = load_file(target, overrides, command_line)
     if target.class_name is not None:
         return file, (file.get_spec(target.class_name),)
     specs = tuple(each for each in file.specs if each.variant is None)
     return file, specs if target.is_from_folder and specs else (file.main_spec(),)
+
+
+def load_file(
+    target: Target,
+    overrides: RawParameters,
+    command_line: RawParameters | None = None,
+    *,
+    requires_spec: bool = True,
+) -> LoadedFile:
+    """Load the file of `target`, as `load_target` does, without selecting a class."""
+    parameters = index_overrides(overrides)
+    try:
+        file = load_spec_file(target.path, parameters, requires_spec=requires_spec)
+    except SpecError as error:
+        raise with_remaining_errors(error, target.path, parameters, target.class_name) from None
+    _check_no_parameter_set_twice(file, overrides if command_line is None else command_line)
+    return file
 
 
 def _check_no_parameter_set_twice(file: LoadedFile, overrides: RawParameters) -> None:
@@ -173,7 +185,7 @@ def prepare_spec(
         if diagnostics:
             raise ConfigError(*diagnostics)
         overrides = tuple({**dict(overrides), **own}.items())
-        file = load_spec_file(target.path, dict(overrides))
+        file = replace(load_spec_file(target.path, dict(overrides)), is_grown=file.is_grown)
     try:
         loaded = with_histories(select_tier(file, spec.name))
     except SpecError as error:

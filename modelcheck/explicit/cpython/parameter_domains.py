@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cache
 from itertools import product
 from typing import TypeAlias
 
@@ -75,13 +76,16 @@ def binding_enumerator(
     domains: Mapping[tuple[str, str], Domain],
     classes: Mapping[str, type],
 ) -> BindingEnumerator:
-    """Return a function from a state to the bindings of the action `function`."""
+    """Return a function from a state to the bindings of the action `function`.
+
+    Nothing is enumerated before the first call.
+    """
     parameter_domains = [domains.get((function.name, each.name)) for each in function.parameters]
     if not any(parameter_domains):
-        fixed = all_bindings(function, classes)
-        return lambda _: fixed
+        fixed = cache(lambda: all_bindings(function, classes))
+        return lambda _: fixed()
     ranges = [
-        _static_domain(_enumerate_objects(each.type, classes))
+        _static_domain(each.type, classes)
         if domain is None
         else _dynamic_domain(each, domain, classes)
         for each, domain in zip(function.parameters, parameter_domains, strict=True)
@@ -104,8 +108,9 @@ def binding_enumerator(
 _DomainFunction: TypeAlias = Callable[[PyObject, Arguments], list[PyObject] | DomainError]
 
 
-def _static_domain(values: list[PyObject]) -> _DomainFunction:
-    return lambda _, __: values
+def _static_domain(type_: Type, classes: Mapping[str, type]) -> _DomainFunction:
+    values = cache(lambda: _enumerate_objects(type_, classes))
+    return lambda _, __: values()
 
 
 def _dynamic_domain(

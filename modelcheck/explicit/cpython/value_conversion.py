@@ -42,7 +42,7 @@ from modelcheck.ir.values import (
 )
 from modelcheck.lang import Map
 from modelcheck.lang.order import class_of, field_names, is_a, member_index
-from modelcheck.lang.sorts import Sort
+from modelcheck.lang.sorts import Sort, element_at
 from modelcheck.lang.values import VariadicTuple
 
 PyObject: TypeAlias = Any  # an object of the user's program, whose type is known only at run time
@@ -162,7 +162,7 @@ def to_object(value: Value, type_: Type, classes: Mapping[str, type]) -> PyObjec
             return value
         case ((SortType(name) | EnumType(name)), Atom(type_name, _, index)) if name == type_name:
             elements: PyObject = classes[name]
-            return list(elements)[index]
+            return element_at(elements, index) if issubclass(elements, Sort) else [*elements][index]
         case RecordType(name, fields), Record(type_name, _, values) if name == type_name:
             pairs = zip(values, fields, strict=True)
             parts = tuple(to_object(part, each, classes) for part, (_, each) in pairs)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cached_property
 from operator import attrgetter
 from typing import Final, TypeAlias
 
@@ -82,14 +83,20 @@ class Callee:
         self.method, self.index, self._options = method, index, options
         self.function = method.function
         self.owner = attrgetter(method.path) if method.path else None
-        self._offers = [
-            None if callable(each.values) else options.ordered(each.values)
-            for each in method.domains
-        ]
         self._empty = Binding((), (), is_reusable=True)
-        self.fixed = None if None in self._offers else self.bindings(None)
-        """The bindings, if no guard is needed to find them."""
         self.cached_bindings: ReadCache[list[Binding]] = ReadCache()
+
+    @cached_property
+    def _offers(self) -> list[Offer | None]:
+        return [
+            None if callable(each.values) else self._options.ordered(each.values)
+            for each in self.method.domains
+        ]
+
+    @cached_property
+    def fixed(self) -> list[Binding] | None:
+        """The bindings, if no guard is needed to find them."""
+        return None if None in self._offers else self.bindings(None)
 
     def bindings(self, instance: PyObject) -> list[Binding]:
         """Return the bindings in the state of `instance`, in lexicographic order."""

@@ -33,10 +33,10 @@ ORDER_DIAGNOSTICS: Final = (
 """The diagnostics about dependence on an iteration order."""
 
 
-def run_checks(module: Typed) -> tuple[Diagnostic, ...]:
+def run_checks(module: Typed, *, limits_bindings: bool = True) -> tuple[Diagnostic, ...]:
     """Return the diagnostics of all static checks, in source order.
 
-    The codes are MC180 to MC199, MC205, MC206 and MC229.
+    The codes are MC180 to MC199, MC205, MC206 and, with `limits_bindings`, MC229.
     Cost: each body is analysed once per call path, and to a fixpoint in loops.
     """
     call_graph = CallGraph()
@@ -45,7 +45,7 @@ def run_checks(module: Typed) -> tuple[Diagnostic, ...]:
     diagnostics = (
         *check_definite_assignment(module),
         *purity,
-        *check_binding_limit(module),
+        *(check_binding_limit(module) if limits_bindings else ()),
         *check_order_independence(module, call_graph),
         *find_symmetry_breaks(module, call_graph),
         *check_ghost_flow(module),

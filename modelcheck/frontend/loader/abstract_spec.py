@@ -31,6 +31,7 @@ def load_abstract_module(loaded: LoadedFile, module: UserModule) -> LoadedFile:
         imported=loaded.imported,
         hash=loaded.hash,
         executed=loaded.executed,
+        is_grown=loaded.is_grown,
     )
 
 

@@ -42,7 +42,7 @@ from modelcheck.frontend.syntax.parsed_module import cached_ast, cached_code
 from modelcheck.frontend.syntax.parser import compile_tree, parse, read_source
 from modelcheck.host.supervisor import flush_and_exit
 from modelcheck.host.watchdog import LimitExceeded
-from modelcheck.lang.sorts import MAX_SIZE, SizeError
+from modelcheck.lang.sorts import SizeError, size_limit
 from modelcheck.lang.values import LengthError
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.exit_codes import ExitCode
@@ -188,7 +188,9 @@ class ModuleRunner:
         }
         match error:
             case SizeError(args=(str() as name, int() as size)) if name in sizes:
-                return [InvalidSortSize(name, format_int(size), MAX_SIZE, span=sizes[name].span)]
+                return [
+                    InvalidSortSize(name, format_int(size), size_limit.get(), span=sizes[name].span)
+                ]
             case ReplacedBuiltin(args=(str() as name,)):
                 return [ReplacesBuiltin(name, span=self._attribute_span(name))]
             case LengthError(args=(_, int() as size, int() as count)):

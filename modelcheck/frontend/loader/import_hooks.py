@@ -16,7 +16,7 @@ import time
 from collections.abc import Callable, Generator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, redirect_stderr, redirect_stdout, suppress
 from functools import lru_cache
-from importlib.abc import MetaPathFinder
+from importlib.abc import Loader, MetaPathFinder
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from importlib.util import decode_source
 from pathlib import Path
@@ -114,6 +114,25 @@ def run_module(
     return imported
 
 
+def run_with_modules(
+    code: CodeType, module: ModuleType, folders: tuple[Path, Path], loaded: _Modules
+) -> None:
+    """Run `code` as `module` with `folders` on the path, and the `loaded` modules importable.
+
+    Their files give the same modules under any other name.  Raises: what the module raises.
+    """
+    with _import_scope(module, folders[0], _LoadedFileFinder(loaded)), _preserve_io():
+        sys.path.insert(1, str(folders[1]))
+        hidden = {name: sys.modules[name] for name in loaded if name in sys.modules}
+        sys.modules.update(loaded)
+        try:
+            exec(code, vars(module))  # noqa: S102  # It is a program that its user runs.
+        finally:
+            for name in loaded:
+                sys.modules.pop(name, None)
+            sys.modules.update(hidden)
+
+
 def _execute_and_check_builtins(code: CodeType, module: ModuleType) -> None:
     """Execute a module, and reject it if it replaces a builtin, which compiled code would miss."""
     pid, live, original = os.getpid(), vars(builtins), dict(vars(builtins))
@@ -175,6 +194,28 @@ def _import_scope(module: ModuleType, folder: Path, finder: MetaPathFinder) -> G
                 vars(modelcheck).pop(name, None)
                 if f"modelcheck.{name}" in hidden:
                     setattr(modelcheck, name, hidden[f"modelcheck.{name}"])
+
+
+class _LoadedFileFinder(MetaPathFinder, Loader):
+    """Gives `import specs.isis` the definitions of the module that was loaded as `isis`."""
+
+    def __init__(self, loaded: _Modules) -> None:
+        self._by_file = {getattr(each, "__file__", None): each for each in loaded.values()}
+
+    def find_spec(
+        self, fullname: str, path: Sequence[str] | None, target: ModuleType | None = None
+    ) -> ModuleSpec | None:
+        """Return the module's spec if its file is loaded."""
+        spec = PathFinder.find_spec(fullname, path, target)
+        if spec is None or spec.origin is None:
+            return None
+        spec.loader, spec.loader_state = self, self._by_file.get(os.path.realpath(spec.origin))
+        return spec if spec.loader_state is not None else None
+
+    def exec_module(self, module: ModuleType) -> None:
+        """Copy the definitions."""
+        loaded = vars(module)["__spec__"].loader_state
+        vars(module).update({**vars(loaded), **vars(module)})
 
 
 class _UserModuleFinder(MetaPathFinder):

@@ -106,6 +106,8 @@ class LoadedFile:
     """For each overridden name, the parameter that it resolves to."""
     promises: str | None = None
     """The value of the built-in parameter `History.promises`, if it is given."""
+    is_grown: bool = False
+    """Whether its sizes come from a log, so that parameters may have too many values to list."""
 
     def main_spec(self) -> SpecClass:
         """Return the only spec that is neither a variant nor an abstract base of another.
@@ -169,12 +171,13 @@ def load_spec_file(
     text: str | None = None,
     limit_s: float = IMPORT_LIMIT_S,
     checks_definitions: bool = True,
+    requires_spec: bool = True,
 ) -> LoadedFile:
     """Parse and execute the file at `path`, with `parameters` overriding its defaults.
 
     Every call executes the file again.  Diagnostics call the file `shown`, by default `path`.
     `text` replaces the file's content.  Without `checks_definitions`, definitions that Python
-    would ignore are accepted.
+    would ignore are accepted; without `requires_spec`, so is a file without a spec.
     Raises: `ConfigError` for an unreadable file (MC101) or bad parameters (MC111 to MC118);
     `SpecError` for source that is not a spec (MC104 to MC110, MC113, MC114, MC119, MC281, MC282).
     """
@@ -214,7 +217,7 @@ def load_spec_file(
     ]:
         raise SpecError(*diagnostics)
     specs = find_spec_classes(tree, source, namespace, runner.name)
-    if not specs:
+    if requires_spec and not specs:
         raise SpecError(
             NoSpec(
                 source.path,

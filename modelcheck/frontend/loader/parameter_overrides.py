@@ -26,7 +26,7 @@ from modelcheck.frontend.syntax.parameters import (
     RecordLiteral,
 )
 from modelcheck.lang.order import field_names
-from modelcheck.lang.sorts import MAX_SIZE
+from modelcheck.lang.sorts import size_limit
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
 from modelcheck.source.quoting import quote_tuple_item
 from modelcheck.source.spelling import did_you_mean
@@ -151,9 +151,13 @@ class _OverrideResolver:
         value = expression.evaluate()
         if not _fits_int64(value):
             raise expression.type_error(_INT64_DESCRIPTION)
-        if declared.kind == "sort" and isinstance(value, int) and not 1 <= value <= MAX_SIZE:
+        if (
+            declared.kind == "sort"
+            and isinstance(value, int)
+            and not 1 <= value <= size_limit.get()
+        ):
             raise _OverrideError(
-                InvalidSortSize(name, format_int(value), MAX_SIZE, span=declared.span)
+                InvalidSortSize(name, format_int(value), size_limit.get(), span=declared.span)
             )
         return value
 

@@ -16,7 +16,7 @@ from modelcheck.frontend.errors.loading import (
 from modelcheck.frontend.loader.import_hooks import ModuleTimeout, ReimportError
 from modelcheck.frontend.syntax.language_imports import check_api_names, import_hint
 from modelcheck.frontend.syntax.parser import parse, syntax_diagnostic
-from modelcheck.lang.sorts import MAX_SIZE, SizeError
+from modelcheck.lang.sorts import SizeError, size_limit
 from modelcheck.source.diagnostic import Diagnostic, SpecError
 from modelcheck.source.span import NO_SPAN, SourceFile, Span, char_column
 
@@ -48,7 +48,9 @@ def diagnose_exception(
         case ReimportError():
             return [ReimportFailed(error.module, _describe_exception(error.error), span=span)]
         case SizeError(args=(str() as name, size)):
-            return [InvalidSortSize(name, _truncate_to_line(str(size)), MAX_SIZE, span=span)]
+            return [
+                InvalidSortSize(name, _truncate_to_line(str(size)), size_limit.get(), span=span)
+            ]
         case SyntaxError(filename=str() as filename) if (
             invalid_source := find_source(filename)
         ) is not None:

@@ -300,6 +300,8 @@ class _Declarer:
             if guard is not None and (guard.is_constant or role not in _STATE_INDEPENDENT):
                 return ParameterDomain(_compile_domain(method, argument, guard.guarded), hint)
             values = finite_values(hint)
+        if values is None and self.loaded.is_grown:  # it had few enough at the default sizes
+            return ParameterDomain((), hint, is_listed=False)
         if values is None and is_component_module(method.module.name):
             self._report_open_type(method, argument.arg, text)
         elif values is None and role not in _PARAMETERLESS:

@@ -45,7 +45,7 @@ from modelcheck.frontend.syntax.guards.guard_domains import (
     within_bounds,
 )
 from modelcheck.frontend.syntax.guards.leading_guards import Guard, MethodSite, conjuncts, names_in
-from modelcheck.ir.bit_width import cardinality
+from modelcheck.ir.bit_width import cardinality, is_bounded
 from modelcheck.ir.expr import Call, Domain, Expr, FieldRead, Generator, Local
 from modelcheck.ir.monotonic import sorts_in
 from modelcheck.ir.traversal import walk
@@ -203,6 +203,8 @@ class _SignatureBuilder:
         """Leave a claim to the Python engine if only the state limits a parameter enough."""
         if type_ is None or domain.is_constant or self.role in _SPANS_STATES:
             return
+        if self._is_grown(type_):
+            return
         if not is_enumerable(type_) or (is_small(type_) and cardinality(type_) > MAX_BINDINGS):
             quantifier = "any" if self.role is Role.COVER else "all"
             is_plain = not names_in(domain.collection) & {ELEMENT, "_"}
@@ -219,9 +221,13 @@ class _SignatureBuilder:
         is_fixed = not any(key in stored or is_mutable_inside(each) for key, each in parts)
         return bool(shapes) and is_fixed and self.role is Role.ACTION
 
+    def _is_grown(self, type_: Type) -> bool:
+        """Return whether a type is finite, and may have the size of a log."""
+        return self.scope.context.loaded.is_grown and is_bounded(type_) and not is_mutable(type_)
+
     def _enumerable(self, name: str, type_: Type | None) -> Type:
         """Return `type_` if its values can be enumerated."""
-        if type_ is not None and is_enumerable(type_):
+        if type_ is not None and (is_enumerable(type_) or self._is_grown(type_)):
             return type_
         if self.role is Role.TEMPORAL and isinstance(type_, IntType) and type_.sort is not None:
             return type_

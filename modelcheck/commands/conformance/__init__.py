@@ -1,0 +1,1 @@
+"""`mc conform`: check logs against a spec."""
