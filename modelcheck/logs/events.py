@@ -82,6 +82,8 @@ class LogEvent:
     is_optional: bool = False
     returned: Origin | None = None
     """Where a call returns."""
+    process: str = ""
+    """The log's name for the process, which only reports use."""
 
 
 Chains: TypeAlias = tuple[tuple[LogEvent, ...], ...]
