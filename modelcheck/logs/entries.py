@@ -44,6 +44,7 @@ class Call:
     result: object = NO_RESULT
     returned: Origin | None = None
     return_time: object = None
+    return_position: int = 0
     is_jepsen: bool = False
     """Jepsen's result is the completion's `:value`, which for an update repeats the argument."""
 
@@ -58,6 +59,8 @@ class Entry:
     name: str
     fields: dict[str, Any]
     call: Call | None = None
+    position: int = 0
+    """Orders the events, calls and returns of a file, several of which may share a line."""
 
     @property
     def origin(self) -> Origin:

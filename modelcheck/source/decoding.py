@@ -40,7 +40,7 @@ def decode_text(data: bytes) -> str:
     Line endings are normalised to `\n`.
     Raises: `ValueError` with a message for the user if `data` is not text.
     """
-    bom, encoding = _detect_encoding(data)
+    bom, encoding = detect_encoding(data)
     try:
         text = data.decode(encoding).removeprefix(bom.decode(encoding))
     except UnicodeDecodeError as error:
@@ -57,12 +57,12 @@ def decode_text(data: bytes) -> str:
 
 def encode_like(text: str, old: bytes) -> bytes:
     """Return `text` with the encoding, byte-order mark and commonest line ending of `old`."""
-    bom, encoding = _detect_encoding(old)
+    bom, encoding = detect_encoding(old)
     endings = re.findall(r"\r\n|\r|\n", old.decode(encoding, "replace"))
     newline = max(("\n", "\r\n", "\r"), key=endings.count)
     return bom + text.replace("\n", newline).encode(encoding)
 
 
-def _detect_encoding(data: bytes) -> tuple[bytes, str]:
+def detect_encoding(data: bytes) -> tuple[bytes, str]:
     """Return the byte-order mark, if any, and the encoding."""
     return next((each for each in _BOMS if data.startswith(each[0])), (b"", "utf-8"))
