@@ -44,6 +44,11 @@ def initial_state(cls: Callable[[], _S]) -> State[_S]:
     return cast("State[_S]", _Encoder().encode_fields(cls()))
 
 
+def make_instance(cls: type[_S], state: State[_S]) -> _S:
+    """Return a new instance in this state, without running a constructor."""
+    return _Decoder(is_reversed=False).decode_fields(cls, cast("_Encoded", state))
+
+
 def make_operation(
     cls: type[_S],
     method: Callable[..., object],

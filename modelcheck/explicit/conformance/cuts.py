@@ -1,0 +1,147 @@
+"""The lattice of consistent cuts of a partially ordered log, built on demand.
+
+A cut counts the consumed events of each chain.  Optional events are not part of it: the search
+keeps those that it has used in a bit set.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from math import inf
+from operator import attrgetter
+from typing import TYPE_CHECKING
+
+from modelcheck.explicit.conformance.matching import exact_key
+
+if TYPE_CHECKING:
+    from collections.abc import Hashable, Iterable
+
+    from modelcheck.explicit.conformance.matching import Matcher, Query
+    from modelcheck.explicit.model import ModelState
+    from modelcheck.logs.events import Chains, LogEvent
+
+
+@dataclass(slots=True, eq=False)
+class Vertex:
+    """An event with its place in the partial order."""
+
+    event: LogEvent
+    query: Query
+    chain: int
+    index: int
+    after: tuple[tuple[int, int], ...]
+    successors: list[Vertex] = field(default_factory=list["Vertex"])
+    """The events that have an edge from this one."""
+    priority: tuple[float, ...] = ()
+    """Ready events are tried in ascending order."""
+    deadline: tuple[float, ...] = ()
+    """In a history of calls, the position of the return."""
+    bit: int = 0
+    """Nonzero for an optional event."""
+    kind: int = 0
+    """Equal for optional events with the same patterns."""
+
+
+@dataclass(slots=True, eq=False)
+class Cut:
+    """A downward-closed set of events, with the states in which the search has reached it."""
+
+    counts: tuple[int, ...]
+    size: int
+    ready: list[Vertex]
+    """The mandatory events whose predecessors are all in the cut."""
+    optional: list[Vertex]
+    """The optional events whose predecessors are all in the cut."""
+    floating: tuple[Vertex, ...]
+    """Includes the events that were taken as reads and that only such reads follow."""
+    successors: dict[Vertex, Cut] = field(default_factory=dict["Vertex", "Cut"])
+    visited: dict[ModelState, tuple[int, ...]] = field(
+        default_factory=dict["ModelState", tuple[int, ...]]
+    )
+    """The sets of used optional events with which each state was reached."""
+
+
+class Lattice:
+    """Interns cuts, and derives a cut's ready events from those of a predecessor."""
+
+    def __init__(self, chains: Chains, matcher: Matcher, *, is_ordered: bool) -> None:
+        """Link the events.  With `is_ordered`, ready events are sorted by time or by return."""
+        self.lengths = tuple(sum(not each.is_optional for each in chain) for chain in chains)
+        self.size = sum(self.lengths)
+        rows = [
+            [
+                Vertex(event, matcher.prepare(event), number, index, self._edges(event))
+                for index, event in enumerate(chain)
+            ]
+            for number, chain in enumerate(chains)
+        ]
+        self.vertices = [each for row in rows for each in row]
+        kinds: dict[Hashable, int] = {}
+        bit = 1
+        for each in self.vertices:
+            for chain, count in {*each.after, (each.chain, each.index)}:
+                if count:
+                    rows[chain][count - 1].successors.append(each)
+            if each.event.is_optional:
+                each.bit, bit = bit, bit << 1
+                each.kind = kinds.setdefault(exact_key(each.event.patterns), len(kinds))
+        self.is_history = all(each.event.returned or each.bit for each in self.vertices)
+        for each in self.vertices:
+            if self.is_history and each.event.returned is not None:
+                # A return lies just before the first call that must follow it.
+                first_call = min((later.event.rank for later in each.successors), default=inf)
+                each.deadline = first_call, each.event.returned.line
+            each.priority = (*each.deadline, each.event.rank) if is_ordered else (each.chain,)
+        self._heads = [row[0] for row in rows if row]
+        self.cuts: dict[tuple[int, ...], Cut] = {}
+
+    def restart(self) -> Cut:
+        """Forget all cuts, and return the empty one."""
+        counts = (0,) * len(self.lengths)
+        cut = Cut(counts, 0, [], [], ())
+        _add_ready(cut, self._heads)
+        self.cuts = {counts: cut}
+        return cut
+
+    def advance(self, cut: Cut, vertex: Vertex, *, is_read: bool) -> Cut:
+        """Return the cut that also has the ready event `vertex`."""
+        after = cut.successors.get(vertex)
+        if after is not None:
+            return after
+        chain = vertex.chain
+        counts = (*cut.counts[:chain], vertex.index + 1, *cut.counts[chain + 1 :])
+        after = self.cuts.get(counts)
+        if after is None:
+            ready = [each for each in cut.ready if each is not vertex]
+            floating = (*cut.floating, vertex) if is_read else _unpinned(cut.floating, vertex)
+            after = self.cuts[counts] = Cut(counts, cut.size + 1, ready, cut.optional, floating)
+            _add_ready(after, vertex.successors)
+        cut.successors[vertex] = after
+        return after
+
+    def progress(self, cut: Cut) -> tuple[tuple[float, ...], int]:
+        """Return how far a cut is: first the earliest return that it lacks, then its size."""
+        return min((each.deadline for each in cut.ready), default=()), cut.size
+
+    def _edges(self, event: LogEvent) -> tuple[tuple[int, int], ...]:
+        return tuple((chain, min(count, self.lengths[chain])) for chain, count in event.after)
+
+
+def _add_ready(cut: Cut, candidates: Iterable[Vertex]) -> None:
+    counts = cut.counts
+    for each in candidates:
+        if counts[each.chain] == each.index and all(counts[c] >= n for c, n in each.after):
+            if each.bit:
+                cut.optional = [*cut.optional, each]
+            else:
+                cut.ready.append(each)
+    cut.ready.sort(key=attrgetter("priority"))
+
+
+def _unpinned(floating: tuple[Vertex, ...], vertex: Vertex) -> tuple[Vertex, ...]:
+    """Return the events of `floating`, in topological order, that have no path to `vertex`."""
+    pinned = {vertex}
+    for each in reversed(floating):
+        if not pinned.isdisjoint(each.successors):
+            pinned.add(each)
+    return tuple(each for each in floating if each not in pinned)

@@ -1,0 +1,303 @@
+"""Depth-first search over pairs of a cut and a state, with a visited set.
+
+For call histories this is the algorithm of Wing and Gong with Lowe's cache.  The search backtracks
+over events.  Where none leads on, a best-first search of the unlogged steps (hidden steps and
+optional calls) looks for states in which one does.  That search may be infinite, so after a quota
+it moves to a stack of its own, and the stacks take turns.
+
+An event that matches without changing the state is taken at once, on the assumption that it changes
+no state.  The assumption is checked, before a rejection, in every state in which the event could
+have been taken instead.  If it is false, the search restarts without it.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from dataclasses import dataclass
+from enum import Enum, auto
+from heapq import heappop, heappush
+from operator import attrgetter
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
+
+from modelcheck.explicit.conformance.cuts import Lattice
+from modelcheck.explicit.conformance.hidden_steps import HiddenSteps
+from modelcheck.explicit.conformance.matching import Matcher
+from modelcheck.explicit.conformance.problem import Move, SearchResult, Status
+from modelcheck.explicit.conformance.rules import Rule
+
+if TYPE_CHECKING:
+    from collections.abc import Generator, Iterator
+
+    from modelcheck.explicit.conformance.cuts import Cut, Vertex
+    from modelcheck.explicit.conformance.matching import Match
+    from modelcheck.explicit.conformance.problem import Problem
+    from modelcheck.explicit.model import Model, ModelState
+
+_HIDDEN_QUOTA: Final = 32
+"""The states that a search of hidden steps expands before backtracking goes on beside it."""
+_DISCREPANCY_COST: Final = 8
+"""Passing over a more relevant hidden step costs as much as this many further steps."""
+_SLICE: Final = 64
+"""The steps that a stack takes in one turn."""
+TAIL_DETAIL: Final = "a truncated file may have lost steps of another file's process"
+
+
+class _Node(NamedTuple):
+    cut: Cut
+    state: ModelState
+    used: int
+    """The bits of the optional events on the path."""
+    parent: _Node | None
+    vertex: Vertex | None
+    match: Match
+
+
+class _Signal(Enum):
+    TICK = auto()
+    """Work was done without finding a node to descend into."""
+    DETACH = auto()
+    """The frame has used up its quota."""
+
+
+_Frame: TypeAlias = "Iterator[_Node | _Signal]"
+
+
+@dataclass(slots=True, eq=False)
+class _Stack:
+    frames: list[_Frame]
+    level: int = 0
+    """The size of the cut that was entered last."""
+
+
+class DepthFirstSearch:
+    """A resumable search for a trace that explains one log.
+
+    Requires: the model is active during `advance`.
+    """
+
+    def __init__(self, model: Model, problem: Problem, rules: Rule) -> None:
+        """Prepare the search, without running the model."""
+        self._model = model
+        self._is_ordered = Rule.ORDER in rules
+        self._is_eager = Rule.EAGER_READS in rules
+        self._uses_dominance = Rule.DOMINANCE in rules
+        self._is_ranked = Rule.RELEVANCE in rules
+        self._matcher = Matcher(model, is_memoised=Rule.MEMOISATION in rules)
+        self._lattice = Lattice(problem.chains, self._matcher, is_ordered=self._is_ordered)
+        self._hidden = HiddenSteps(
+            model, problem, self._matcher, self._lattice, is_ranked=self._is_ranked
+        )
+        self._farthest: _Node | None = None
+        self._farthest_progress: tuple[tuple[float, ...], int] = ((), -1)
+        self._farthest_enabled = -1
+        self._status = Status.LIMIT
+        self._work = self._run()
+        self.visited = 0
+
+    @property
+    def explained(self) -> int:
+        """The number of mandatory events in the farthest trace."""
+        return 0 if self._farthest is None else self._farthest.cut.size
+
+    def advance(self) -> bool:
+        """Do a small amount of work; return whether more remains.
+
+        Raises: `ObservationError`.
+        """
+        for _ in self._work:
+            return self._status is not Status.FOUND
+        return False
+
+    def _run(self) -> Iterator[None]:
+        matcher = self._matcher
+        while True:
+            matcher.is_refuted = False
+            yield from self._take_turns(_Stack([self._initial_nodes()]))
+            if self._status is Status.FOUND:
+                return
+            yield from self._check_reads()
+            if not matcher.is_refuted:
+                break
+        if matcher.error is not None:
+            self._status = Status.BOUND
+        elif not self._hidden.has_excluded_tail:
+            self._status = Status.EXHAUSTED
+
+    def result(self, limit: str | None) -> SearchResult:
+        """Return the result so far.  `limit` says why the search was abandoned, if it was."""
+        status, node = self._status, self._farthest
+        details = {Status.BOUND: self._matcher.error, Status.LIMIT: limit or TAIL_DETAIL}
+        ready = [] if node is None else node.cut.ready
+        blocked = sorted(ready, key=lambda each: (each.deadline, each.event.rank))
+        moves: list[Move] = []
+        while node is not None:
+            pattern, (action, arguments, choices, _) = node.match
+            event = None if node.vertex is None else node.vertex.event
+            moves.append(Move(event, action, arguments, choices, pattern))
+            node = node.parent
+        events = tuple(each.event for each in blocked)
+        return SearchResult(status, tuple(moves[::-1]), events, self.visited, details.get(status))
+
+    def _take_turns(self, first: _Stack) -> Iterator[None]:
+        """Run the oldest stack, the farthest one and the next in a queue, in rotation."""
+        stacks, queue = [first], deque([first])
+        turn = 0
+        while stacks and self._status is not Status.FOUND and not self._matcher.is_refuted:
+            turn = (turn + 1) % 3
+            if turn:
+                stack = stacks[0] if turn == 1 else max(stacks, key=attrgetter("level"))
+            else:
+                while not queue[0].frames:
+                    queue.popleft()
+                stack = queue[0]
+                queue.rotate(-1)
+            detached = self._run_slice(stack)
+            if detached is not None:
+                stacks.append(detached)
+                queue.append(detached)
+            if not stack.frames:
+                stacks.remove(stack)
+            yield
+
+    def _run_slice(self, stack: _Stack) -> _Stack | None:
+        """Take some steps on a stack; return a new stack if a frame detaches."""
+        frames = stack.frames
+        for _ in range(_SLICE):
+            item = next(frames[-1], None)
+            if item is None:
+                frames.pop()
+                if not frames:
+                    break
+            elif not isinstance(item, _Signal):
+                stack.level = item.cut.size
+                if stack.level == self._lattice.size:
+                    self._farthest, self._status = item, Status.FOUND
+                    break
+                frames.append(self._expand(item))
+            elif item is _Signal.DETACH and len(frames) > 1:
+                return _Stack([frames.pop()], stack.level)
+        return None
+
+    def _check_reads(self) -> Iterator[None]:
+        """Match each event that was taken as a read wherever it could have been taken instead."""
+        for cut in self._lattice.cuts.values():
+            for vertex in cut.floating:
+                if self._matcher.is_refuted:
+                    return
+                for state in cut.visited:
+                    self._matcher.matches(vertex.query, state)
+            yield
+
+    def _initial_nodes(self) -> _Frame:
+        cut = self._lattice.restart()
+        for transition in self._matcher.without_errors(self._model.initial_transitions()):
+            yield self._visit(None, cut, None, (0, transition)) or _Signal.TICK
+
+    def _expand(self, node: _Node) -> _Frame:
+        is_committed = yield from self._event_steps(node)
+        if not is_committed and (node.cut.optional or self._hidden.are_possible(node.cut)):
+            yield from self._search_unlogged(node)
+
+    def _event_steps(self, node: _Node) -> Generator[_Node, None, bool]:
+        """Yield the new nodes after one event; return whether that was a read taken at once."""
+        cut, state = node.cut, node.state
+        matches, advance = self._matcher.matches, self._lattice.advance
+        read = self._find_read(cut, state) if self._is_eager else None
+        if read is not None:
+            vertex, match = read
+            child = self._visit(node, advance(cut, vertex, is_read=True), vertex, match)
+            if child is not None:
+                yield child
+            return True
+        for vertex in cut.ready:
+            steps = matches(vertex.query, state)
+            if len(steps) > 1 and self._is_ordered:
+                steps = sorted(steps, key=lambda each: each[1][3] == state)
+            for match in steps:
+                child = self._visit(node, advance(cut, vertex, is_read=False), vertex, match)
+                if child is not None:
+                    yield child
+        return False
+
+    def _find_read(self, cut: Cut, state: ModelState) -> tuple[Vertex, Match] | None:
+        """Return a ready event that matches and is not known to write, and assume it never does."""
+        for vertex in cut.ready:
+            alternatives = vertex.query.alternatives
+            for each in alternatives:
+                if each.effect.has_written:
+                    break
+            else:
+                steps = self._matcher.matches(vertex.query, state)
+                if steps and not any(each.effect.has_written for each in alternatives):
+                    for each in alternatives:
+                        each.effect.is_assumed_read_only = True
+                    return vertex, steps[0]
+        return None
+
+    def _search_unlogged(self, root: _Node) -> _Frame:
+        """Yield the new nodes after unlogged steps and one event, fewest discrepancies first."""
+        has_hidden = self._hidden.are_possible(root.cut)
+        discrepancy_cost = _DISCREPANCY_COST if has_hidden and self._is_ranked else 0
+        heap = [(0, 0, root)]
+        generated = expanded = 0
+        while heap:
+            cost, _, node = heappop(heap)
+            cost += 1
+            for child in self._unlogged_steps(node, has_hidden=has_hidden):
+                if has_hidden:
+                    self._prefer_if_enabled(child)
+                    yield _Signal.TICK
+                if not (yield from self._event_steps(child)):
+                    generated += 1
+                    heappush(heap, (cost, generated, child))
+                    cost += discrepancy_cost
+            expanded += 1
+            is_over_quota = has_hidden and expanded >= _HIDDEN_QUOTA
+            yield _Signal.DETACH if is_over_quota else _Signal.TICK
+
+    def _unlogged_steps(self, node: _Node, *, has_hidden: bool) -> Iterator[_Node]:
+        cut, state = node.cut, node.state
+        kinds: set[int] = set()
+        for vertex in cut.optional:
+            if vertex.bit & node.used or (self._uses_dominance and vertex.kind in kinds):
+                continue
+            kinds.add(vertex.kind)
+            for match in self._matcher.matches(vertex.query, state):
+                child = self._visit(node, cut, vertex, match)
+                if child is not None:
+                    yield child
+        for transition in self._hidden.successors(cut, state) if has_hidden else ():
+            child = self._visit(node, cut, None, (0, transition))
+            if child is not None:
+                yield child
+
+    def _visit(
+        self, parent: _Node | None, cut: Cut, vertex: Vertex | None, match: Match
+    ) -> _Node | None:
+        """Return the node after a step, unless it or one that subsumes it has been visited."""
+        state = match[1][3]
+        used = (0 if parent is None else parent.used) | (0 if vertex is None else vertex.bit)
+        earlier = cut.visited.get(state, ())
+        for each in earlier:
+            if each == used or (self._uses_dominance and each & used == each):
+                return None
+        node = _Node(cut, state, used, parent, vertex, match)
+        if not cut.visited and (progress := self._lattice.progress(cut)) > self._farthest_progress:
+            self._farthest, self._farthest_progress, self._farthest_enabled = node, progress, -1
+        cut.visited[state] = (*earlier, used)
+        self.visited += 1
+        return node
+
+    def _prefer_if_enabled(self, node: _Node) -> None:
+        """At the farthest cut, keep the state in which most events fail only by a logged value."""
+        farthest = self._farthest
+        if farthest is None or farthest.cut is not node.cut:
+            return
+        if self._farthest_enabled < 0:
+            self._farthest_enabled = self._count_enabled(farthest)
+        enabled = self._count_enabled(node)
+        if enabled > self._farthest_enabled:
+            self._farthest, self._farthest_enabled = node, enabled
+
+    def _count_enabled(self, node: _Node) -> int:
+        return sum(self._matcher.is_enabled(each.query, node.state) for each in node.cut.ready)

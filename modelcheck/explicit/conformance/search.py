@@ -1,0 +1,120 @@
+"""Search for traces that explain logs, within limits; the keys of a split log take turns."""
+
+from __future__ import annotations
+
+from collections import deque
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.explicit.conformance.depth_first import DepthFirstSearch
+from modelcheck.explicit.conformance.problem import SearchResult, Status
+from modelcheck.explicit.conformance.rules import ALL_RULES
+from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, Progress, stop_reason
+from modelcheck.semantics.results.verdict import NO_LIMITS, Reason
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from modelcheck.explicit.conformance.problem import Problem
+    from modelcheck.explicit.conformance.rules import Rule
+    from modelcheck.explicit.limits import ProgressObserver
+    from modelcheck.explicit.model import Model
+    from modelcheck.semantics.results.verdict import Limits
+
+_FIRST_BUDGET: Final = 256
+"""The nodes that a key may visit in its first turn.  Each turn allows a quarter more in all."""
+
+
+def search(
+    model: Model,
+    problem: Problem,
+    limits: Limits = NO_LIMITS,
+    observer: ProgressObserver | None = None,
+    rules: Rule = ALL_RULES,
+) -> SearchResult:
+    """Return a trace that explains the log, or else the farthest one.
+
+    A limit or Ctrl-C gives `Status.LIMIT`, with the value of a `Reason` as its detail.
+
+    Raises: `ObservationError` if a location of the mapping raises.
+    """
+    return search_all(model, (problem,), limits, observer, rules)[0]
+
+
+def search_all(
+    model: Model,
+    problems: Sequence[Problem],
+    limits: Limits = NO_LIMITS,
+    observer: ProgressObserver | None = None,
+    rules: Rule = ALL_RULES,
+) -> list[SearchResult]:
+    """Return the result of `search` for each key of a split log, stopping at the first rejection.
+
+    The keys take turns with growing budgets, so that a hard key does not hide an easy failure.
+    """
+    monitor = LimitMonitor(limits, observer)
+    turns = _RoundRobin(model, problems, rules, monitor, limits.states)
+    try:
+        with model.activate():
+            reason = monitor.run_with_limits(turns.run)
+    except STOP_EXCEPTIONS as error:
+        reason = stop_reason(error)
+    return turns.results(None if reason is None else reason.value)
+
+
+class _RoundRobin:
+    def __init__(
+        self,
+        model: Model,
+        problems: Sequence[Problem],
+        rules: Rule,
+        monitor: LimitMonitor,
+        max_nodes: int | None,
+    ) -> None:
+        self._model = model
+        self._problems = problems
+        self._rules = rules
+        self._monitor = monitor
+        self._max_nodes = max_nodes
+        self._searches: dict[int, DepthFirstSearch] = {}
+        self._results: dict[int, SearchResult] = {}
+        self._visited = 0
+        self._explained = 0
+
+    def run(self) -> Reason | None:
+        """Search until every key is decided; return the reason if it stops before that."""
+        queue = deque(range(len(self._problems)))
+        while queue:
+            key = queue.popleft()
+            if key not in self._searches:
+                problem = self._problems[key]
+                self._searches[key] = DepthFirstSearch(self._model, problem, self._rules)
+            current = self._searches[key]
+            budget = _FIRST_BUDGET + current.visited + current.visited // 4
+            visited = self._visited - current.visited
+            explained = self._explained - current.explained
+            while current.visited < budget:
+                is_finished = not current.advance()
+                self._visited = visited + current.visited
+                self._explained = explained + current.explained
+                if is_finished:
+                    self._results[key] = current.result(None)
+                    del self._searches[key]
+                    if self._results[key].status is Status.EXHAUSTED:
+                        return Reason.STOPPED
+                    break
+                if self._max_nodes is not None and self._visited >= self._max_nodes:
+                    return Reason.STATES
+                if (reason := self._monitor.poll(self._progress)) is not None:
+                    return reason
+            else:
+                queue.append(key)
+        return None
+
+    def results(self, limit: str | None) -> list[SearchResult]:
+        """Return a result for each key; `limit` is the detail of the undecided ones."""
+        known = {key: each.result(limit) for key, each in self._searches.items()} | self._results
+        unstarted = SearchResult(Status.LIMIT, (), detail=limit)
+        return [known.get(key, unstarted) for key in range(len(self._problems))]
+
+    def _progress(self, seconds: float) -> Progress:
+        return Progress(self._visited, self._visited, 0, self._explained, seconds)
