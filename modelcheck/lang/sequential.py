@@ -11,7 +11,8 @@ from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, fields, is_dataclass
 from enum import Enum
-from types import FunctionType
+from functools import lru_cache
+from types import CodeType, FunctionType
 from typing import Any, Final, Generic, TypeAlias, TypeVar, cast
 
 from modelcheck.lang.intrinsics import Disabled, OutsideRunError, current_run, fail
@@ -118,8 +119,7 @@ def public_methods(cls: type) -> dict[str, FunctionType]:
 def _run(instance: _S, operation: _Any) -> tuple[State[_S], Result[_S]] | None:
     name, *arguments = map(_copy, operation)
     method = getattr(instance, name)
-    code = inspect.unwrap(method.__func__).__code__
-    keyword_only = code.co_varnames[code.co_argcount :][: code.co_kwonlyargcount]
+    keyword_only = _keyword_only_names(method.__func__)
     count = len(arguments) - len(keyword_only)
     token = current_run.set(None)  # a choice would belong to the protocol's step
     try:
@@ -133,6 +133,12 @@ def _run(instance: _S, operation: _Any) -> tuple[State[_S], Result[_S]] | None:
     finally:
         current_run.reset(token)
     return cast("State[_S]", _Encoder().encode_fields(instance)), make_result(result)
+
+
+@lru_cache(maxsize=256)
+def _keyword_only_names(function: FunctionType) -> tuple[str, ...]:
+    code: CodeType = inspect.unwrap(function).__code__
+    return code.co_varnames[code.co_argcount :][: code.co_kwonlyargcount]
 
 
 def _copy(value: _Any) -> _Any:
@@ -166,12 +172,17 @@ def _is_immutable(value: _Any) -> bool:
 
 
 def _attributes(instance: _Any) -> dict[str, _Any]:
-    cls = class_of(instance)
+    names = sorted((*_declared_names(class_of(instance)), *getattr(instance, "__dict__", ())))
+    return {name: getattr(instance, name) for name in names if hasattr(instance, name)}
+
+
+@lru_cache(maxsize=256)
+def _declared_names(cls: type) -> tuple[str, ...]:
+    """Return the names of a class's dataclass fields and slots."""
     names = [each.name for each in fields(cls)] if is_dataclass(cls) else []
     for each in cls.__mro__:
         names += (name for name, slot in vars(each).items() if inspect.ismemberdescriptor(slot))
-    names += getattr(instance, "__dict__", ())
-    return {name: getattr(instance, name) for name in sorted(names) if hasattr(instance, name)}
+    return tuple(names)
 
 
 @dataclass(frozen=True)

@@ -36,6 +36,8 @@ class Vertex:
     """Ready events are tried in ascending order."""
     deadline: tuple[float, ...] = ()
     """In a history of calls, the position of the return."""
+    is_unread: bool = False
+    """Whether the call seems to write a value that no result has."""
     bit: int = 0
     """Nonzero for an optional event."""
     kind: int = 0

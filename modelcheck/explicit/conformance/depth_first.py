@@ -24,6 +24,7 @@ from modelcheck.explicit.conformance.hidden_steps import HiddenSteps
 from modelcheck.explicit.conformance.matching import Matcher
 from modelcheck.explicit.conformance.problem import Move, SearchResult, Status
 from modelcheck.explicit.conformance.rules import Rule
+from modelcheck.explicit.conformance.write_order import prioritise_writes
 
 if TYPE_CHECKING:
     from collections.abc import Generator, Iterator
@@ -84,6 +85,9 @@ class DepthFirstSearch:
         self._is_ranked = Rule.RELEVANCE in rules
         self._matcher = Matcher(model, is_memoised=Rule.MEMOISATION in rules)
         self._lattice = Lattice(problem.chains, self._matcher, is_ordered=self._is_ordered)
+        self._guesses_writes = self._is_ordered and self._lattice.is_history
+        if self._guesses_writes:
+            prioritise_writes(self._lattice.vertices)
         self._hidden = HiddenSteps(
             model, problem, self._matcher, self._lattice, is_ranked=self._is_ranked
         )
@@ -209,7 +213,7 @@ class DepthFirstSearch:
             if child is not None:
                 yield child
             return True
-        for vertex in cut.ready:
+        for vertex in self._overwritten_first(cut, state) if self._guesses_writes else cut.ready:
             steps = matches(vertex.query, state)
             if len(steps) > 1 and self._is_ordered:
                 steps = sorted(steps, key=lambda each: each[1][3] == state)
@@ -218,6 +222,20 @@ class DepthFirstSearch:
                 if child is not None:
                     yield child
         return False
+
+    def _overwritten_first(self, cut: Cut, state: ModelState) -> list[Vertex]:
+        """Return the ready calls, led by an unread write whose effect the most urgent call erases."""
+        matches = self._matcher.matches
+        urgent = next((each for each in cut.ready if matches(each.query, state)), None)
+        if urgent is None:
+            return []
+        _, (*_, target) = matches(urgent.query, state)[0]
+        for write in cut.ready:
+            if write.is_unread and write is not urgent:
+                for _, (*_, between) in matches(write.query, state):
+                    if any(each[3] == target for _, each in matches(urgent.query, between)):
+                        return [write, *(each for each in cut.ready if each is not write)]
+        return cut.ready
 
     def _find_read(self, cut: Cut, state: ModelState) -> tuple[Vertex, Match] | None:
         """Return a ready event that matches and is not known to write, and assume it never does."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterator, Mapping
 from dataclasses import dataclass, fields, is_dataclass
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias, cast
 
 from modelcheck.explicit.model import StepError
 from modelcheck.logs.events import ANY, matches
@@ -52,7 +52,7 @@ def leaves(value: Any) -> Iterator[Hashable]:  # noqa: ANN401  # an object of th
     elif is_dataclass(value):
         value = [getattr(value, each.name) for each in fields(value)]
     if isinstance(value, (tuple, list, set, frozenset)):
-        for each in value:
+        for each in cast("Iterable[object]", value):
             yield from leaves(each)
     elif value is not ANY and isinstance(value, Hashable):
         yield value
