@@ -1,1 +1,25 @@
-"""Logs of implementations: readers, the order of their entries, and their mapping to actions."""
+"""Logs of implementations: readers, the order of their entries, and their mapping to actions.
+
+A mapping file imports `Log`, `Step`, `step`, `sees` and `ANY` from here.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+__all__ = ["ANY", "Log", "Step", "sees", "step"]
+
+if TYPE_CHECKING:
+    from modelcheck.logs.events import ANY
+    from modelcheck.logs.mapping import Log, Step, sees, step
+else:
+
+    def __getattr__(name: str) -> object:
+        """Import a public name on first access."""
+        from importlib import import_module
+
+        if name in __all__:
+            module = "events" if name == "ANY" else "mapping"
+            return getattr(import_module(f"{__name__}.{module}"), name)
+        message = f"module {__name__!r} has no attribute {name!r}"
+        raise AttributeError(message)

@@ -1,0 +1,186 @@
+"""The default mapping: an event names an action, and its keys name parameters and fields."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from operator import attrgetter
+from types import NoneType
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.frontend.log_mapping.binding import (
+    RESULT,
+    is_dropped,
+    logged_result,
+    missing_key,
+    named_values,
+    wrong_value,
+)
+from modelcheck.frontend.log_mapping.conversion import Converters, MismatchError, fits, is_untyped, show
+from modelcheck.frontend.log_mapping.errors import UncheckedValue, entry_span
+from modelcheck.frontend.log_mapping.interface import REQUIRED
+from modelcheck.lang.sequential import make_result
+from modelcheck.logs.entries import NO_RESULT, RESERVED_KEYS, Outcome
+from modelcheck.logs.events import ANY, Observation, StepPattern
+from modelcheck.source.diagnostic import ConfigError
+
+if TYPE_CHECKING:
+    from collections import Counter
+    from collections.abc import Callable
+
+    from modelcheck.frontend.log_mapping.interface import Interface, Operation
+    from modelcheck.logs.entries import Call, Entry
+    from modelcheck.runtime.structure import PyObject
+
+_ADVICE: Final = "log a value of that type, or convert it in a mapping file (`--map`)"
+
+
+class RuleByName:
+    """Maps the entries of one event to steps of the operation of the same name.
+
+    With `is_per_process`, each file is a process.  `unused` counts the keys that nothing checks.
+    """
+
+    def __init__(
+        self,
+        operation: Operation,
+        interface: Interface,
+        converters: Converters,
+        *,
+        split: str | None,
+        is_per_process: bool,
+        unused: Counter[str],
+    ) -> None:
+        self._operation, self._interface, self._converters = operation, interface, converters
+        self._is_per_process, self._unused = is_per_process, unused
+        self._hints = {each.name: each.hint for each in operation.parameters}
+        self._names = [*self._hints]
+        is_partial = not interface.is_sequential
+        self._parameters = [
+            (each.name, converters.converter(each.hint, is_partial=is_partial), each.default)
+            for each in operation.parameters
+        ]
+        self._result = converters.converter(operation.result)
+        self._result_hint = operation.result if interface.is_sequential else self._hints.get(RESULT)
+        self._actor, *self._actor_path = (operation.actor or "").split(".")
+        self._known = {*RESERVED_KEYS, *self._names, split}
+        self._observers: dict[str, Callable[[object, object], Observation]] = {}
+
+    def scan(self, entry: Entry) -> None:
+        """Pass the entry's identifiers to the converters."""
+        self.steps(entry)
+
+    def steps(self, entry: Entry) -> list[tuple[StepPattern, ...]]:
+        """Return the entry's step, unless it is a call that failed.  Raises: `ConfigError`."""
+        if entry.call is not None:
+            self._check_call(entry, entry.call)
+            if is_dropped(entry.call, self._result_hint):
+                return []
+        values = self._values(entry)
+        key = ""
+        try:
+            arguments: list[object] = []
+            for key, convert, default in self._parameters:
+                is_logged = key in values
+                arguments.append(convert(values[key]) if is_logged else self._missing(entry, key, default))
+            observations: list[Observation] = []
+            for key in () if self._known.issuperset(values) else values:
+                if key in self._known:
+                    continue
+                if key in self._interface.fields:
+                    actor = arguments[self._names.index(self._actor)] if self._actor else ANY
+                    observations.append(self._observation(key, values[key], actor))
+                else:
+                    self._unused[key] += 1
+            key = RESULT
+            choices = self._choices(entry) if self._interface.is_sequential else None
+        except MismatchError as error:
+            raise wrong_value(entry, key, error, _ADVICE) from None
+        index = self._operation.index
+        return [(StepPattern(index, tuple(arguments), choices, tuple(observations)),)]
+
+    def _values(self, entry: Entry) -> dict[str, PyObject]:
+        """Return the entry's keys, with the process as the actor and the result of a call."""
+        call, actor = entry.call, self._actor
+        is_named = self._is_per_process or "process" in entry.fields or (call and call.is_jepsen)
+        values = named_values(entry, self._names, actor if is_named else None)
+        if call is not None and RESULT in self._hints:
+            result = logged_result(entry, self._hints[RESULT])
+            values = {key: each for key, each in values.items() if key != RESULT}
+            values |= {} if result is NO_RESULT else {RESULT: result}
+        if actor and is_named and (self._actor_path or actor not in values):
+            return _with_default(values, [actor, *self._actor_path], entry.process)
+        return values
+
+    def _missing(self, entry: Entry, key: str, default: object) -> object:
+        if not self._interface.is_sequential:
+            return ANY
+        if default is REQUIRED:
+            advice = f"log every argument of `{self._operation.name}`, or give `{key}` a default"
+            raise missing_key(entry, key, advice)
+        return default
+
+    def _choices(self, entry: Entry) -> tuple[object] | None:
+        hint = self._operation.result
+        result = logged_result(entry, hint)
+        if result is NO_RESULT:
+            return None
+        if hint.cls is NoneType and result is not None:
+            self._unused[RESULT] += 1
+            return None
+        return (make_result(self._result(result)),)
+
+    def _check_call(self, entry: Entry, call: Call) -> None:
+        """Reject a call whose key or result would be lost, which could change the verdict."""
+        name = self._operation.name
+        is_echo = call.is_jepsen and call.result == entry.fields.get("value") is not None
+        hint = self._result_hint
+        if call.is_jepsen and "key" in entry.fields and "key" not in self._known:
+            problem = f"it has a key, but `{name}` has no parameter `key`"
+            advice = "check each key separately, with `--split key`"
+        elif hint is None:
+            is_read = call.is_jepsen and entry.fields.get("value") is None and not self._names
+            is_empty = call.result is NO_RESULT or (call.result is None and not is_read)
+            if call.outcome is not Outcome.RETURNED or is_echo or is_empty:
+                return
+            problem = f"it returned {show(call.result)}, but an action has no result"
+            advice = f"give `{name}` a parameter `result`, or map the call with `@log.call`"
+        elif (is_echo or call.outcome is Outcome.FAILED) and is_untyped(hint):
+            problem = f"its outcome has no meaning without the result type of `{name}`"
+            advice = "annotate it: `-> None`, or `-> bool` if it can fail like compare-and-set"
+        else:
+            return
+        raise ConfigError(UncheckedValue(entry.name, problem, advice, span=entry_span(entry)))
+
+    def _observation(self, field: str, value: object, actor: object) -> Observation:
+        if field not in self._observers:
+            self._observers[field] = self._observer(field)
+        return self._observers[field](value, actor)
+
+    def _observer(self, field: str) -> Callable[[object, object], Observation]:
+        """Observe the actor's entry in a dict by process if the value fits it, or else the field."""
+        hint, whole = self._interface.fields[field], attrgetter(field)
+        converters = self._converters.without_untyped()
+        convert = converters.converter(hint)
+        actor_hint = None if self._actor_path else self._hints.get(self._actor)
+        key, *items = hint.arguments or (None,)
+        if not (key and items and actor_hint and key.cls is actor_hint.cls):
+            return lambda value, _: Observation(whole, convert(value))
+        try_item, try_whole = map(converters.trial().converter, (items[0], hint))
+        convert_item = converters.converter(items[0])
+
+        def observe(value: object, actor: object) -> Observation:
+            is_whole = isinstance(value, Mapping) and fits(try_whole, value)
+            if actor is ANY or (is_whole and not fits(try_item, value)):
+                return Observation(whole, convert(value))
+            return Observation(lambda state: whole(state)[actor], convert_item(value))
+
+        return observe
+
+
+def _with_default(values: PyObject, path: list[str], default: str) -> PyObject:
+    """Return a copy of nested objects that has a value at `path`."""
+    if not isinstance(values, Mapping):
+        return values
+    key, *rest = path
+    inner = _with_default(values.get(key, {}), rest, default) if rest else values.get(key, default)
+    return {**values, key: inner}

@@ -1,0 +1,318 @@
+"""Convert JSON values to the types that annotations declare, by composing one closure per type."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter, OrderedDict, deque
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Set as AbstractSet
+from dataclasses import MISSING, fields, is_dataclass
+from enum import Enum
+from types import NoneType
+from typing import TYPE_CHECKING, Final, TypeAlias
+
+from modelcheck.lang import Map, Monotonic
+from modelcheck.lang.sorts import Sort
+from modelcheck.logs.events import ANY
+from modelcheck.runtime.description import TypeHint
+
+if TYPE_CHECKING:
+    from modelcheck.runtime.structure import PyObject
+
+Converter: TypeAlias = Callable[["PyObject"], "PyObject"]
+
+TAG: Final = "type"
+"""The key that names the class of a record in a union."""
+
+_MAX_SHOWN: Final = 60
+_SCALARS: Final[Mapping[type, tuple[type, ...]]] = {
+    NoneType: (NoneType,),
+    bool: (bool,),
+    int: (int,),
+    float: (float, int),
+    str: (str,),
+}
+_ARRAYS: Final = (list, tuple, set, frozenset)
+"""What a reader or a user's parser may give for a JSON array."""
+
+
+class MismatchError(Exception):
+    """A logged value is not of the declared type; `path` leads to it from the converted value."""
+
+    def __init__(self, value: object, expected: str) -> None:
+        super().__init__(expected)
+        self.value, self.expected, self.path = value, expected, ""
+
+
+class Converters:
+    """Builds converters, which raise `MismatchError`.
+
+    `elements` gives the function from identifiers, as text, to a sort's elements.  Unless
+    `constructs`, records are checked but not built.  Unless `admits_untyped`, only numbers,
+    Booleans and null may have no declared type, since only they have one meaning.
+    """
+
+    def __init__(
+        self,
+        elements: Callable[[type[Sort]], Callable[[str], object]],
+        *,
+        constructs: bool = True,
+        admits_untyped: bool = True,
+    ) -> None:
+        self._elements = elements
+        self._constructs = constructs
+        self._admits_untyped = admits_untyped
+
+    def converter(self, hint: TypeHint, *, is_partial: bool = False) -> Converter:
+        """Return the converter to a type.  With `is_partial`, a record's missing keys are `ANY`."""
+        cls = hint.cls
+        if hint.options:
+            return self._union(hint, is_partial=is_partial)
+        if hint.literals is not None or issubclass(cls, Enum):
+            return _constant_converter(hint)
+        if issubclass(cls, Sort):
+            return _identifier_converter(cls, self._elements(cls))
+        if cls in _SCALARS or issubclass(cls, Monotonic):
+            return _scalar_converter(_SCALARS.get(cls, (int,)), describe(hint))
+        if hint.attributes or is_dataclass(cls) or hasattr(cls, "_fields"):
+            return self._record(hint, is_partial=is_partial)
+        return self._untyped() if cls is object else self._collection(hint)
+
+    def trial(self) -> Converters:
+        """Return converters that only check, and neither count nor look up identifiers."""
+        return Converters(lambda _: str, constructs=False, admits_untyped=self._admits_untyped)
+
+    def without_untyped(self) -> Converters:
+        """Return converters for values that are compared with the spec's own."""
+        return Converters(self._elements, constructs=self._constructs, admits_untyped=False)
+
+    def _untyped(self) -> Converter:
+        if self._admits_untyped:
+            return lambda value: value
+        expected = "a number, which is all that can be read without an annotation in the spec"
+        return _scalar_converter((NoneType, bool, int, float), expected)
+
+    def _collection(self, hint: TypeHint) -> Converter:
+        cls = hint.cls
+        first, second, *_ = *hint.arguments, TypeHint(), TypeHint()
+        if issubclass(cls, Mapping):
+            return self._mapping(hint, first, TypeHint(int) if cls is Counter else second)
+        build: Converter = set if cls is AbstractSet else list if cls in {Sequence, Iterable} else cls
+        if build not in {*_ARRAYS, deque}:
+            return _scalar_converter((cls,), describe(hint))  # only a parser can supply one
+        item = self.converter(first)
+        if not self._constructs:
+            build = list
+
+        def convert(value: PyObject) -> PyObject:
+            if type(value) not in _ARRAYS:
+                raise MismatchError(value, f"an array, for {describe(hint)}")
+            try:
+                return build(map(item, value))
+            except MismatchError:
+                return [_part(item, each, f"[{n}]") for n, each in enumerate(value)]
+
+        return convert
+
+    def _mapping(self, hint: TypeHint, key_hint: TypeHint, item_hint: TypeHint) -> Converter:
+        key, item = self.converter(key_hint), self.converter(item_hint)
+        build: Converter = hint.cls if hint.cls in {Map, Counter, OrderedDict} else dict
+
+        def convert_key(text: PyObject) -> PyObject:
+            try:
+                return key(text)
+            except MismatchError as error:  # JSON has only strings as keys
+                try:
+                    return key(json.loads(text))
+                except (ValueError, TypeError):
+                    raise error from None
+
+        def convert(value: PyObject) -> PyObject:
+            if hint.cls is Counter and type(value) in _ARRAYS:
+                return Counter(map(key, value))
+            is_pairs = type(value) is list and all(
+                type(each) in {list, tuple} and len(each) == len(("key", "value")) for each in value
+            )
+            if not (is_pairs or isinstance(value, Mapping)):
+                raise MismatchError(value, f"an object, for {describe(hint)}")
+            pairs = value if is_pairs else value.items()
+            return build({convert_key(k): _part(item, v, f"[{k}]") for k, v in pairs})
+
+        return convert
+
+    def _record(self, hint: TypeHint, *, is_partial: bool) -> Converter:
+        """Convert an array of all fields, or an object that lacks keys or has others, not both."""
+        cls, names = hint.cls, _field_names(hint)
+        optional = _optional_fields(cls)
+        parts: dict[str, Converter] = {}
+
+        def convert(value: PyObject) -> PyObject:
+            if not parts:  # on first use, since a record may contain itself
+                for name in names:
+                    part = hint.attributes.get(name) or TypeHint()
+                    parts[name] = self.converter(part, is_partial=is_partial)
+            if type(value) in {list, tuple} and len(value) == len(names):
+                value = dict(zip(names, value, strict=True))
+            elif cls is tuple or not isinstance(value, Mapping):
+                raise MismatchError(value, _describe_record(hint))
+            missing = [name for name in names if name not in value]
+            may_lack = is_partial and cls is not dict and all(k in parts or k == TAG for k in value)
+            if not (may_lack or optional.issuperset(missing)):
+                raise MismatchError(value, _describe_record(hint))
+            items = {k: _part(each, value[k], f".{k}") for k, each in parts.items() if k in value}
+            if not self._constructs:
+                return None
+            if cls is tuple:
+                return tuple(items.values())
+            return _construct(cls, items | dict.fromkeys(missing if may_lack else (), ANY))
+
+        return convert
+
+    def _union(self, hint: TypeHint, *, is_partial: bool) -> Converter:
+        """Convert to the option that fits best."""
+        trial = self.trial()
+        options = [
+            (
+                each,
+                trial.converter(each, is_partial=is_partial),
+                self.converter(each, is_partial=is_partial),
+            )
+            for each in _flattened(hint)
+        ]
+
+        def convert(value: PyObject) -> PyObject:
+            fitting = [(_fit(each, value), each, real) for each, it, real in options if fits(it, value)]
+            if not fitting:
+                raise MismatchError(value, describe(hint))
+            best = max(fit for fit, _, _ in fitting)
+            chosen = [(each, real) for fit, each, real in fitting if fit == best]
+            if len(chosen) > 1:
+                names = " and ".join(describe(each) for each, _ in chosen)
+                raise MismatchError(value, f"a value of only one of {names}")
+            return chosen[0][1](value)
+
+        return convert
+
+
+def is_untyped(hint: TypeHint) -> bool:
+    """Return whether a hint admits every object, as that of a missing annotation does."""
+    return hint.cls is object and not hint.options and hint.literals is None
+
+
+def describe(hint: TypeHint) -> str:
+    """Format a type like its annotation, without bounds."""
+    if hint.options:
+        return " | ".join(map(describe, hint.options))
+    if hint.literals is not None:
+        return " | ".join(map(show, hint.literals))
+    items = hint.attributes.values() if hint.cls is tuple and hint.attributes else hint.arguments
+    name = "None" if hint.cls is NoneType else hint.cls.__name__
+    return f"{name}[{', '.join(map(describe, items))}]" if items else name
+
+
+def show(value: object) -> str:
+    """Format a logged value as JSON, shortened to fit a message."""
+    try:
+        text = json.dumps(value, ensure_ascii=False)
+    except (TypeError, ValueError, RecursionError):
+        text = repr(value)
+    return text if len(text) <= _MAX_SHOWN else f"{text[: _MAX_SHOWN - 3]}..."
+
+
+def _part(convert: Converter, value: object, path: str) -> PyObject:
+    try:
+        return convert(value)
+    except MismatchError as error:
+        error.path = path + error.path
+        raise
+
+
+def fits(convert: Converter, value: object) -> bool:
+    """Return whether a converter accepts a value."""
+    try:
+        convert(value)
+    except MismatchError:
+        return False
+    return True
+
+
+def _fit(hint: TypeHint, value: PyObject) -> tuple[int, ...]:
+    """Rank an option of a union that accepts a value: a more specific one is greater."""
+    if isinstance(value, Mapping) and (hint.attributes or hasattr(hint.cls, "_fields")):
+        is_named = str(value.get(TAG)).casefold() == hint.cls.__name__.casefold()
+        return 3, is_named, -len(value.keys() ^ set(_field_names(hint)))
+    if hint.literals is not None or issubclass(hint.cls, Enum):
+        return (3,)
+    return (0 if hint.cls is object else 1 if issubclass(hint.cls, Sort | float) else 2,)
+
+
+def _flattened(hint: TypeHint) -> list[TypeHint]:
+    return [it for each in hint.options for it in _flattened(each)] if hint.options else [hint]
+
+
+def _scalar_converter(classes: tuple[type, ...], expected: str) -> Converter:
+    def convert(value: PyObject) -> PyObject:
+        if type(value) in classes:
+            return value
+        raise MismatchError(value, expected)
+
+    return convert
+
+
+def _identifier_converter(sort: type[Sort], element: Callable[[str], object]) -> Converter:
+    def convert(value: PyObject) -> PyObject:
+        if type(value) is str:
+            return element(value)
+        if type(value) is int:
+            return element(str(value))
+        raise MismatchError(value, f"a string or an integer that names a {sort.__name__}")
+
+    return convert
+
+
+def _constant_converter(hint: TypeHint) -> Converter:
+    """Convert to a literal, or to an enum's member by its value, or else its name in any case."""
+    cls: PyObject = hint.cls
+    constants: list[PyObject] = [*(cls if hint.literals is None else hint.literals)]
+    values = [each.value if isinstance(each, Enum) else each for each in constants]
+    names = {str(each.name).casefold(): each for each in constants if isinstance(each, Enum)}
+    expected = f"one of {', '.join(map(show, values))}"
+
+    def convert(value: PyObject) -> PyObject:
+        for each, constant in zip(values, constants, strict=True):
+            if type(each) is type(value) and each == value:
+                return constant
+        if type(value) is str and value.casefold() in names:
+            return names[value.casefold()]
+        raise MismatchError(value, expected)
+
+    return convert
+
+
+def _field_names(hint: TypeHint) -> tuple[str, ...]:
+    if is_dataclass(hint.cls):
+        return tuple(each.name for each in fields(hint.cls) if each.init)
+    return getattr(hint.cls, "_fields", None) or tuple(hint.attributes)
+
+
+def _optional_fields(cls: type) -> frozenset[str]:
+    if is_dataclass(cls):
+        return frozenset(
+            each.name
+            for each in fields(cls)
+            if each.default is not MISSING or each.default_factory is not MISSING
+        )
+    return frozenset(getattr(cls, "_field_defaults", None) or getattr(cls, "__optional_keys__", ()))
+
+
+def _describe_record(hint: TypeHint) -> str:
+    if hint.cls is tuple:
+        return f"an array of {len(hint.attributes)} items, for {describe(hint)}"
+    return f"an object with the keys {', '.join(_field_names(hint))}, for {hint.cls.__name__}"
+
+
+def _construct(cls: type, items: dict[str, object]) -> object:
+    try:
+        return cls(**items)
+    except Exception as error:  # a constructor is user code
+        raise MismatchError(items, f"what {cls.__name__} accepts ({error})") from error

@@ -1,0 +1,139 @@
+"""Diagnostics for entries that cannot be mapped to a spec, and for faulty mapping files."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, ClassVar
+
+from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.span import NO_SPAN, Span
+
+if TYPE_CHECKING:
+    from modelcheck.logs.entries import Entry
+    from modelcheck.logs.events import Origin
+
+
+class UnknownEvent(Diagnostic):
+    """An event names no action, and is neither mapped nor ignored."""
+
+    code: ClassVar[str] = "MC820"
+    message_template: ClassVar[str] = "the event `{event}` is not an action of `{spec}`"
+    help_template: ClassVar[str] = (
+        "{suggestion}map it with `--map`, or skip it with `--ignore={event!t}`"
+    )
+
+    event: str
+    spec: str
+    suggestion: str
+
+
+class WrongValue(Diagnostic):
+    """A logged value does not have the declared type."""
+
+    code: ClassVar[str] = "MC821"
+    message_template: ClassVar[str] = "`{key}` of `{event}` is {value}, but must be {expected}"
+    help_template: ClassVar[str] = "{advice}"
+
+    event: str
+    key: str
+    value: str
+    expected: str
+    advice: str
+
+
+class MissingKey(Diagnostic):
+    """An entry lacks a value that cannot be searched for."""
+
+    code: ClassVar[str] = "MC822"
+    message_template: ClassVar[str] = "`{event}` has no key `{key}`; it has {present}"
+    help_template: ClassVar[str] = "{advice}"
+
+    event: str
+    key: str
+    present: str
+    advice: str
+
+
+class MappingRaised(Diagnostic):
+    """A function of the mapping raised an exception for an entry."""
+
+    code: ClassVar[str] = "MC823"
+    message_template: ClassVar[str] = "`{function}` raised {error} at {place}"
+    help_template: ClassVar[str] = "handle this entry in `{function}`, or return `None` to skip it"
+
+    function: str
+    error: str
+    place: str
+
+
+class InvalidStep(Diagnostic):
+    """A function of the mapping returned something that is not a step of the spec."""
+
+    code: ClassVar[str] = "MC824"
+    message_template: ClassVar[str] = "`{function}` ({place}) {problem}"
+    help_template: ClassVar[str] = "{advice}"
+
+    function: str
+    place: str
+    problem: str
+    advice: str
+
+
+class InvalidMapping(Diagnostic):
+    """The declarations of a mapping, or `--hidden`, do not fit the spec."""
+
+    code: ClassVar[str] = "MC825"
+    message_template: ClassVar[str] = "{problem}"
+    help_template: ClassVar[str] = "{advice}"
+
+    problem: str
+    advice: str
+
+
+class UnplacedIdentifiers(Diagnostic):
+    """The log's identifiers cannot be assigned to the elements of a sort."""
+
+    code: ClassVar[str] = "MC826"
+    message_template: ClassVar[str] = "`{sort}` has size {size}, but the log names {count}"
+    help_template: ClassVar[str] = "{advice}"
+
+    sort: str
+    count: int
+    size: int
+    advice: str
+
+
+class UncheckedValue(Diagnostic):
+    """Mapping a call by its name would lose its result or its key."""
+
+    code: ClassVar[str] = "MC827"
+    message_template: ClassVar[str] = "cannot check `{event}`: {problem}"
+    help_template: ClassVar[str] = "{advice}"
+
+    event: str
+    problem: str
+    advice: str
+
+
+MAPPING_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
+    UnknownEvent,
+    WrongValue,
+    MissingKey,
+    MappingRaised,
+    InvalidStep,
+    InvalidMapping,
+    UnplacedIdentifiers,
+    UncheckedValue,
+)
+
+
+def entry_span(entry: Entry | Origin) -> Span:
+    """Return the start of an entry's line."""
+    return Span(entry.path, entry.line, 1, entry.line, 1)
+
+
+def function_span(function: object) -> Span:
+    """Return the start of a function's first line."""
+    code = getattr(function, "__code__", None)
+    if code is None:
+        return NO_SPAN
+    return Span(code.co_filename, code.co_firstlineno, 1, code.co_firstlineno, 1)

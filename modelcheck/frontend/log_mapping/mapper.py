@@ -1,0 +1,220 @@
+"""Map a log in two passes: count its identifiers, then translate its entries to step patterns."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, field
+from fnmatch import fnmatchcase
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+
+from modelcheck.frontend.log_mapping.binding import missing_key
+from modelcheck.frontend.log_mapping.by_function import RuleByFunction
+from modelcheck.frontend.log_mapping.by_name import RuleByName
+from modelcheck.frontend.log_mapping.conversion import Converters
+from modelcheck.frontend.log_mapping.errors import InvalidMapping, UnknownEvent, entry_span
+from modelcheck.frontend.log_mapping.identifiers import Identifiers
+from modelcheck.frontend.log_mapping.interface import Hints
+from modelcheck.frontend.log_mapping.patterns import InvalidStepError, PatternBuilder
+from modelcheck.lang.sorts import Sort
+from modelcheck.logs.entries import Outcome
+from modelcheck.logs.mapping import Log
+from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.span import NO_SPAN, Span
+from modelcheck.source.spelling import did_you_mean
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping, Sequence
+
+    from modelcheck.frontend.log_mapping.interface import Interface
+    from modelcheck.logs.entries import Entry, LogFile
+    from modelcheck.logs.events import StepPattern
+    from modelcheck.runtime.structure import PyObject
+
+_Rule: TypeAlias = RuleByName | RuleByFunction
+MappedEntry: TypeAlias = "tuple[Entry, list[tuple[StepPattern, ...]]]"
+"""An entry with its consecutive steps, each a tuple of alternatives."""
+
+
+class MappingFile(NamedTuple):
+    """An executed mapping file."""
+
+    log: Log[PyObject]
+    namespace: Mapping[str, object]
+    span: Span
+
+
+def find_mapping(namespace: Mapping[str, object], path: str) -> MappingFile:
+    """Return the mapping in a file's globals.  Raises: `ConfigError` unless it has exactly one."""
+    logs = {id(each): each for each in namespace.values() if isinstance(each, Log)}
+    span = Span(path, 1, 1, 1, 1)
+    if len(logs) != 1:
+        problem = f"the mapping file creates {len(logs) or 'no'} `Log` objects"
+        advice = "create exactly one, as in `log = Log(MySpec)`"
+        raise ConfigError(InvalidMapping(problem, advice, span=span))
+    return MappingFile(*logs.values(), namespace=namespace, span=span)
+
+
+@dataclass(frozen=True)
+class Translation:
+    """The entries that became steps, by their key, which is `None` unless the log is split."""
+
+    entries: dict[str | None, list[MappedEntry]] = field(default_factory=dict)
+    names: dict[object, str] = field(default_factory=dict)
+    """The log's name of each element that it names."""
+    ignored: Counter[str] = field(default_factory=Counter)
+    unused_keys: Counter[str] = field(default_factory=Counter)
+
+
+class Mapper:
+    """Maps logs to one load of a spec.  Its methods raise `ConfigError`."""
+
+    def __init__(
+        self,
+        interface: Interface,
+        mapping: MappingFile | None = None,
+        *,
+        hidden: Sequence[str] = (),
+        ignore: Sequence[str] = (),
+        split: str | None = None,
+    ) -> None:
+        """Combine a mapping file with the options of the command line."""
+        self.interface = interface
+        self._log, namespace, self._span = mapping or (Log(interface.cls), {}, NO_SPAN)
+        self._hints = Hints(interface.file, namespace)
+        self._patterns = PatternBuilder(interface)
+        self._check_declarations()
+        self._ignore = (*self._log.ignore, *ignore)
+        self.split = split or self._log.split
+        declared = [self._index(each, "`hidden=`", self._span) for each in self._log.hidden]
+        given = [self._index(each, "`--hidden`", NO_SPAN) for each in hidden]
+        self.hidden = tuple(sorted({*declared, *given}))
+
+    def count(self, files: Sequence[LogFile]) -> Identifiers:
+        """Return the identifiers that the files name.  The sizes of the sorts do not matter."""
+        identifiers, order = Identifiers(), self._log.order
+        identifiers.declare(order)
+
+        def recorder(sort: type[Sort]) -> Callable[[str], object]:
+            return identifiers.recorder(sort, is_listed=not callable(order.get(sort, str)))
+
+        for entry, rule in self._rules(files, Converters(recorder, constructs=False), Counter()):
+            if rule is not None:
+                rule.scan(entry)
+        return identifiers
+
+    def translate(self, files: Sequence[LogFile], identifiers: Identifiers) -> Translation:
+        """Return the steps of the files, given what `count` returned for them."""
+        result = Translation()
+        tables: dict[type[Sort], dict[str, Sort]] = {}
+
+        def elements(sort: type[Sort]) -> Callable[[str], object]:
+            if sort not in tables:
+                table = identifiers.assign(sort, self._log.order.get(sort), self._span)
+                tables[sort] = table
+                result.names.update(zip(table.values(), table, strict=True))
+            return tables[sort].__getitem__
+
+        for sort in self._log.order:
+            elements(sort)
+        kept = result.entries
+        for entry, rule in self._rules(files, Converters(elements), result.unused_keys):
+            steps = rule.steps(entry) if rule is not None else None
+            if steps:
+                key = None if self.split is None else _split_key(entry, self.split)
+                if key not in kept:
+                    kept[key] = []
+                kept[key].append((entry, steps))
+            else:
+                outcome = Outcome.RETURNED if entry.call is None else entry.call.outcome
+                is_plain = rule is None or outcome is Outcome.RETURNED
+                result.ignored[entry.name if is_plain else f"{entry.name} ({outcome.value})"] += 1
+        return result
+
+    def _rules(
+        self, files: Sequence[LogFile], converters: Converters, unused: Counter[str]
+    ) -> Iterator[tuple[Entry, _Rule | None]]:
+        """Yield each entry with its rule, which is `None` if it is ignored."""
+        events: dict[str, _Rule | None] = {}
+        calls: dict[str, _Rule | None] = {}
+        for file in files:
+            for entry in file.entries:
+                rules = events if entry.call is None else calls
+                if entry.name not in rules:
+                    rules[entry.name] = self._rule(entry, converters, unused, len(files))
+                yield entry, rules[entry.name]
+
+    def _rule(
+        self, entry: Entry, converters: Converters, unused: Counter[str], file_count: int
+    ) -> _Rule | None:
+        log, name = self._log, entry.name
+        if name in self._ignore:
+            return None
+        functions = log.calls | log.events if entry.call is None else log.events | log.calls
+        if name in functions:
+            return RuleByFunction(functions[name], self._hints, converters, self._patterns)
+        if any(fnmatchcase(name, each) for each in self._ignore):
+            return None
+        found = self._patterns.find(name)
+        if len(found) == 1:
+            return RuleByName(
+                found[0],
+                self.interface,
+                converters,
+                split=self.split,
+                is_per_process=file_count > 1,
+                unused=unused,
+            )
+        names = [each.name for each in found or self.interface.operations]
+        if found:
+            suggestion = f"log its full name, such as `{names[0]}`, "
+        else:
+            close = did_you_mean(name, [*names, *functions])
+            suggestion = f"{close} Otherwise " if close else ""
+        spec = self.interface.cls.__name__
+        raise ConfigError(UnknownEvent(name, spec, suggestion, span=entry_span(entry)))
+
+    def _index(self, action: object, source: str, span: Span) -> int:
+        try:
+            operation = self._patterns.operation(action)
+        except InvalidStepError as error:
+            problem = f"{source} {error.problem}"
+            raise ConfigError(InvalidMapping(problem, error.advice, span=span)) from None
+        if self.interface.is_sequential and operation.parameters:
+            problem = f"{source} names `{operation.name}`, whose arguments cannot be enumerated"
+            advice = "hide only methods without parameters, or write the class as a `Spec`"
+            raise ConfigError(InvalidMapping(problem, advice, span=span))
+        return operation.index
+
+    def _check_declarations(self) -> None:
+        log, cls = self._log, self.interface.cls
+        problem = None
+        if log.spec not in cls.__mro__:
+            name = getattr(log.spec, "__name__", repr(log.spec))
+            problem = f"the mapping is for `{name}`, which is not the checked `{cls.__name__}`"
+            advice = f"import `{cls.__name__}` from the checked file, and write `Log({cls.__name__})`"
+            raise ConfigError(InvalidMapping(problem, advice, span=self._span))
+        order: Mapping[PyObject, PyObject] = log.order
+        for sort, listed in order.items():
+            if not (isinstance(sort, type) and issubclass(sort, Sort)):
+                problem = f"`order=` has the key {sort!r}, which is not a sort"
+            elif not (callable(listed) or _are_identifiers(listed)):
+                problem = f"the order of `{sort.__name__}` is not a list of distinct identifiers"
+        if problem is not None:
+            advice = 'write `order={Node: ["b", "a"]}`, or `order={Node: str}` for a key function'
+            raise ConfigError(InvalidMapping(problem, advice, span=self._span))
+
+
+def _are_identifiers(listed: PyObject) -> bool:
+    return (
+        isinstance(listed, list | tuple | range)
+        and all(type(each) in {str, int} for each in listed)
+        and len(set(map(str, listed))) == len(listed) > 0
+    )
+
+
+def _split_key(entry: Entry, split: str) -> str:
+    if split in entry.fields:
+        return str(entry.fields[split])
+    if split == "process":
+        return entry.process
+    raise missing_key(entry, split, "split by a key that every event has, or ignore this event")

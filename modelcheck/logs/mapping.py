@@ -1,0 +1,165 @@
+"""The language of mapping files: `Log` registers functions from logged events to `Step`s."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Any, Concatenate, Generic, NamedTuple, ParamSpec, TypeAlias, TypeVar, overload
+
+from modelcheck.lang.sorts import Sort
+from modelcheck.logs.events import ANY, Observation
+
+_S = TypeVar("_S")
+_S_contra = TypeVar("_S_contra", contravariant=True)
+_T = TypeVar("_T")
+_P = ParamSpec("_P")
+_Handler = TypeVar("_Handler", bound=Callable[..., object])
+_Parser = TypeVar("_Parser", bound=Callable[[str], Mapping[str, object] | None])
+
+Action: TypeAlias = Callable[..., object] | str
+"""A method of the spec, or its name; that of a component has a path, as in `links.receive`."""
+
+Order: TypeAlias = Sequence[str | int] | Callable[[str], Any]
+"""All identifiers of a sort, least first, or a key function that sorts them."""
+
+
+class Alternative(NamedTuple):
+    """One way to explain an event, as the mapping wrote it.  `action` is `None` for `sees`."""
+
+    action: Action | None
+    arguments: tuple[object, ...]
+    keywords: Mapping[str, object]
+    observations: tuple[Observation, ...]
+    result: object
+
+
+class Step(Generic[_S_contra]):
+    """What the spec must do to explain an event.  Create one with `step` or `sees`."""
+
+    __slots__ = ("alternatives",)
+
+    def __init__(self, alternatives: list[Alternative]) -> None:
+        """Wrap the alternatives, of which any one suffices."""
+        self.alternatives = alternatives
+
+    def gives(self: Step[_S], location: Callable[[_S], _T], value: _T) -> Step[_S]:
+        """Return this step, after which `location` must have `value`."""
+        return self if value is ANY else self._observing(Observation(location, value))
+
+    def appends(
+        self: Step[_S], location: Callable[[_S], Sequence[_T]], items: Iterable[_T]
+    ) -> Step[_S]:
+        """Return this step, which must append exactly `items` to the list at `location`."""
+        if items is ANY:
+            return self
+        return self._observing(Observation(location, [*items], is_suffix=True))
+
+    def returns(self: Step[_S], result: object) -> Step[_S]:
+        """Return this call of a sequential class's method, which must return `result`."""
+        return Step([each._replace(result=result) for each in self.alternatives])
+
+    def __or__(self: Step[_S], other: Step[_S]) -> Step[_S]:
+        """Return a step that is either this one or `other`."""
+        return Step(self.alternatives + other.alternatives)
+
+    def _observing(self: Step[_S], observation: Observation) -> Step[_S]:
+        return Step(
+            [
+                Alternative(action, arguments, keywords, (*observations, observation), result)
+                for action, arguments, keywords, observations, result in self.alternatives
+            ]
+        )
+
+
+@overload
+def step(
+    action: Callable[Concatenate[_S, _P], object], /, *arguments: _P.args, **keywords: _P.kwargs
+) -> Step[_S]: ...
+@overload
+def step(action: str, /, *arguments: object, **keywords: object) -> Step[Any]: ...
+def step(action: Action, /, *arguments: object, **keywords: object) -> Step[Any]:
+    """Return a step of `action`.  Write `ANY` for an argument that was not logged."""
+    return Step([Alternative(action, arguments, keywords, (), ANY)])
+
+
+def sees(location: Callable[[_S], _T], value: _T) -> Step[_S]:
+    """Return the observation that `location` has `value`, which is not a step of the spec."""
+    observations = () if value is ANY else (Observation(location, value),)
+    return Step([Alternative(None, (), {}, observations, ANY)])
+
+
+class Log(Generic[_S]):
+    """How the logs of an implementation map to a spec.  A mapping file creates exactly one."""
+
+    def __init__(
+        self,
+        spec: type[_S],
+        *,
+        hidden: Iterable[Action] = (),
+        ignore: Iterable[str] = (),
+        order: Mapping[type[Sort], Order] | None = None,
+        split: str | None = None,
+    ) -> None:
+        """Declare a mapping to `spec`, or to a sequential class.
+
+        `hidden` actions may happen at any time without being logged, and the events in `ignore` are
+        not steps.  `order` places a sort's identifiers.  Entries that differ in the key `split`
+        are checked separately.
+        """
+        self.spec = spec
+        self.hidden = _as_tuple(hidden)
+        self.ignore = _as_tuple(ignore)
+        self.order = dict(order or {})
+        self.split = split
+        self.events: dict[str, Callable[..., object]] = {}
+        self.calls: dict[str, Callable[..., object]] = {}
+        self.parse: Callable[[str], Mapping[str, object] | None] | None = None
+
+    @overload
+    def event(self, function: _Handler, /) -> _Handler: ...
+    @overload
+    def event(self, name: str, /, *names: str) -> Callable[[_Handler], _Handler]: ...
+    def event(self, first: Callable[..., object] | str, /, *names: str) -> object:
+        """Map the events of the function's name, or of the given names.
+
+        Each parameter gets the entry's key of that name, converted to the annotated type; `who` is
+        the process.  The function returns a step, a list of consecutive steps, or `None`.
+        """
+        return _register(self.events, first, names)
+
+    @overload
+    def call(self, function: _Handler, /) -> _Handler: ...
+    @overload
+    def call(self, name: str, /, *names: str) -> Callable[[_Handler], _Handler]: ...
+    def call(self, first: Callable[..., object] | str, /, *names: str) -> object:
+        """Like `event`, for a call with its return, which is one step between the two.
+
+        The parameter `result` is what the call returned, or `ANY` if it never did.
+        """
+        return _register(self.calls, first, names)
+
+    def parser(self, function: _Parser, /) -> _Parser:
+        """Read each line with `function`, which returns the entry's keys, or `None` to skip it."""
+        self.parse = function
+        return function
+
+
+def _as_tuple(items: Iterable[_T]) -> tuple[_T, ...]:
+    """Return the items; a string or a function stands for itself."""
+    single: Any = items
+    return (single,) if isinstance(items, str) or callable(items) else tuple(items)
+
+
+def _register(
+    handlers: dict[str, Callable[..., object]],
+    first: Callable[..., object] | str,
+    others: tuple[str, ...],
+) -> object:
+    def register(function: Callable[..., object]) -> Callable[..., object]:
+        for name in (first, *others) if isinstance(first, str) else (function.__name__,):
+            if name in handlers:
+                message = f"`{name}` is already mapped by `{handlers[name].__name__}`"
+                raise ValueError(message)
+            handlers[name] = function
+        return function
+
+    return register if isinstance(first, str) else register(first)
