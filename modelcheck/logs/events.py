@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, fields, is_dataclass
 from enum import Enum
 from typing import Any, Final, NamedTuple, TypeAlias
 
@@ -20,16 +20,22 @@ ANY: Final[Any] = _Wildcard.ANY
 
 
 def matches(pattern: object, value: object) -> bool:
-    """Return whether `value` equals `pattern`, in whose tuples and records `ANY` is a wildcard."""
+    """Return whether `value` equals `pattern`, with `ANY` as a wildcard in sequences and records."""
     if pattern is ANY:
         return True
+    is_same_class = type(pattern) is type(value)
     if isinstance(pattern, tuple) and isinstance(value, tuple):
-        return (
-            type(pattern) is type(value)
-            and len(pattern) == len(value)
-            and all(map(matches, pattern, value))
-        )
-    return pattern == value
+        if not is_same_class and hasattr(pattern, "_fields") and hasattr(value, "_fields"):
+            return False
+        return len(pattern) == len(value) and all(map(matches, pattern, value))
+    if pattern == value:
+        return True
+    if is_same_class and isinstance(pattern, list) and isinstance(value, list):
+        return len(pattern) == len(value) and all(map(matches, pattern, value))
+    if is_same_class and is_dataclass(pattern):
+        names = (each.name for each in fields(pattern) if each.compare)
+        return all(matches(getattr(pattern, name), getattr(value, name)) for name in names)
+    return False
 
 
 class Origin(NamedTuple):

@@ -22,7 +22,9 @@ ARGUMENTS: Final = "args"
 RESULT: Final = "result"
 
 
-def named_values(entry: Entry, names: Sequence[str], actor: str | None = None) -> dict[str, PyObject]:
+def named_values(
+    entry: Entry, names: Sequence[str], actor: str | None = None
+) -> dict[str, PyObject]:
     """Return an entry's keys, with its positional arguments under the parameters' `names`.
 
     They are in `args`, or in Jepsen's `value`.  They start after `actor` if one is lacking.

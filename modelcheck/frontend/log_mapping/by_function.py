@@ -52,7 +52,7 @@ class RuleByFunction:
     def __init__(
         self, function: PyObject, hints: Hints, converters: Converters, patterns: PatternBuilder
     ) -> None:
-        """Raises: `ConfigError` if the function's parameters cannot be filled from entries."""
+        """Analyse the function.  Raises: `ConfigError` if entries cannot fill its parameters."""
         _check_signature(function)
         self._function, self._patterns = function, patterns
         parameters = hints.parameters(function, {})
@@ -134,7 +134,7 @@ class RuleByFunction:
             returned = self._function(**arguments)
             if inspect.isgenerator(returned):
                 returned = [*returned]
-        except (Exception, SystemExit) as error:  # user code
+        except (Exception, SystemExit) as error:  # noqa: BLE001  # user code
             raise self._raised(entry, error) from None
         try:
             if type(returned) is Step:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from operator import attrgetter
 from types import NoneType
 from typing import TYPE_CHECKING, Final
@@ -15,7 +14,13 @@ from modelcheck.frontend.log_mapping.binding import (
     named_values,
     wrong_value,
 )
-from modelcheck.frontend.log_mapping.conversion import Converters, MismatchError, fits, is_untyped, show
+from modelcheck.frontend.log_mapping.conversion import (
+    Converters,
+    MismatchError,
+    fits,
+    is_untyped,
+    show,
+)
 from modelcheck.frontend.log_mapping.errors import UncheckedValue, entry_span
 from modelcheck.frontend.log_mapping.interface import REQUIRED
 from modelcheck.lang.sequential import make_result
@@ -81,7 +86,9 @@ class RuleByName:
             arguments: list[object] = []
             for key, convert, default in self._parameters:
                 is_logged = key in values
-                arguments.append(convert(values[key]) if is_logged else self._missing(entry, key, default))
+                arguments.append(
+                    convert(values[key]) if is_logged else self._missing(entry, key, default)
+                )
             observations: list[Observation] = []
             for key in () if self._known.issuperset(values) else values:
                 if key in self._known:
@@ -157,7 +164,7 @@ class RuleByName:
         return self._observers[field](value, actor)
 
     def _observer(self, field: str) -> Callable[[object, object], Observation]:
-        """Observe the actor's entry in a dict by process if the value fits it, or else the field."""
+        """Observe the actor's entry of a dict if the value fits it, or else the whole field."""
         hint, whole = self._interface.fields[field], attrgetter(field)
         converters = self._converters.without_untyped()
         convert = converters.converter(hint)
@@ -169,17 +176,21 @@ class RuleByName:
         convert_item = converters.converter(items[0])
 
         def observe(value: object, actor: object) -> Observation:
-            is_whole = isinstance(value, Mapping) and fits(try_whole, value)
+            is_whole = is_object(value) and fits(try_whole, value)
             if actor is ANY or (is_whole and not fits(try_item, value)):
                 return Observation(whole, convert(value))
-            return Observation(lambda state: whole(state)[actor], convert_item(value))
+
+            def location(state: object) -> object:
+                return whole(state)[actor]
+
+            return Observation(location, convert_item(value))
 
         return observe
 
 
 def _with_default(values: PyObject, path: list[str], default: str) -> PyObject:
     """Return a copy of nested objects that has a value at `path`."""
-    if not isinstance(values, Mapping):
+    if not is_object(values):
         return values
     key, *rest = path
     inner = _with_default(values.get(key, {}), rest, default) if rest else values.get(key, default)

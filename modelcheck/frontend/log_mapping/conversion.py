@@ -97,7 +97,9 @@ class Converters:
         first, second, *_ = *hint.arguments, TypeHint(), TypeHint()
         if issubclass(cls, Mapping):
             return self._mapping(hint, first, TypeHint(int) if cls is Counter else second)
-        build: Converter = set if cls is AbstractSet else list if cls in {Sequence, Iterable} else cls
+        build: Converter = (
+            set if cls is AbstractSet else list if cls in {Sequence, Iterable} else cls
+        )
         if build not in {*_ARRAYS, deque}:
             return _scalar_converter((cls,), describe(hint))  # only a parser can supply one
         item = self.converter(first)
@@ -181,7 +183,9 @@ class Converters:
         ]
 
         def convert(value: PyObject) -> PyObject:
-            fitting = [(_fit(each, value), each, real) for each, it, real in options if fits(it, value)]
+            fitting = [
+                (_fit(each, value), each, real) for each, it, real in options if fits(it, value)
+            ]
             if not fitting:
                 raise MismatchError(value, describe(hint))
             best = max(fit for fit, _, _ in fitting)

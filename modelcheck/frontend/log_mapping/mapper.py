@@ -84,6 +84,7 @@ class Mapper:
         self._patterns = PatternBuilder(interface)
         self._check_declarations()
         self._ignore = (*self._log.ignore, *ignore)
+        self.parser = self._log.parse
         self.split = split or self._log.split
         declared = [self._index(each, "`hidden=`", self._span) for each in self._log.hidden]
         given = [self._index(each, "`--hidden`", NO_SPAN) for each in hidden]
@@ -191,7 +192,9 @@ class Mapper:
         if log.spec not in cls.__mro__:
             name = getattr(log.spec, "__name__", repr(log.spec))
             problem = f"the mapping is for `{name}`, which is not the checked `{cls.__name__}`"
-            advice = f"import `{cls.__name__}` from the checked file, and write `Log({cls.__name__})`"
+            advice = (
+                f"import `{cls.__name__}` from the checked file, and write `Log({cls.__name__})`"
+            )
             raise ConfigError(InvalidMapping(problem, advice, span=self._span))
         order: Mapping[PyObject, PyObject] = log.order
         for sort, listed in order.items():

@@ -48,7 +48,9 @@ class PatternBuilder:
         if not isinstance(action, str):
             name = getattr(action, "__name__", None)
             is_own = any(vars(each).get(name) is action for each in self._interface.cls.__mro__)
-            return [it for it in operations if (it.name == name if is_own else it.function is action)]
+            return [
+                it for it in operations if (it.name == name if is_own else it.function is action)
+            ]
         folded = _folded(action)
         return (
             [each for each in operations if each.name == action]
@@ -111,7 +113,9 @@ class PatternBuilder:
         for (name, hint, _), argument in zip(operation.parameters, arguments, strict=True):
             if argument is ANY and self._interface.is_sequential:
                 problem = f"passes `ANY` for `{name}` of `{operation.name}`"
-                raise InvalidStepError(problem, "pass every argument of a sequential class's method")
+                raise InvalidStepError(
+                    problem, "pass every argument of a sequential class's method"
+                )
             if (wrong := _misfit(hint, argument)) is not None:
                 expected, found = describe(wrong[0]), type(wrong[1]).__name__
                 problem = f"passes {found} for {expected} in `{name}` of `{operation.name}`"
