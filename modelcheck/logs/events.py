@@ -20,7 +20,7 @@ ANY: Final[Any] = _Wildcard.ANY
 
 
 def matches(pattern: object, value: object) -> bool:
-    """Return whether `value` equals `pattern`, with `ANY` as a wildcard in sequences and records."""
+    """Return whether `value` equals `pattern`; `ANY` is a wildcard in sequences and records."""
     if pattern is ANY:
         return True
     is_same_class = type(pattern) is type(value)

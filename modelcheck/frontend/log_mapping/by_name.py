@@ -18,6 +18,7 @@ from modelcheck.frontend.log_mapping.conversion import (
     Converters,
     MismatchError,
     fits,
+    is_object,
     is_untyped,
     show,
 )

@@ -132,10 +132,8 @@ class Converters:
         def convert(value: PyObject) -> PyObject:
             if hint.cls is Counter and type(value) in _ARRAYS:
                 return Counter(map(key, value))
-            is_pairs = type(value) is list and all(
-                type(each) in {list, tuple} and len(each) == len(("key", "value")) for each in value
-            )
-            if not (is_pairs or isinstance(value, Mapping)):
+            is_pairs = _is_array(value) and all(_is_array(each, 2) for each in value)
+            if not (is_pairs or is_object(value)):
                 raise MismatchError(value, f"an object, for {describe(hint)}")
             pairs = value if is_pairs else value.items()
             return build({convert_key(k): _part(item, v, f"[{k}]") for k, v in pairs})
@@ -153,9 +151,9 @@ class Converters:
                 for name in names:
                     part = hint.attributes.get(name) or TypeHint()
                     parts[name] = self.converter(part, is_partial=is_partial)
-            if type(value) in {list, tuple} and len(value) == len(names):
+            if _is_array(value, len(names)):
                 value = dict(zip(names, value, strict=True))
-            elif cls is tuple or not isinstance(value, Mapping):
+            elif cls is tuple or not is_object(value):
                 raise MismatchError(value, _describe_record(hint))
             missing = [name for name in names if name not in value]
             may_lack = is_partial and cls is not dict and all(k in parts or k == TAG for k in value)
@@ -231,6 +229,15 @@ def _part(convert: Converter, value: object, path: str) -> PyObject:
         raise
 
 
+def is_object(value: object) -> bool:
+    """Return whether a logged value is a JSON object."""
+    return isinstance(value, Mapping)
+
+
+def _is_array(value: PyObject, length: int | None = None) -> bool:
+    return type(value) in {list, tuple} and length in {None, len(value)}
+
+
 def fits(convert: Converter, value: object) -> bool:
     """Return whether a converter accepts a value."""
     try:
@@ -242,7 +249,7 @@ def fits(convert: Converter, value: object) -> bool:
 
 def _fit(hint: TypeHint, value: PyObject) -> tuple[int, ...]:
     """Rank an option of a union that accepts a value: a more specific one is greater."""
-    if isinstance(value, Mapping) and (hint.attributes or hasattr(hint.cls, "_fields")):
+    if is_object(value) and (hint.attributes or hasattr(hint.cls, "_fields")):
         is_named = str(value.get(TAG)).casefold() == hint.cls.__name__.casefold()
         return 3, is_named, -len(value.keys() ^ set(_field_names(hint)))
     if hint.literals is not None or issubclass(hint.cls, Enum):
@@ -277,8 +284,8 @@ def _identifier_converter(sort: type[Sort], element: Callable[[str], object]) ->
 def _constant_converter(hint: TypeHint) -> Converter:
     """Convert to a literal, or to an enum's member by its value, or else its name in any case."""
     cls: PyObject = hint.cls
-    constants: list[PyObject] = [*(cls if hint.literals is None else hint.literals)]
-    values = [each.value if isinstance(each, Enum) else each for each in constants]
+    constants: list[object] = [*(cls if hint.literals is None else hint.literals)]
+    values: list[object] = [getattr(each, "value", each) for each in constants]
     names = {str(each.name).casefold(): each for each in constants if isinstance(each, Enum)}
     expected = f"one of {', '.join(map(show, values))}"
 

@@ -111,7 +111,7 @@ class Interface:
 def spec_interface(loaded: LoadedSpec) -> Interface:
     """Return the interface of a spec on either tier."""
     # Sequential classes start faster without this import.
-    from modelcheck.frontend.python_tier.members import MemberCollector  # noqa: PLC0415
+    from modelcheck.frontend.python_tier.members import MemberCollector
 
     hints = Hints(loaded.file, {})
     members = MemberCollector(loaded.file, hints)

@@ -79,8 +79,9 @@ class Mapper:
     ) -> None:
         """Combine a mapping file with the options of the command line."""
         self.interface = interface
-        self._log, namespace, self._span = mapping or (Log(interface.cls), {}, NO_SPAN)
-        self._hints = Hints(interface.file, namespace)
+        mapping = mapping or MappingFile(Log(interface.cls), dict[str, object](), NO_SPAN)
+        self._log, self._span = mapping.log, mapping.span
+        self._hints = Hints(interface.file, mapping.namespace)
         self._patterns = PatternBuilder(interface)
         self._check_declarations()
         self._ignore = (*self._log.ignore, *ignore)
@@ -209,7 +210,7 @@ class Mapper:
 
 def _are_identifiers(listed: PyObject) -> bool:
     return (
-        isinstance(listed, list | tuple | range)
+        type(listed) in {list, tuple, range}
         and all(type(each) in {str, int} for each in listed)
         and len(set(map(str, listed))) == len(listed) > 0
     )

@@ -46,7 +46,7 @@ class PatternBuilder:
         """
         operations = self._interface.operations
         if not isinstance(action, str):
-            name = getattr(action, "__name__", None)
+            name = getattr(action, "__name__", "")
             is_own = any(vars(each).get(name) is action for each in self._interface.cls.__mro__)
             return [
                 it for it in operations if (it.name == name if is_own else it.function is action)
