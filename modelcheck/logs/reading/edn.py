@@ -22,6 +22,9 @@ _TOKEN: Final = re.compile(
     )""",
     re.VERBOSE,
 )
+_SIMPLE_PAIR: Final = re.compile(r':([\w-]++) (?::([\w-]++)|"([^"\\]*+)"|([\w-]++))(?:, |(?=\}))')
+_SIMPLE_MAP: Final = re.compile(rf"\{{(?:{_SIMPLE_PAIR.pattern})++\}}")
+"""A map of keywords to scalars as Clojure prints it, which is decoded without recursion."""
 _INTEGER: Final = re.compile(r"[-+]?[0-9]+N?")
 _FLOAT: Final = re.compile(r"[-+]?[0-9]+(\.[0-9]*)?([eE][-+]?[0-9]+)?M?")
 _CLOSERS: Final = {"(": ")", "[": "]", "{": "}", "#{": "}"}
@@ -32,6 +35,12 @@ _END: Final = object()
 
 def decode_edn(text: str, start: int = 0) -> tuple[Any, int]:
     """Return the value at `start`, and where it ends.  Raises `ValueError` if there is none."""
+    if simple := _SIMPLE_MAP.match(text, start):
+        pairs: list[tuple[str, str, str, str]] = _SIMPLE_PAIR.findall(text, start, simple.end())
+        return {
+            key: _decode_atom(atom) if atom else keyword or string
+            for key, keyword, string, atom in pairs
+        }, simple.end()
     return _decode(text, start, None)
 
 

@@ -70,7 +70,10 @@ def unpack_independent_keys(entries: list[Entry]) -> None:
     """
     values = [entry.fields.get("value") for entry in entries]
     pairs = [each for each in values if _is_pair(each)]
-    if len(pairs) < len(entries) or all(value is not None for _, value in pairs):
+    if len(pairs) < len(entries) or not any(
+        entry.name != "cas" and value is None
+        for entry, (_, value) in zip(entries, pairs, strict=True)
+    ):
         return
     for entry, (key, _) in zip(entries, pairs, strict=True):
         if entry.call is None or "key" in entry.fields:

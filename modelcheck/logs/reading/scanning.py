@@ -32,7 +32,9 @@ class Syntax(NamedTuple):
 
 JSON: Final = Syntax(
     json.JSONDecoder().raw_decode,
-    re.compile(r'(?<!\\)"(?:event|call|return)"\s*:|"type"\s*:\s*"(?:invoke|ok|fail)"'),
+    re.compile(
+        r'(?<!\\)"(?:event|call|return)"\s*:|^\{\x27event\x27:|"type"\s*:\s*"(?:invoke|ok|fail)"'
+    ),
     re.compile(r'^[\s\[,]*\{\s*"|^[^{]*":.*\}\s*$'),
 )
 EDN: Final = Syntax(
