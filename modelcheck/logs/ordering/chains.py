@@ -108,7 +108,9 @@ def _build_chains(mapped: Sequence[MappedEntry], placement: Placement) -> Chains
             edges, rank = after.get(index, ()), ranks[index]
             for patterns in steps:
                 events.append(
-                    LogEvent(origin, entry.name, patterns, edges, rank, is_open, returned)
+                    LogEvent(
+                        origin, entry.name, patterns, edges, rank, is_open, returned, entry.process
+                    )
                 )
                 edges, rank = (), rank + 1
         chains.append(tuple(events))

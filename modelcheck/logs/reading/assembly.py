@@ -63,7 +63,7 @@ class _Assembler:
 
     def _add_event(self, fields: dict[str, Any]) -> None:
         call = None
-        if "call" in fields:
+        if "call" in fields and "return" in fields:  # Alone, either may be an argument.
             end = fields.get("return")
             call = Call() if end is None else self._returned(fields.get("result", NO_RESULT), end)
         self._add_entry(self._name(fields, "event"), fields, fields, call)

@@ -335,3 +335,7 @@ def test_a_process_is_named_after_its_file(paths, processes):
         path.parent.mkdir(exist_ok=True)
         path.write_text(FIRST, encoding="utf-8")
     assert [each.entries[0].process for each in read_logs(paths)] == processes
+
+
+def test_an_argument_named_call_does_not_make_an_event_optional():
+    assert read('{"event": "dial", "call": 3}').entries[0].call is None
