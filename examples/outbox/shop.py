@@ -33,6 +33,10 @@ class Shop:
         self._database = sqlite3.connect(path)
         self._database.executescript(_TABLES)
 
+    def close(self) -> None:
+        """Close the database."""
+        self._database.close()
+
     def order(self, order: str) -> None:
         """Save an order and its outbox message."""
         with self._database as db:

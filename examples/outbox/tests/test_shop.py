@@ -1,60 +1,59 @@
-"""Tests of the shop, and of its conformance to the spec."""
+"""Tests of the shop: one written by hand, and one in which the spec takes every transition."""
 
 from __future__ import annotations
 
-from pathlib import Path
+import sqlite3
+from collections import Counter
+from contextlib import closing
 
-import pytest
+from payments import Order, Payments
 from shop import Shop
 
-from modelcheck import CheckResult, check
-
-SPEC = Path(__file__).parents[1] / "specs" / "payments.py"
+from modelcheck.testing import Drives, drive, refuses
 
 
-@pytest.fixture
-def shop() -> Shop:
-    """Return a shop without orders."""
-    return Shop(":memory:")
+def test_an_order_is_paid() -> None:
+    with closing(Shop(":memory:")) as shop:
+        shop.order("a book")
+        shop.relay()
+        shop.till()
+        assert shop.rows("payments") == ["a book"]
+        assert shop.rows("outbox") == shop.rows("queue") == []
 
 
-@pytest.fixture(scope="module")
-def payments() -> CheckResult:
-    """Check the spec and its variants."""
-    return check(SPEC, variant="all")
+class Driver(Drives[Payments]):
+    """Performs each action of the spec on a shop."""
+
+    def start(self) -> None:
+        self.shop = Shop(":memory:")
+
+    def stop(self) -> None:
+        self.shop.close()
+
+    @refuses(sqlite3.IntegrityError)
+    def order(self, o: Order) -> None:
+        self.shop.order(str(o))
+
+    def send(self, o: Order) -> None:
+        self.shop.send(str(o))
+
+    def delete(self, o: Order) -> None:
+        self.shop.delete(str(o))
+
+    def pay(self, o: Order) -> None:
+        self.shop.pay(str(o))
+
+    def confirm(self, o: Order) -> None:
+        self.shop.confirm(str(o))
+
+    def state(self) -> dict[str, object]:
+        return {
+            "orders": self.shop.rows("orders"),
+            "outbox": self.shop.rows("outbox"),
+            "queue": self.shop.rows("queue"),
+            "remembered": self.shop.rows("remembered"),
+            "payments": Counter(self.shop.rows("payments")),
+        }
 
 
-def test_an_order_is_paid(shop: Shop) -> None:
-    shop.order("a book")
-    shop.relay()
-    shop.till()
-    assert shop.rows("payments") == ["a book"]
-    assert shop.rows("outbox") == shop.rows("queue") == []
-
-
-def test_the_protocol_holds(payments: CheckResult) -> None:
-    payments.must_hold()
-
-
-@pytest.mark.parametrize("cover", ["told_again", "done"])
-def test_the_shop_conforms_to_the_traces_of_the_spec(
-    shop: Shop, payments: CheckResult, cover: str
-) -> None:
-    trace = payments.covers[cover].run
-    assert trace is not None
-    for step in trace.steps[1:]:
-        getattr(shop, str(step.action))(step.arguments["o"])
-        assert step.state is not None
-        for table in ("orders", "outbox", "queue", "remembered"):
-            assert {*shop.rows(table)} == step.state[table], (step.action, table)
-
-
-def test_the_shop_is_paid_once_on_the_counterexample_of_a_variant(
-    shop: Shop, payments: CheckResult
-) -> None:
-    (variant,) = (each for each in payments.twins if each.spec.endswith("WithoutMemory"))
-    trace = variant.claims["paid_once"].run
-    assert trace is not None
-    for step in trace.steps[1:]:
-        getattr(shop, str(step.action))(step.arguments["o"])
-    assert len(shop.rows("payments")) == 1
+test_the_shop_does_what_the_spec_says = drive(Driver)
