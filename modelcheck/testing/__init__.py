@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from modelcheck.testing.driving.strategies import hypothesis as hypothesis
     from modelcheck.testing.driving.strategies import transitions as transitions
 else:
+    __all__ = list(_MODULES)
 
     def __getattr__(name: str) -> object:
         """Import a public name on first access."""

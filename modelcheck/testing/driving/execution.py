@@ -141,6 +141,11 @@ class Run:
 
     def _raised(self, error: Exception, method: str) -> Divergence:
         text = escape_controls(f"{type(error).__name__}: {error}".removesuffix(": "))
+        frame = error.__traceback__
+        while frame is not None:  # Hide the frames of this module and of its event loop.
+            if frame.tb_frame.f_globals is globals():
+                error.__traceback__ = frame.tb_next
+            frame = frame.tb_next
         return Divergence(self, [(f"{method}() raised", text)], error)
 
     def _compare(self, candidates: Belief) -> None:

@@ -95,7 +95,8 @@ def _describe(driver: type, name: str, action: ActionInfo) -> Method:
     except TypeError:
         is_valid = False
     else:  # Other names are fine, but the action's names in another order are a mistake.
-        is_valid = all(k == v for k, v in bound.arguments.items() if k in action.parameters)
+        pairs = (each for each in bound.arguments.items() if isinstance(each[1], str))
+        is_valid = all(own == given for own, given in pairs if own in action.parameters)
     if not is_valid:
         cause = f"`{driver.__name__}.{name}` has the wrong parameters"
         raise error_at(function, cause, f"write {_declaration(name, action)}")

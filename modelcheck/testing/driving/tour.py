@@ -8,6 +8,7 @@ so it follows the implementation's own resolution of `oneof`.
 from __future__ import annotations
 
 from collections import Counter, deque
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import TypeAlias
 
@@ -55,12 +56,13 @@ class Tour:
         """Places from which no pending call is reachable."""
         self._misses: Counter[tuple[_Place, _Hop]] = Counter()
         """How often each edge led elsewhere, since a pending call was last made."""
+        self._restarts: Iterator[list[_Hop]] = iter(())
 
     def run(self) -> None:
         """Walk until no pending call is reachable.  Raises: `Divergence`, `DriverError`."""
         __tracebackhide__ = True
         root = self._place((self._harness.graph.root,))
-        while (plan := self._plan(root)) is not None:
+        while (plan := self._plan_after_restart(root)) is not None:
             with self._harness.new_run() as run:
                 while plan is not None:
                     self._follow(run, plan)
@@ -75,6 +77,7 @@ class Tour:
                 self._misses[place, hop] += 1
                 if self._misses[place, hop] >= self._tries:
                     del place.exits[hop]
+                    self._restarts = iter(())
                 return
             place = hop[1]
         if place.pending:
@@ -117,21 +120,37 @@ class Tour:
             self._places[key] = _Place(moves, {call: {*(moves[call] or ())} for call in calls})
         return self._places[key]
 
+    def _plan_after_restart(self, root: _Place) -> list[_Hop] | None:
+        """Resume the search from the root; repeating it for each run would take quadratic time."""
+        plan = next(self._restarts, None)
+        if plan is None:  # Edges may have appeared behind the search.
+            self._restarts = self._walks(root, set())
+            plan = next(self._restarts, None)
+        return plan
+
     def _plan(self, start: _Place) -> list[_Hop] | None:
         """Return a shortest walk to a place with a pending call, or `None`."""
+        searched: set[_Place] = set()
+        plan = next(self._walks(start, searched), None)
+        if plan is None:
+            self._exhausted |= searched
+        return plan
+
+    def _walks(self, start: _Place, searched: set[_Place]) -> Iterator[list[_Hop]]:
+        """Search breadth first, yielding the walk to each place while it has a pending call."""
         parents: dict[_Place, tuple[_Place, Call] | None] = {start: None}
         queue = deque([start])
         while queue:
             place = queue.popleft()
-            if place.pending:
-                plan: list[_Hop] = []
-                while (parent := parents[place]) is not None:
-                    plan.append((parent[1], place))
-                    place = parent[0]
-                return plan[::-1]
+            while place.pending:
+                walk: list[_Hop] = []
+                end = place
+                while (parent := parents[end]) is not None:
+                    walk.append((parent[1], end))
+                    end = parent[0]
+                yield walk[::-1]
+            searched.add(place)
             for call, after in place.exits:
                 if after not in parents and after not in self._exhausted:
                     parents[after] = place, call
                     queue.append(after)
-        self._exhausted.update(parents)
-        return None

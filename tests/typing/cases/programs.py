@@ -1,10 +1,11 @@
-"""The types that callers of `check` see."""
+"""The types that callers of `check` and `drive` see."""
 
 from __future__ import annotations
 
 from typing import Literal, assert_type
 
 from modelcheck import CheckError, CheckResult, Spec, check
+from modelcheck.testing import Drives, drive, hypothesis, refuses
 
 
 class Empty(Spec):
@@ -25,3 +26,24 @@ try:
     check("a.py")
 except CheckError as error:
     assert_type(error.line, int | None)
+
+
+class Driver(Drives[Empty]):
+    """A driver."""
+
+    def start(self) -> None:
+        self.count = 0
+
+    @refuses(ValueError)
+    def add(self, amount: int) -> None:
+        self.count += amount
+
+    async def state(self) -> dict[str, int]:
+        return {"count": self.count}
+
+    async def stop(self) -> None:
+        self.add("1")  # error: mypy arg-type, pyright reportArgumentType
+
+
+test_driver = drive(Driver, runs=hypothesis(steps=5))
+drive(Empty)  # error: mypy arg-type, pyright reportArgumentType

@@ -469,6 +469,11 @@ def test_swapped_parameters_are_an_error_with_the_line_of_the_method():
     assert f"test_drive.py:{line}: `Swapped.do_start` has the wrong parameters" in text
 
 
+def test_a_variadic_parameter_may_have_the_name_of_a_parameter_of_the_action():
+    with pytest.warns(UnreachedWarning):
+        drive(variation(PoolDriver, release=lambda self, *w: self.busy.remove(*w)))()
+
+
 def test_without_hypothesis_the_error_says_how_to_install_it(monkeypatch):
     monkeypatch.setitem(sys.modules, "hypothesis", None)
     assert "pip install hypothesis" in error_of(TallyDriver, runs=hypothesis())
