@@ -26,7 +26,7 @@ _EVENT_METHODS: Final = {
 
 def with_histories(spec: LoadedSpec) -> LoadedSpec:
     """Return the spec with `Module.histories` filled in."""
-    classes = _classes_by_path(spec)
+    classes = classes_by_path(spec)
     histories = tuple(
         _describe_history(spec, classes, path, base.__name__)
         for path, cls in classes.items()
@@ -41,14 +41,14 @@ def event_methods(spec: LoadedSpec) -> list[CodeType]:
     """Return the code objects of the bundled methods that record the spec's events."""
     return [
         inspect.unwrap(getattr(base, name)).__code__
-        for cls in _classes_by_path(spec).values()
+        for cls in classes_by_path(spec).values()
         for base in cls.__mro__
         if _is_bundled(base)
         for name in _EVENT_METHODS.get(base.__name__, ())
     ]
 
 
-def _classes_by_path(spec: LoadedSpec) -> dict[str, type]:
+def classes_by_path(spec: LoadedSpec) -> dict[str, type]:
     """Return the classes of the spec, whose path is empty, and of its components."""
     if spec.description is None:
         return {"": spec.spec_class} | {each.path: each.cls for each in spec.components}

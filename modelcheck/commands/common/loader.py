@@ -5,7 +5,9 @@ from __future__ import annotations
 import time
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from modelcheck.commands.common.check_request import NoteCallback, ignore_note
 from modelcheck.commands.common.errors import (
@@ -29,6 +31,9 @@ from modelcheck.manifests.parser import get_model, read_manifest, read_manifest_
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.span import SourceFile
 from modelcheck.source.spelling import did_you_mean
+
+if TYPE_CHECKING:
+    from modelcheck.runtime.action_guards import ActionGuards
 
 
 @dataclass(frozen=True)
@@ -81,7 +86,14 @@ def build_program(loaded: LoadedSpec) -> Program:
         loaded.components,
         {name: build_program(each) for name, each in loaded.abstract.items()},
         runtime,
+        guards=partial(_action_guards, loaded),
     )
+
+
+def _action_guards(loaded: LoadedSpec, action: str) -> ActionGuards:
+    from modelcheck.frontend.action_guards import action_guards  # only logs need it
+
+    return action_guards(loaded, action)
 
 
 def read_diagnostic_sources(diagnostics: tuple[Diagnostic, ...]) -> dict[str, SourceFile]:

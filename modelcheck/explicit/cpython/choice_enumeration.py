@@ -121,14 +121,20 @@ class InstanceFactory:
 
     def _out_of_bounds_error(self, instance: PyObject) -> OutOfBounds:
         """Return the error for the first field that is outside its type."""
-        for each in self._fields:
-            obj = attrgetter(each.name)(instance)
-            try:
-                each.codec.freeze(obj)
-            except TypeMismatch as error:
-                return OutOfBounds(describe_type_error(error, obj, each.type, each.name))
+        for index, each in enumerate(self._fields):
+            if violation := self.field_violation(index, attrgetter(each.name)(instance)):
+                return OutOfBounds(violation)
         message = "a type mismatch does not recur when the fields are frozen again"
         raise InternalError(message)
+
+    def field_violation(self, field: int, obj: PyObject) -> str | None:
+        """Describe how `obj` is outside the type of the field with this index, if it is."""
+        table = self._fields[field]
+        try:
+            table.codec.freeze(obj)
+        except TypeMismatch as error:
+            return describe_type_error(error, obj, table.type, table.name)
+        return None
 
     def to_values(self, state: InternedState) -> State:
         """Convert an interned state to values."""

@@ -13,10 +13,12 @@ from modelcheck.lang import Spec
 from modelcheck.lang.components import Wiring
 
 if TYPE_CHECKING:
+    from modelcheck.explicit.cpython.argument_binding import ParameterValues
     from modelcheck.explicit.cpython.claims import BoundClaim
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
     from modelcheck.ir.module import Claim
     from modelcheck.ir.values import Value
+    from modelcheck.runtime.action_guards import ActionGuards
 
 Domain = Callable[..., Iterable[object]]
 """Returns the members of a parameter's domain, given the instance and the earlier arguments."""
@@ -33,6 +35,9 @@ class Runtime(Protocol):
     def arguments(
         self, name: str, instance: object, values: Sequence[Value]
     ) -> tuple[Any, ...]: ...
+    def parameter_values(self, name: str) -> Sequence[ParameterValues]: ...
+    def binding_count(self, name: str) -> int: ...
+    def plain_step(self, name: str) -> Callable[..., object]: ...
     def chosen(self, options: Sequence[object], value: Value) -> object: ...
     def value(self, obj: object) -> Value: ...
 
@@ -59,6 +64,8 @@ class Program:
         default_factory=dict[str, Callable[..., object]]
     )
     """The methods that a transformation of the module has replaced, by name."""
+    guards: Callable[[str], ActionGuards] | None = None
+    """Compiles the leading guards of the action with this name, to bind its arguments faster."""
 
     def method(self, name: str) -> Callable[..., object]:
         """Return the method with this IR name, as a function of the spec's instance."""

@@ -48,7 +48,7 @@ def all_bindings(function: Function, classes: Mapping[str, type]) -> list[Argume
 
     Requires: every parameter's type is enumerable.
     """
-    return list(product(*(_enumerate_objects(each.type, classes) for each in function.parameters)))
+    return list(product(*(enumerate_objects(each.type, classes) for each in function.parameters)))
 
 
 def claim_bindings(function: Function, program: Program) -> list[Arguments]:
@@ -87,7 +87,7 @@ def binding_enumerator(
     ranges = [
         _static_domain(each.type, classes)
         if domain is None
-        else _dynamic_domain(each, domain, classes)
+        else dynamic_domain(each, domain, classes)
         for each, domain in zip(function.parameters, parameter_domains, strict=True)
     ]
 
@@ -109,13 +109,14 @@ _DomainFunction: TypeAlias = Callable[[PyObject, Arguments], list[PyObject] | Do
 
 
 def _static_domain(type_: Type, classes: Mapping[str, type]) -> _DomainFunction:
-    values = cache(lambda: _enumerate_objects(type_, classes))
+    values = cache(lambda: enumerate_objects(type_, classes))
     return lambda _, __: values()
 
 
-def _dynamic_domain(
+def dynamic_domain(
     parameter: Parameter, domain: Domain, classes: Mapping[str, type]
 ) -> _DomainFunction:
+    """Return the function that lists the members of a guard's collection that have the type."""
     accepted_classes = Codecs(classes).for_type(parameter.type).classes
 
     sorted_cache: dict[frozenset[PyObject], list[PyObject]] = {}  # sorting dominates the cost
@@ -148,7 +149,8 @@ def _dynamic_domain(
     return sorted_dicts if shapes else sorted_members
 
 
-def _enumerate_objects(type_: Type, classes: Mapping[str, type]) -> list[PyObject]:
+def enumerate_objects(type_: Type, classes: Mapping[str, type]) -> list[PyObject]:
+    """Return all objects of a finite type, in canonical order."""
     if isinstance(type_, (SortType, EnumType)) and not isinstance(type_, StrType):
         elements: PyObject = classes[type_.name]
         return list(elements)

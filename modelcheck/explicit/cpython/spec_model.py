@@ -85,6 +85,12 @@ class SpecModel(Model):
         """Run only this action."""
         return self.system.action_successors(action, state)
 
+    def matching_successors(
+        self, action: int, arguments: tuple[object, ...], state: InternedState, /
+    ) -> Iterator[Transition]:
+        """Run the action with the known arguments; bind the others from its guards."""
+        return self.system.matching_successors(action, arguments, state)
+
     def view(self, state: InternedState, /) -> object:
         """Return an instance of the spec."""
         return self.system.instances.instance_over(state)

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from typing import Final, TypeAlias
+from collections.abc import Iterable, Iterator, Sequence
+from functools import cached_property
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.explicit.cpython.action_predicates import ActionPredicates
 from modelcheck.explicit.cpython.choice_enumeration import (
@@ -13,7 +14,7 @@ from modelcheck.explicit.cpython.choice_enumeration import (
     OutOfBounds,
     use_context,
 )
-from modelcheck.explicit.cpython.error_messages import describe_exception
+from modelcheck.explicit.cpython.error_messages import describe_exception, format_exception
 from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.cpython.parameter_domains import (
     Arguments,
@@ -26,6 +27,9 @@ from modelcheck.explicit.model import INIT_ACTION, StepError
 from modelcheck.ir.values import Value
 from modelcheck.lang import Disabled
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Binding, State, Step
+
+if TYPE_CHECKING:
+    from modelcheck.explicit.cpython.argument_binding import ArgumentBinder
 
 Outcome: TypeAlias = InternedState | StepError
 
@@ -118,6 +122,54 @@ class TransitionSystem:
         yield from self._run_all_bindings(
             self._actions[index], self.instances.instance_over(state), state
         )
+
+    @cached_property
+    def binder(self) -> ArgumentBinder:
+        """Binds parameters without enumerating those that are known."""
+        from modelcheck.explicit.cpython.argument_binding import ArgumentBinder  # only for logs
+
+        return ArgumentBinder(self.program)
+
+    def matching_successors(
+        self, index: int, patterns: Arguments, state: InternedState
+    ) -> Iterator[Transition]:
+        """Yield the transitions of an action whose arguments match `patterns`, in their order.
+
+        An enabled step whose known argument is outside its declared bounds is an error.  Errors
+        that precede a false guard may be left out.
+        """
+        if self.program.module.actions[index].timeout and not self.allows_timeouts(state):
+            return
+        for _, arguments, choices, outcome in self._run_matching(index, patterns, state):
+            if not isinstance(outcome, StepError) and (
+                violation := self.binder.bound_violation(index, arguments)
+            ):
+                error = StepError(violation, self.instances.to_values(outcome))
+                yield index, arguments, choices, error
+            else:
+                yield index, arguments, choices, outcome
+
+    def allows_timeouts(self, state: InternedState) -> bool:
+        """Return whether no ordinary action changes the state or raises."""
+        return all(
+            not isinstance(outcome, StepError) and self._is_same_state(outcome, state)
+            for index, each in enumerate(self.program.module.actions)
+            if each.is_ordinary
+            for *_, outcome in self._run_matching(index, (), state)
+        )
+
+    def _is_same_state(self, first: InternedState, second: InternedState) -> bool:
+        return first == second
+
+    def _run_matching(
+        self, index: int, patterns: Arguments, state: InternedState
+    ) -> Iterable[Transition]:
+        self.context.reset()
+        for each in self.binder.bindings(index, patterns, self.instances.instance_over(state)):
+            if isinstance(each, DomainError):
+                yield index, each.arguments, (), StepError(format_exception(each.error), None)
+            else:
+                yield from self._run_all_choices(index, self._actions[index][1], each, state)
 
     def _has_ordinary_step(self, state: InternedState) -> bool:
         """Return whether an ordinary action changes the state or raises, disabling timeouts."""

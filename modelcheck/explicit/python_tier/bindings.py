@@ -6,6 +6,7 @@ from functools import cached_property
 from operator import attrgetter
 from typing import Final, TypeAlias
 
+from modelcheck.explicit.cpython.parameter_domains import Arguments, DomainError
 from modelcheck.explicit.cpython.value_conversion import to_value
 from modelcheck.explicit.python_tier.choices import Offer, Options
 from modelcheck.explicit.python_tier.heap import Node
@@ -107,6 +108,17 @@ class Callee:
                 longer += self._extend(each, position, instance)
             bindings = longer
         return bindings
+
+    def binding_of(self, arguments: Arguments | DomainError) -> Binding | None:
+        """Return the binding with these objects, or `None` if one of them is mutable."""
+        objects = arguments.arguments if isinstance(arguments, DomainError) else arguments
+        offers = [self._options.ordered([each]) for each in objects]
+        if not all(each.is_reusable for each in offers):
+            return None
+        labels = tuple(each.labels[0] for each in offers)
+        if isinstance(arguments, DomainError):
+            return Binding(labels, (), is_reusable=False, error=arguments.error)
+        return Binding(labels, tuple(each.objects[0] for each in offers), is_reusable=True)
 
     def _extend(self, binding: Binding, position: int, instance: PyObject) -> list[Binding]:
         if binding.error is not None:

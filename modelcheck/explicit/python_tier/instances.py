@@ -384,6 +384,12 @@ class GenericInstances(InstanceFactory):
                 raise OutOfBounds(min(found))  # the order of a set's members varies
         slot.within_bounds.add(node)
 
+    def field_violation(self, field: int, obj: PyObject) -> str | None:
+        slot = self._visible[field]
+        if slot.hint is None:
+            return None
+        return min(self._bounds.violations(obj, slot.hint, slot.name), default=None)
+
     def _show(self, obj: PyObject) -> str:
         return format_value(self.heap.value(self.heap.freeze(obj, 0)))
 

@@ -11,7 +11,7 @@ replayed trace, run again without that cache, to detect nondeterminism.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from typing import Final, NoReturn
+from typing import Final, NoReturn, TypeAlias
 
 from modelcheck.explicit.cpython.choice_enumeration import InternedState, OutOfBounds
 from modelcheck.explicit.cpython.transition_system import Transition
@@ -49,6 +49,9 @@ SAMPLE_PERIOD: Final = 31
 """A method is run twice the first `THOROUGH_RUNS` times that it counts, then once per period."""
 _MAX_ATTEMPTS: Final = 50
 
+_Selector: TypeAlias = Callable[[Callee, PyObject], list[Binding]]
+"""Returns bindings of a method in an instance."""
+
 
 class StepRunner:
     """Computes transitions.  All methods raise `SpecError` if the spec must be rejected."""
@@ -80,6 +83,8 @@ class StepRunner:
         self._effects: list[Effect] | None = None
         """The effects of the current binding's runs, except errors and those that share."""
         self._last: tuple[InternedState | None, list[Transition]] | None = None
+        self._selection: tuple[Callee, _Selector] | None = None
+        """The only action to run, and its bindings."""
 
     def transitions(
         self, state: InternedState | None, *, is_replay: bool = False
@@ -87,17 +92,35 @@ class StepRunner:
         """Return the transitions from a state, or into the initial states for `None`."""
         if self._last is not None and self._last[0] == state and not is_replay:
             return self._last[1]
+        self._last = state, self._isolated_transitions(state, is_replay=is_replay)
+        return self._last[1]
+
+    def selected_transitions(
+        self, state: InternedState, action: int, select: _Selector
+    ) -> list[Transition]:
+        """Return the transitions of one action, for the bindings that `select` gives.
+
+        They are not memoised, nor checked for nondeterminism; the other checks apply.
+        """
+        self._selection = self._actions[action], select
+        try:
+            return self._isolated_transitions(state, is_replay=False)
+        finally:
+            self._selection = None
+
+    def _isolated_transitions(
+        self, state: InternedState | None, *, is_replay: bool
+    ) -> list[Transition]:
         # A claim may be running, which asks through `possible` or `happened`.
         control, output = self.control, self.output
         saved = control.is_reversed, control.saw_set_order, control.fuel, output.is_muted
         token, control.is_reversed = current_run.set(self._chooser), False
         try:
             with self.output:
-                self._last = state, self._mirrored_transitions(state, is_replay=is_replay)
+                return self._mirrored_transitions(state, is_replay=is_replay)
         finally:
             current_run.reset(token)
             control.is_reversed, control.saw_set_order, control.fuel, output.is_muted = saved
-        return self._last[1]
 
     def _mirrored_transitions(
         self, state: InternedState | None, *, is_replay: bool
@@ -122,6 +145,8 @@ class StepRunner:
     def _checked_transitions(
         self, state: InternedState | None, *, is_replay: bool
     ) -> list[Transition]:
+        if self._selection is not None:
+            return self._expand_selection(state)
         previous = self._fingerprints.get(state)
         self.output.is_muted = previous is not None
         if state is None or is_replay or not self.instances.tracks_reads(state):
@@ -140,6 +165,15 @@ class StepRunner:
         self._fingerprints[state] = fingerprint
         while self._worklist:
             self._check_shadow(self._worklist.pop())
+        return transitions
+
+    def _expand_selection(self, state: InternedState | None) -> list[Transition]:
+        self.output.is_muted = True
+        transitions = self._expand(state)
+        if self.instances.globals.changed():
+            self._reject_global_mutation(state)
+        for shadow in [*self._waiting.get(state, ())]:
+            self._expand(shadow)  # It must not mutate a shared object.
         return transitions
 
     def _check_shadow(self, shadow: InternedState) -> None:
@@ -178,6 +212,9 @@ class StepRunner:
         if state is None:
             yield self._init
             return
+        if self._selection is not None:
+            yield self._selection[0]
+            return
         yield from self._untimed
         if self._timeouts:
             unchanged = self.instances.split(state)[0]
@@ -194,12 +231,13 @@ class StepRunner:
 
     def bindings(self, callee: Callee, state: InternedState) -> list[Binding]:
         """Return the bindings of a method in a state."""
-        if callee.fixed is not None:
+        if self._selection is None and callee.fixed is not None:
             return callee.fixed
+        select = Callee.bindings if self._selection is None else self._selection[1]
         self.control.fuel = MAX_ITERATIONS
         name, span = callee.method.name, callee.method.span
         try:
-            return callee.bindings(self.instances.instance_over(state))
+            return select(callee, self.instances.instance_over(state))
         except REJECTING_EXCEPTIONS as error:
             raise self.locator.rejection(error, name, span) from None
         except Unfreezable as error:

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from typing import NoReturn
+from math import prod
+from operator import attrgetter
+from typing import TYPE_CHECKING, NoReturn
 
 from modelcheck.explicit.cpython.action_predicates import ActionPredicates
 from modelcheck.explicit.cpython.choice_enumeration import (
@@ -21,7 +24,7 @@ from modelcheck.explicit.cpython.transition_system import (
     TransitionSystem,
 )
 from modelcheck.explicit.cpython.value_conversion import to_value
-from modelcheck.explicit.python_tier.bindings import Callee
+from modelcheck.explicit.python_tier.bindings import Binding, Callee
 from modelcheck.explicit.python_tier.claims import (
     GenericClaim,
     guarded_formula,
@@ -32,8 +35,13 @@ from modelcheck.explicit.python_tier.steps import StepRunner
 from modelcheck.ir.module import Claim, Module
 from modelcheck.ir.values import Atom, Value, canonical_key
 from modelcheck.lang.intrinsics import OutsideRunError
+from modelcheck.logs.events import matches
 from modelcheck.runtime.description import SpecDescription
+from modelcheck.runtime.limits import MAX_ITERATIONS
 from modelcheck.runtime.structure import PyObject
+
+if TYPE_CHECKING:
+    from modelcheck.explicit.cpython.argument_binding import ParameterValues
 
 
 def python_tier(description: SpecDescription, module: Module) -> GenericRuntime:
@@ -50,7 +58,7 @@ class GenericRuntime:
     def __init__(self, description: SpecDescription, module: Module) -> None:
         self.system_class: type[TransitionSystem] = GenericTransitionSystem
         self.runner = runner = StepRunner(description, module.actions)
-        self._methods = description.methods
+        self._methods, self._module = description.methods, module
         guards = (
             (module.temporal, guarded_formula),
             (module.fair, guarded_predicate),
@@ -90,6 +98,36 @@ class GenericRuntime:
         bindings = (each.labels for each in callee.bindings(instance))
         labels = next((each for each in bindings if _are_same(each, values)), ())
         return callee.arguments(instance, labels)
+
+    def parameter_values(self, name: str) -> Sequence[ParameterValues]:
+        """Return the values of each parameter of an action."""
+        from modelcheck.explicit.python_tier.parameter_values import HintedValues  # only for logs
+
+        method, parameters = self._methods[name], self._module.action(name).function.parameters
+        pairs = zip(parameters, method.domains, strict=True)
+        return [HintedValues(each.name, method.path, domain, self.runner) for each, domain in pairs]
+
+    def binding_count(self, name: str) -> int:
+        """Return the number of a method's bindings; a parameter that a guard bounds counts as 1."""
+        domains = self._methods[name].domains
+        if not all(each.is_listed for each in domains):
+            return sys.maxsize
+        return prod(len(each.values) for each in domains if not callable(each.values))
+
+    def plain_step(self, name: str) -> Callable[..., object]:
+        """Return `@init` or an action as a function of any instance, with no checks or output."""
+        method, control, output = self._methods[name], self.runner.control, self.runner.output
+
+        def run(instance: PyObject, *arguments: PyObject) -> None:
+            owner = attrgetter(method.path)(instance) if method.path else instance
+            control.fuel, was_muted, output.is_muted = MAX_ITERATIONS, output.is_muted, True
+            try:
+                with output:
+                    method.function(owner, *arguments)
+            finally:
+                output.is_muted = was_muted
+
+        return run
 
     def chosen(self, options: Sequence[PyObject], value: Value) -> PyObject:
         """Return the option that a trace shows as `value`, or else the first."""
@@ -156,6 +194,23 @@ class GenericTransitionSystem(TransitionSystem):
 
     def action_successors(self, index: int, state: InternedState) -> Iterator[Transition]:
         return (each for each in self._runner.transitions(state) if each[0] == index)
+
+    def _is_same_state(self, first: InternedState, second: InternedState) -> bool:
+        split = self._runner.instances.split_mirror
+        return split(first)[0] == split(second)[0]
+
+    def _run_matching(
+        self, index: int, patterns: Arguments, state: InternedState
+    ) -> list[Transition]:
+        def select(callee: Callee, instance: PyObject) -> list[Binding]:
+            rows = self.binder.bindings(index, patterns, instance)
+            bindings = [*map(callee.binding_of, rows)]
+            if None not in bindings:
+                return [*filter(None, bindings)]
+            # The label of a mutable object depends on the other members of its collection.
+            return [e for e in callee.bindings(instance) if all(map(matches, patterns, e.objects))]
+
+        return self._runner.selected_transitions(state, index, select)
 
     def find_transition(
         self,

@@ -1,0 +1,231 @@
+"""Replay the moves that a search found on one plain instance of the user's class.
+
+This is the evidence for `conforms`, and shares no code with the searches' treatment of events.
+Guards, arguments, choices, observed values and the order of events are checked at every move.
+To stay linear, two checks are thinned out where a state is large: a field's bounds are checked at
+intervals proportional to its size, and at the end; of a long list that a step appends to, only the
+last `_COMPARED_PREFIX` earlier items are compared.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import islice
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.explicit.conformance.plain_instances import (
+    FailedMove,
+    PlainInstance,
+    PlainObject,
+    PlainSpec,
+)
+from modelcheck.explicit.model import INIT_ACTION
+from modelcheck.logs.events import ANY, matches
+from modelcheck.semantics.trace import Step, Trace
+
+if TYPE_CHECKING:
+    from modelcheck.explicit.conformance.problem import Move, Problem
+    from modelcheck.explicit.conformance.trace_claims import TraceClaims
+    from modelcheck.explicit.cpython.loaded_spec import Program
+    from modelcheck.explicit.cpython.value_conversion import PyObject
+    from modelcheck.logs.events import LogEvent, Observation
+
+_COMPARED_PREFIX: Final = 256
+
+
+@dataclass(frozen=True)
+class Witness:
+    """The outcome of a replay.  The moves explain the log only if `failure` is `None`.
+
+    `trace` has the last steps, after one that gives the state before them; `omitted` steps lead to
+    that state.  Observations are not steps.
+    """
+
+    failure: str | None
+    instance: PyObject = field(default=None, repr=False)
+    """The instance after the last move."""
+    trace: Trace | None = None
+    omitted: int = 0
+    claims: TraceClaims | None = None
+
+
+def replay_witness(
+    program: Program,
+    problem: Problem,
+    moves: Sequence[Move],
+    *,
+    is_complete: bool = True,
+    keep_last: int | None = None,
+    checks_claims: bool = False,
+) -> Witness:
+    """Run `moves` on an instance of a spec, and check that they explain the events of `problem`.
+
+    Without `is_complete` they are a prefix: events may remain, and bounds are not checked.
+    Cost: linear in the moves, plus the size of a state for each of the `keep_last` steps and for
+    each timeout.  Claims cost at most `trace_claims.MAX_EVALUATIONS`.
+    """
+    step_count = sum(each.action is not None for each in moves)
+    spec = PlainSpec(program, step_count if is_complete else None)
+    omitted = 0 if keep_last is None else max(0, step_count - 1 - keep_last)
+    steps: list[Step] = []
+    monitor = None
+    if checks_claims:
+        from modelcheck.explicit.conformance.trace_claims import ClaimMonitor
+
+        monitor = ClaimMonitor(spec, step_count)
+
+    def after_step(index: int, move: Move) -> None:
+        if monitor is not None:
+            monitor.observe(index)
+        if keep_last is not None and spec.step_count > omitted:
+            step = spec.to_step(move)
+            steps.append(step if steps else replace(step, action=None, arguments=()))
+
+    with spec.activate():
+        failure = _replay(spec, problem, moves, after_step, is_complete=is_complete)
+    if failure is not None:
+        return Witness(failure)
+    if omitted:
+        steps[0] = replace(steps[0], choices=())
+    trace = Trace(tuple(steps)) if steps else None
+    claims = None if monitor is None else monitor.result()
+    return Witness(None, spec.instance, trace, omitted, claims)
+
+
+def replay_calls(
+    cls: type, problem: Problem, moves: Sequence[Move], *, is_complete: bool = True
+) -> Witness:
+    """Like `replay_witness`, for a sequential class, whose actions are its public methods."""
+    plain = PlainObject(cls)
+    failure = _replay(plain, problem, moves, None, is_complete=is_complete)
+    return Witness(failure, plain.instance if failure is None else None)
+
+
+def _replay(
+    plain: PlainInstance,
+    problem: Problem,
+    moves: Sequence[Move],
+    after_step: Callable[[int, Move], None] | None,
+    *,
+    is_complete: bool,
+) -> str | None:
+    """Return why the moves do not explain the events, or `None` if they do."""
+    if not moves or moves[0].action != INIT_ACTION or moves[0].event is not None:
+        return "the trace does not start with an initial state"
+    cut = _Cut(problem)
+    for index, move in enumerate(moves):
+        try:
+            if index:
+                cut.advance(move)
+            _run(plain, move)
+            if after_step is not None and move.action is not None:
+                after_step(index, move)
+        except FailedMove as error:
+            origin = move.event and move.event.origin
+            return f"{f'{origin.path}:{origin.line}' if origin else f'move {index}'}: {error}"
+    missing = cut.first_missing() if is_complete else None
+    if missing is None:
+        return None
+    return f"{missing.origin.path}:{missing.origin.line}: no move explains the event"
+
+
+class _Cut:
+    """How many events of each chain the moves so far have explained."""
+
+    def __init__(self, problem: Problem) -> None:
+        self._problem = problem
+        self._counts = [0] * len(problem.chains)
+        self._due = {chain[0]: number for number, chain in enumerate(problem.chains) if chain}
+        """The next event of each chain, with the number of the chain."""
+
+    def advance(self, move: Move) -> None:
+        """Take a move after the first.  Raises: `FailedMove` if it is out of order."""
+        problem, counts, event = self._problem, self._counts, move.event
+        if move.action == INIT_ACTION:
+            message = "the trace starts a second time"
+            raise FailedMove(message)
+        if event is None:
+            has_lost_tail = any(counts[n] == len(problem.chains[n]) for n in problem.truncated)
+            if move.action is None or not (move.action in problem.hidden or has_lost_tail):
+                message = "the step has no event, and its action is not hidden"
+                raise FailedMove(message)
+            return
+        number = self._due.pop(event, None)
+        if number is None or any(counts[chain] < count for chain, count in event.after):
+            message = "the event is out of order"
+            raise FailedMove(message)
+        counts[number] += 1
+        if counts[number] < len(chain := problem.chains[number]):
+            self._due[chain[counts[number]]] = number
+
+    def first_missing(self) -> LogEvent | None:
+        rests = (
+            chain[count:] for chain, count in zip(self._problem.chains, self._counts, strict=True)
+        )
+        return next((each for rest in rests for each in rest if not each.is_optional), None)
+
+
+def _run(plain: PlainInstance, move: Move) -> None:
+    """Run a move.  Raises: `FailedMove` unless it is enabled and meets its pattern."""
+    if move.event is None:
+        plain.run(INIT_ACTION if move.action is None else move.action, move.arguments, move.choices)
+        return
+    patterns = move.event.patterns
+    if not 0 <= move.pattern < len(patterns) or patterns[move.pattern].action != move.action:
+        message = "the step is of another action than the event"
+        raise FailedMove(message)
+    _, arguments, choices, observations = patterns[move.pattern]
+    tails = [_tail(each, plain.instance) if each.is_suffix else None for each in observations]
+    if move.action is not None:
+        used, chosen = plain.run(move.action, move.arguments, move.choices)
+        if not all(map(matches, arguments, used)):
+            message = "the step has other arguments than the event"
+            raise FailedMove(message)
+        if choices is not None and not _all_match(choices, chosen):
+            message = "the step has other choices, or another result, than the event"
+            raise FailedMove(message)
+    for observation, tail in zip(observations, tails, strict=True):
+        if not _holds(observation, tail, plain.instance):
+            message = "a logged value differs"
+            raise FailedMove(message)
+
+
+def _holds(
+    observation: Observation, before: tuple[int, list[object]] | None, instance: object
+) -> bool:
+    value = _read(observation, instance)
+    if before is None:
+        return matches(observation.value, value)
+    length, earlier = before
+    items = _last(value, len(value) - length + len(earlier)) if len(value) >= length else None
+    if items is None or items[: len(earlier)] != earlier:
+        return False
+    logged: PyObject = observation.value
+    return logged is ANY or _all_match(logged, items[len(earlier) :])
+
+
+def _tail(observation: Observation, instance: object) -> tuple[int, list[object]]:
+    """Return the length and the last items of a list."""
+    items = _read(observation, instance)
+    return len(items), _last(items, _COMPARED_PREFIX)
+
+
+def _last(items: PyObject, count: int) -> list[object]:
+    if type(items) is list:
+        return items[max(0, len(items) - count) :]
+    return [*islice(reversed(items), count)][::-1]
+
+
+def _read(observation: Observation, instance: object) -> PyObject:
+    try:
+        return observation.location(instance)
+    except MemoryError:
+        raise
+    except Exception as error:  # The location is user code.
+        message = f"the location of a logged value raises {type(error).__name__}"
+        raise FailedMove(message) from error
+
+
+def _all_match(patterns: Sequence[object], values: Sequence[object]) -> bool:
+    return len(patterns) == len(values) and all(map(matches, patterns, values))
