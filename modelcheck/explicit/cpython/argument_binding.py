@@ -184,13 +184,13 @@ class _Join:
         unbound: list[int] = []
         for position, parameter in enumerate(self._parameters):
             pattern = self._patterns[position]
-            if not _is_known(pattern):
+            if _is_known(pattern) and (admitted := parameter.admit(pattern)):
+                row.append(admitted[0])
+            elif isinstance(pattern, Sort):
+                return iter(())
+            else:  # It may match a value of another class, as a tuple does a named one.
                 unbound.append(position)
                 row.append(ANY)
-            elif admitted := parameter.admit(pattern):
-                row.append(admitted[0])
-            else:
-                return iter(())
         return self._extend(row, frozenset(unbound)) if unbound else iter([tuple(row)])
 
     def _extend(
@@ -320,10 +320,8 @@ class _TypedValues(ParameterValues):
         """Return values of a finite type, enumerating only the unknown items of a record."""
         classes = self._codecs.classes
         if _is_known(pattern):
-            try:
+            with suppress(TypeMismatch):
                 return [self._codecs.for_type(erase_bounds(type_)).freeze(pattern)]
-            except TypeMismatch:
-                return ()
         for member in union_members(type_) if is_a(pattern, tuple) else ():
             if isinstance(member, RecordType) and len(member.fields) == len(pattern):
                 cls = tuple if is_tuple(member.name) else classes[member.name]
