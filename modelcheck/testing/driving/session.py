@@ -132,7 +132,7 @@ def _run(harness: Harness, program: Program, runs: TourRuns | RandomRuns, shrink
         raise reports.to_failure(harness, failure, is_shortest) from failure.error
     if not harness.steps:
         cause = "no step was taken, so nothing was tested"
-        fix = "exclude fewer actions, and have `state()` tell the initial states apart"
+        fix = "exclude fewer actions, and have `state()` distinguish the initial states"
         raise driver_error(cause, fix)
     print(reports.summary(harness, tour, edges, depth))  # noqa: T201  # pytest captures it
     for message in reports.gaps(harness, tour, edges):

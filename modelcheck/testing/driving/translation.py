@@ -63,7 +63,7 @@ class Translator:
         return self._imported(obj) if isinstance(obj, type) else obj
 
     def _imported(self, cls: type) -> type:
-        """Return the test's version of a class, or the class itself if there is none."""
+        """Return the test's version of a class, or `cls` if there is none."""
         is_own = cls.__module__ == self._program.spec_class.__module__
         namespace = _globals_of(self._spec) if is_own else _module_globals(cls.__module__)
         first, *rest = cls.__qualname__.split(".")
