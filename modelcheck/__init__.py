@@ -1,7 +1,7 @@
 """A model checker for distributed protocols that are written as typed Python classes.
 
-`from modelcheck import *` imports the specification language.  Import `check`, its result types
-and its exceptions by name.
+`from modelcheck import *` imports the specification language.  Import `check`, `conform`, their
+result types and their exceptions by name.
 """
 
 from __future__ import annotations
@@ -10,11 +10,19 @@ from typing import TYPE_CHECKING
 
 __version__ = "0.1.0"
 
-FOR_PROGRAMS = {"check": "check", "CheckError": "errors", "CheckResult": "result"}
+FOR_PROGRAMS = {
+    "check": "check",
+    "CheckError": "errors",
+    "CheckResult": "result",
+    "conform": "conform",
+    "ConformResult": "conform_result",
+}
 """What programs ask for, beside the words of the language, and the module of `api` that has it."""
 
 if TYPE_CHECKING:
     from modelcheck.api.check import check as check
+    from modelcheck.api.conform import conform as conform
+    from modelcheck.api.conform_result import ConformResult as ConformResult
     from modelcheck.api.errors import CheckError as CheckError
     from modelcheck.api.result import CheckResult as CheckResult
     from modelcheck.lang import *  # noqa: F403  # what specs are written in

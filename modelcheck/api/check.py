@@ -4,15 +4,22 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable, Mapping
-from numbers import Real
 from pathlib import Path
-from typing import TYPE_CHECKING, Literal, TypeAlias, cast, get_args
+from typing import TYPE_CHECKING, Literal, TypeAlias, get_args
 
+from modelcheck.api.arguments import (
+    has_type,
+    normalise_names,
+    serialize_parameters,
+    validate_argument,
+    validate_count,
+    validate_flags,
+    validate_time,
+)
 from modelcheck.api.child_process import check_in_child
 from modelcheck.api.errors import CheckError
 from modelcheck.api.spec_source import locate_source
 from modelcheck.api.worker_protocol import WorkerRequest
-from modelcheck.frontend.loader.parameter_overrides import format_override
 
 if TYPE_CHECKING:
     from modelcheck.api.result import CheckResult
@@ -54,38 +61,32 @@ def check(
     `ValueError` for an invalid argument, or a class whose source is unavailable.
     """
     __tracebackhide__ = True  # pytest shows only the error in the spec.
-    _validate_argument(
-        "spec", spec, _has_type(spec, type, str, os.PathLike), "a spec class or a path"
+    validate_argument(
+        "spec", spec, has_type(spec, type, str, os.PathLike), "a spec class or a path"
     )
-    for name, flag in (
-        ("keep_going", keep_going),
-        ("regardless", regardless),
-        ("needs_fairness", needs_fairness),
-        ("symmetry", symmetry),
-    ):
-        # A false value such as `None` can only mean off, but "off" would be true.
-        _validate_argument(name, flag, not flag or flag in (True, False), "True or False")
+    validate_flags(
+        keep_going=keep_going,
+        regardless=regardless,
+        needs_fairness=needs_fairness,
+        symmetry=symmetry,
+    )
     for name, limit, minimum in (
         ("workers", workers, 1),
         ("max_states", max_states, 1),
         ("max_depth", max_depth, 0),
         ("memory", memory, 1),
     ):
-        is_valid = limit is None or (_has_type(limit, int) and limit >= minimum)
-        _validate_argument(name, limit, is_valid, f"an integer of at least {minimum}")
-    _validate_argument("time", time, time is None or _has_type(time, Real), "a number of seconds")
-    _validate_argument("time", time, time is None or time > 0, "more than 0")
-    _validate_argument("engine", engine, engine in get_args(Engine), "'auto', 'native' or 'python'")
-    _validate_argument("model", model, model is None or _has_type(model, str), "a name")
-    _validate_argument("variant", variant, variant is None or _has_type(variant, str), "a name")
-    is_valid = store is None or (_has_type(store, str, os.PathLike) and store != "")
-    _validate_argument("store", store, is_valid, "the path of a folder")
-    is_valid = cluster is None or (_has_type(cluster, str) and cluster != "")
-    _validate_argument("cluster", cluster, is_valid, "'local', 'local:N' or 'HOST:PORT'")
-    overrides = parameters or {}
-    is_valid = _has_type(overrides, Mapping) and all(_has_type(each, str) for each in overrides)
-    _validate_argument("parameters", parameters, is_valid, "a mapping from names to values")
-    claims, within = _normalise_names("claims", claims), _normalise_names("within", within)
+        validate_count(name, limit, minimum)
+    validate_time(time)
+    validate_argument("engine", engine, engine in get_args(Engine), "'auto', 'native' or 'python'")
+    validate_argument("model", model, model is None or has_type(model, str), "a name")
+    validate_argument("variant", variant, variant is None or has_type(variant, str), "a name")
+    is_valid = store is None or (has_type(store, str, os.PathLike) and store != "")
+    validate_argument("store", store, is_valid, "the path of a folder")
+    is_valid = cluster is None or (has_type(cluster, str) and cluster != "")
+    validate_argument("cluster", cluster, is_valid, "'local', 'local:N' or 'HOST:PORT'")
+    overrides = serialize_parameters(parameters)
+    claims, within = normalise_names("claims", claims), normalise_names("within", within)
     text = None
     if isinstance(spec, type):
         spec, text = locate_source(spec, with_variants=variant is not None)
@@ -95,9 +96,7 @@ def check(
         WorkerRequest(
             spec=os.fspath(spec),
             text=text,
-            parameters=tuple(
-                (name, _serialize_parameter(each)) for name, each in overrides.items()
-            ),
+            parameters=overrides,
             model=model,
             claims=claims,
             variant=variant,
@@ -119,31 +118,3 @@ def check(
     if isinstance(response, CheckError):
         raise response
     return response
-
-
-def _validate_argument(name: str, value: object, is_valid: bool, expected: str) -> None:
-    if not is_valid:
-        message = f"`{name}` is {value!r}, and must be {expected}"
-        raise ValueError(message)
-
-
-def _has_type(value: object, *types: type) -> bool:
-    """Check the type of an argument; a bool does not count as a number."""
-    return isinstance(value, types) and not isinstance(value, bool)
-
-
-def _normalise_names(argument: str, names: Iterable[str]) -> tuple[str, ...]:
-    """Return `names` as a tuple; a single string counts as one name."""
-    expected = "a name or a list of names"
-    _validate_argument(argument, names, _has_type(names, Iterable), expected)
-    normalised = (names,) if isinstance(names, str) else tuple(names)
-    _validate_argument(argument, names, all(_has_type(each, str) for each in normalised), expected)
-    return normalised
-
-
-def _serialize_parameter(value: object) -> object:
-    """Return bools, ints and strings unchanged, and other values in `-p` syntax."""
-    if isinstance(value, bool | int | str):
-        return value
-
-    return format_override(tuple(cast("list[object]", value)) if isinstance(value, list) else value)

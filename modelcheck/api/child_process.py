@@ -10,7 +10,7 @@ import sys
 import tempfile
 from collections.abc import Iterator
 from functools import partial
-from typing import IO, TYPE_CHECKING, Final
+from typing import IO, TYPE_CHECKING, Final, TypeVar
 
 from modelcheck.api.errors import CheckError, Finding
 from modelcheck.host.interrupts import latch_interrupts
@@ -18,8 +18,11 @@ from modelcheck.host.supervisor import Child, ChildCrash, ProgressCallback, Work
 from modelcheck.source.exit_codes import ExitCode
 
 if TYPE_CHECKING:
+    from modelcheck.api.conform_result import ConformResult
     from modelcheck.api.worker_protocol import WorkerRequest, WorkerResponse
+    from modelcheck.commands.conformance.request import ConformRequest
 
+_T = TypeVar("_T")
 _IN_WORKER_ENV_VAR: Final = "_MODELCHECK_IN_WORKER"
 
 
@@ -28,14 +31,23 @@ def check_in_child(request: WorkerRequest) -> WorkerResponse:
 
     Raises: `RuntimeError` inside such a child, because a spec file must not check itself.
     """
+    may_have_store = request.store is not None or request.model is not None
+    return _call_in_child("check", partial(_worker_main, request), may_have_store=may_have_store)
+
+
+def conform_in_child(request: ConformRequest, text: str | None) -> ConformResult | CheckError:
+    """Like `check_in_child`, for logs; `text` is the source of a spec without a file."""
+    return _call_in_child("conform", partial(_conform_main, request, text), may_have_store=False)
+
+
+def _call_in_child(function: str, work: Work[_T], *, may_have_store: bool) -> _T | CheckError:
     if _IN_WORKER_ENV_VAR in os.environ:
         message = (
-            "`check` was called while a spec file was being imported: "
+            f"`{function}` was called while a spec file was being imported: "
             'call it in a function, or below `if __name__ == "__main__":`'
         )
         raise RuntimeError(message)
-    work = partial(_worker_main, request)
-    may_have_store = request.store is not None or request.model is not None
+    response: _T | CheckError
     with tempfile.TemporaryFile() as output:  # A pipe could fill up while nobody reads it.
         try:
             response = _run_child(work, output, may_have_store=may_have_store)
@@ -51,9 +63,7 @@ def _write_to_stderr(text: str) -> None:
         sys.stderr.write(text)
 
 
-def _run_child(
-    work: Work[WorkerResponse], output: IO[bytes], *, may_have_store: bool
-) -> WorkerResponse:
+def _run_child(work: Work[_T], output: IO[bytes], *, may_have_store: bool) -> _T:
     """Return the result of `work`.  Ctrl-C raises at once, or after a store's last checkpoint."""
     if not may_have_store:
         with Child(work, is_interruptible=False, output=output) as child:
@@ -69,6 +79,15 @@ def _worker_main(request: WorkerRequest, write: ProgressCallback) -> Iterator[Wo
 
     os.environ[_IN_WORKER_ENV_VAR] = "1"
     yield handle_request(request, write)
+
+
+def _conform_main(
+    request: ConformRequest, text: str | None, _: ProgressCallback
+) -> Iterator[ConformResult | CheckError]:
+    from modelcheck.api.worker import handle_conform_request  # Keep the engines out of the caller.
+
+    os.environ[_IN_WORKER_ENV_VAR] = "1"
+    yield handle_conform_request(request, text)
 
 
 def _crash_to_check_error(crash: ChildCrash) -> CheckError:

@@ -5,9 +5,9 @@ from __future__ import annotations
 import sys
 import tempfile
 import traceback
-from contextlib import chdir
+from contextlib import chdir, contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from modelcheck.api.errors import CheckError
 from modelcheck.api.result_conversion import to_check_result, to_finding
@@ -27,9 +27,13 @@ from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.render import render_diagnostics
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Generator
 
+    from modelcheck.api.conform_result import ConformResult
     from modelcheck.api.worker_protocol import WorkerRequest, WorkerResponse
+    from modelcheck.commands.conformance.request import ConformRequest
+
+_T = TypeVar("_T")
 
 
 def handle_request(
@@ -40,17 +44,34 @@ def handle_request(
     `write` receives the progress lines of a sharded search.
     """
     log = None if write is None else ProgressLog(write)
-    if request.text is None:
-        return _run_check_catching_errors(request, log)
+    with _source_folder(request.spec, request.text):
+        return _catch_errors(lambda: _run_check(request, log))
+
+
+def handle_conform_request(request: ConformRequest, text: str | None) -> ConformResult | CheckError:
+    """Check the logs of `request`; `text` is the source of a spec without a file."""
+    from modelcheck.api.conform_result import to_conform_result  # A check needs neither.
+    from modelcheck.commands.conformance.conform import conform
+
+    with _source_folder(request.spec, text):
+        return _catch_errors(lambda: to_conform_result(list(conform(request))))
+
+
+@contextmanager
+def _source_folder(spec: str, text: str | None) -> Generator[None]:
+    """Work in a temporary folder in which the file of `spec` has `text`, if there is any."""
+    if text is None:
+        yield
+        return
     sys.path[:] = [str(Path(each).absolute()) for each in sys.path]
     with tempfile.TemporaryDirectory() as folder, chdir(folder):
-        Path(request.spec.partition("::")[0]).write_text(request.text, encoding="utf-8")
-        return _run_check_catching_errors(request, log)
+        Path(spec.partition("::")[0]).write_text(text, encoding="utf-8")
+        yield
 
 
-def _run_check_catching_errors(request: WorkerRequest, log: ProgressLog | None) -> WorkerResponse:
+def _catch_errors(work: Callable[[], _T]) -> _T | CheckError:
     try:
-        return _run_check(request, log)
+        return work()
     except (SpecError, ConfigError) as error:
         return _to_check_error(error.diagnostics, exit_code_for_error(error))
     except BaseException as error:  # noqa: BLE001  # Reported as a bug.

@@ -28,6 +28,7 @@ _COMMANDS: Final = {
     "sweep": "Check a spec over a grid of parameters.",
     "mutate": "Run mutation testing on a spec's claims.",
     "gate": "Check all models against their manifests.",
+    "conform": "Check whether a spec explains a system's logs.",
     "simulate": "Run random simulations.",
     "replay": "Replay a saved trace.",
     "why": "Minimize and explain a counterexample.",

@@ -131,14 +131,14 @@ def sharding_options(function: _F) -> _F:
         click.option(
             "--cluster",
             metavar="ADDRESS",
-            callback=_reject_blank,
+            callback=reject_blank,
             help="Search on a Ray cluster: `HOST:PORT`, `local`, or `local:N` for N nodes.",
         ),
         click.option(
             "--store",
             type=click.Path(readable=False),
             metavar="FOLDER",
-            callback=_reject_blank,
+            callback=reject_blank,
             help="Keep checkpoints, and the states that exceed --memory, in this folder.  "
             "The same command resumes the search.",
         ),
@@ -147,7 +147,7 @@ def sharding_options(function: _F) -> _F:
     return function
 
 
-def _reject_blank(_: click.Context, __: click.Parameter, text: str | None) -> str | None:
+def reject_blank(_: click.Context, __: click.Parameter, text: str | None) -> str | None:
     """Reject what an unset shell variable expands to."""
     if text is not None and not text.strip():
         message = "it is empty"

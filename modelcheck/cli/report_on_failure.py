@@ -20,7 +20,7 @@ from modelcheck.cli.report_writer import (
 from modelcheck.source.diagnostic import InternalError
 
 if TYPE_CHECKING:
-    from collections.abc import Generator, Sequence
+    from collections.abc import Callable, Generator, Iterable, Sequence
 
     from modelcheck.cli.error_handling import Failure
 
@@ -33,7 +33,7 @@ class ReportCommand(click.Command):
 
     Usage errors and exceptions from the callback are reported too, using `format_no_verdict`.
     `join` combines the parts of a report. `stdout_format` is printed when the report goes to a
-    file.
+    file. `implied_inputs` gives the files that are read without being named on the command line.
     """
 
     def __init__(
@@ -42,6 +42,7 @@ class ReportCommand(click.Command):
         format_no_verdict: NoVerdictFormatter = format_spec_error,
         join: ReportJoiner = join_spec_reports,
         stdout_format: str = "summary",
+        implied_inputs: Callable[[click.Context], Iterable[str]] = lambda _: (),
         **attributes: Any,  # noqa: ANN401  # passed through to click
     ) -> None:
         """Store the report hooks; `attributes` go to `click.Command`."""
@@ -49,6 +50,7 @@ class ReportCommand(click.Command):
         self._format_no_verdict = format_no_verdict
         self._join = join
         self._stdout_format = stdout_format
+        self._implied_inputs = implied_inputs
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Parse the arguments. On a usage error, reparse leniently to find where to report it."""
@@ -110,7 +112,7 @@ class ReportCommand(click.Command):
     def _open_report_writer(self, ctx: click.Context) -> Generator[ReportWriter]:
         writer = self._make_writer(ctx)
         try:
-            writer.begin(list(_input_paths(ctx)))
+            writer.begin([*_input_paths(ctx), *self._implied_inputs(ctx)])
             try:
                 yield writer
             # not stdout, whose errors are handled where it is written

@@ -37,8 +37,8 @@ def examples(name: str, capsys) -> list[list[str]]:
     section = capsys.readouterr().out.partition("Examples:\n")[2].partition("\n\n")[0]
     lines = [re.split(r"  +", line.strip())[0] for line in section.splitlines()]
     assert lines
-    assert all(line.startswith("mc ") for line in lines)
-    return [shlex.split(line)[1:] for line in lines]
+    assert all(line.startswith(("mc ", "echo ")) for line in lines)
+    return [shlex.split(line.removeprefix("mc ")) for line in lines]
 
 
 def check_names(words: list[str]) -> None:
@@ -62,7 +62,10 @@ def check_names(words: list[str]) -> None:
 def test_the_examples_work_in_an_empty_folder(name, tmp_path, monkeypatch, capsys) -> None:
     monkeypatch.chdir(tmp_path)
     for words in examples(name, capsys):
-        if words[0] == "init":
+        if words[0] == "echo":
+            _, text, _, path = words
+            Path(path).write_text(f"{text}\n", encoding="utf-8")
+        elif words[0] == "init":
             assert run(words) == 0, words
         elif IS_FULL or name in CHEAP:
             monkeypatch.setattr("sys.stdin", io.StringIO("c\n"))  # for the debugger

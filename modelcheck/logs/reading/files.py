@@ -62,6 +62,11 @@ def find_logs(paths: Iterable[str]) -> tuple[list[str], list[str]]:
     return list(logs.values()), [each for each in others if Path(each).resolve() not in logs]
 
 
+def is_named_like_a_log(path: Path) -> bool:
+    """Return whether a folder that contains this file stands for it."""
+    return not path.name.startswith(".") and _LOG_SUFFIX.search(path.name) is not None
+
+
 def read_logs(paths: Sequence[str], parser: LineParser | None = None) -> list[LogFile]:
     """Read files, with the user's `parser` if there is one.  Raises `ConfigError`."""
     return [

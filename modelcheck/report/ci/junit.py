@@ -103,6 +103,15 @@ def junit_error_suite(spec: str, text: str) -> str:
     return _serialize_suite(spec, 0, [_TestCase("check", "error", message, details=rest.strip())])
 
 
+def junit_single_suite(
+    suite: str, case: str, status: _Status, message: str, text: str, seconds: float
+) -> str:
+    """Return a suite of one test case; `text` is its details, or the output if it passed."""
+    output = escape_controls_multiline(text) if status == "passed" else None
+    cases = [_TestCase(case, status, message, details=text, seconds=seconds)]
+    return _serialize_suite(suite, seconds, cases, output=output)
+
+
 def _case_statuses(outcome: Outcome) -> Iterator[tuple[str, _Status, str]]:
     """Yield the name, status and message of each test case."""
     overall: _Status = "failure" if outcome.exit_code else "passed"

@@ -67,6 +67,17 @@ def markdown_section(outcome: Outcome, text: str) -> str:
     return "\n".join([*lines, "", *_details_block("Full report", text)])
 
 
+def markdown_verdict_section(
+    subject: str, verdict: str, problems: Sequence[Problem], text: str
+) -> str:
+    """Return a list item if there are no `problems`, or else them and the report `text`."""
+    if not problems:
+        return f"{_PASSED_PREFIX}{code_span(subject)}: {verdict}"
+    messages = [f"- {_escaped_message(each)}" for each in problems]
+    heading = f"### {code_span(subject)}: {verdict}"
+    return "\n".join([heading, "", *messages, "", *_details_block("Full report", text)])
+
+
 def markdown_error_section(spec: str, text: str) -> str:
     """Return the section of a spec without a verdict."""
     return "\n".join([f"### {code_span(spec)}: no verdict", "", _truncated_code_block(text)])

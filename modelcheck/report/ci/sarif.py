@@ -47,6 +47,7 @@ _RULES: Final[Mapping[str, str]] = {
     "cover": "A cover is unreachable.",
     "variant": "A variant does not violate exactly the claims it declares.",
     "untested": "A claim holds vacuously: no reachable state exercises it.",
+    "conformance": "A log is not shown to conform to its spec.",
     "inconclusive": "The check did not finish.",
 }
 """Descriptions of the rules that have no diagnostic code."""
@@ -125,7 +126,8 @@ def _serialize_log(
 def _rule_json(problem: Problem) -> Json:
     if problem.code in _RULES:
         description = _RULES[problem.code]
-        hint = "Run `mc check` on the spec for the full report."
+        command = "conform" if problem.code == "conformance" else "check"
+        hint = f"Run `mc {command}` on the spec for the full report."
     else:
         description = problem.rule or f"Diagnostic {problem.code}."
         hint = f"Run `mc explain {problem.code}` for an example and its fix."

@@ -193,6 +193,7 @@ def test_a_piped_report_respects_the_columns_variable(
         "bmc",
         "check",
         "classify",
+        "conform",
         "debug",
         "doc",
         "dump",

@@ -37,7 +37,8 @@ def _forbid_extra_keys(subschema: Any) -> Any:
     if not isinstance(subschema, dict):
         return subschema
     inner = {key: _forbid_extra_keys(value) for key, value in subschema.items()}
-    if subschema.get("type") == "object" and isinstance(subschema.get("properties"), dict):
+    is_object = subschema.get("type") in ("object", ["object", "null"])
+    if is_object and isinstance(subschema.get("properties"), dict):
         return {"additionalProperties": False, **inner}
     return inner
 

@@ -1,0 +1,101 @@
+"""The public `conform()` function: `mc conform` for Python callers."""
+
+from __future__ import annotations
+
+import math
+import os
+from collections.abc import Iterable, Mapping
+from numbers import Real
+from typing import TYPE_CHECKING, TypeAlias
+
+from modelcheck.api.arguments import (
+    has_type,
+    normalise_names,
+    serialize_parameters,
+    validate_argument,
+    validate_count,
+    validate_flags,
+    validate_time,
+)
+from modelcheck.api.child_process import conform_in_child
+from modelcheck.api.errors import CheckError
+from modelcheck.api.spec_source import locate_source
+from modelcheck.commands.conformance.request import ConformRequest, LogOptions
+from modelcheck.frontend.loader.parameter_overrides import format_override
+from modelcheck.semantics.results.verdict import Limits
+
+if TYPE_CHECKING:
+    from modelcheck.api.conform_result import ConformResult
+
+_Path: TypeAlias = "str | os.PathLike[str]"
+
+
+def conform(
+    spec: type | _Path,
+    logs: _Path | Iterable[_Path],
+    *,
+    mapping: _Path | None = None,
+    parameters: Mapping[str, object] | None = None,
+    split: str | None = None,
+    skew: float | None = None,
+    hidden: Iterable[str] = (),
+    ignore: Iterable[str] = (),
+    each: bool = False,
+    claims: bool = False,
+    max_states: int | None = None,
+    time: float | None = None,
+    memory: int | None = None,
+) -> ConformResult:
+    """Check whether some behaviour of a spec explains the logs of a system, in a child process.
+
+    `spec` is a class, `"path.py"` or `"path.py::Class"`.  `logs` is a file or a folder, or several.
+    `mapping` is the path of a mapping file.  `skew` and `time` are in seconds, and `memory` is in
+    bytes.  The other arguments match the options of `mc conform`.
+
+    Raises: `CheckError` if there is no result, as for an unreadable log or a faulty mapping;
+    `ValueError` for an invalid argument, or a class whose source is unavailable.
+    """
+    __tracebackhide__ = True  # pytest shows only the error in the log.
+    validate_argument("spec", spec, has_type(spec, type) or _is_path(spec), "a class or a path")
+    paths = tuple(logs) if isinstance(logs, Iterable) and not isinstance(logs, str) else (logs,)
+    is_valid = bool(paths) and all(map(_is_path, paths))
+    validate_argument("logs", logs, is_valid, "a path, or a list of at least one path")
+    validate_argument("mapping", mapping, mapping is None or _is_path(mapping), "a path")
+    is_valid = split is None or (has_type(split, str) and split != "")
+    validate_argument("split", split, is_valid, "the name of a key")
+    is_valid = skew is None or (has_type(skew, Real) and 0 <= skew < math.inf)
+    validate_argument("skew", skew, is_valid, "a number of seconds, at least 0")
+    validate_flags(each=each, claims=claims)
+    validate_count("max_states", max_states, 1)
+    validate_count("memory", memory, 1)
+    validate_time(time)
+    text = None
+    if isinstance(spec, type):
+        spec, text = locate_source(spec)
+    # With source text, the child works in a temporary folder.
+    locate = os.fspath if text is None else os.path.abspath
+    options = LogOptions(
+        None if mapping is None else str(locate(mapping)),
+        split,
+        None if skew is None else float(skew),
+        normalise_names("hidden", hidden),
+        normalise_names("ignore", ignore),
+    )
+    request = ConformRequest(
+        os.fspath(spec),
+        tuple(str(locate(path)) for path in paths),
+        tuple((name, format_override(value)) for name, value in serialize_parameters(parameters)),
+        options,
+        Limits(max_states, None, time, memory),
+        is_each_file_a_log=bool(each),
+        checks_claims=bool(claims),
+        has_diagrams=True,
+    )
+    response = conform_in_child(request, text)
+    if isinstance(response, CheckError):
+        raise response
+    return response
+
+
+def _is_path(value: object) -> bool:
+    return has_type(value, str, os.PathLike) and value != ""

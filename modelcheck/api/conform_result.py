@@ -1,0 +1,123 @@
+"""Public, immutable result types returned by `conform()`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Literal, TypeAlias
+
+from modelcheck.commands.common.exit_status import worst_exit_code
+from modelcheck.lang.values import Map
+from modelcheck.report.conformance.formats import render_conformance
+from modelcheck.report.conformance.text import totals_text
+from modelcheck.report.formats import join_reports
+from modelcheck.report.terminal.layout import RenderOptions
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from modelcheck.report.results.conformance import Conformance
+
+Verdict: TypeAlias = Literal["conforms", "differs", "violated", "empty", "inconclusive"]
+Form: TypeAlias = Literal["text", "json", "html", "junit", "sarif", "github", "markdown"]
+
+
+@dataclass(frozen=True)
+class LogResult:
+    """The result for one log; the attributes are those of its JSON report.
+
+    `path`, `line` and `because` describe the first event that nothing explains, and `allowed` what
+    the spec permits instead.  If the verdict is inconclusive, that event is only a suspect.
+    `violated` names the claims that are false on the trace.
+    """
+
+    log: str
+    verdict: Verdict
+    reason: str | None
+    exit_code: int
+    events: int
+    explained: int
+    path: str | None
+    line: int | None
+    because: str | None
+    allowed: tuple[str, ...]
+    violated: tuple[str, ...]
+    sizes: Map[str, int]
+    skipped: Map[str, int]
+    ignored: Map[str, int]
+    unchecked: Map[str, int]
+    hidden: Map[str, int]
+    unseen: tuple[str, ...]
+
+
+@dataclass(frozen=True)
+class ConformResult:
+    """The result of `conform()`; true exactly when `mc conform` would exit with 0.
+
+    `logs` has a result for each independent log, and `verdict` is the worst of theirs.
+    """
+
+    spec: str
+    verdict: Verdict
+    exit_code: int
+    logs: tuple[LogResult, ...]
+    seconds: float = field(compare=False)
+    _results: tuple[Conformance, ...] = field(compare=False, repr=False)
+
+    def __bool__(self) -> bool:
+        """Return whether every log conforms."""
+        return self.exit_code == 0
+
+    def must_conform(self) -> None:
+        """Raise an `AssertionError` with the reports of the logs that do not conform, if any."""
+        __tracebackhide__ = True  # pytest shows only the report.
+        if failed := [each for each in self._results if each.exit_code]:
+            raise AssertionError(_render(failed, "text"))
+
+    def report(self, form: Form = "text") -> str:
+        """Return the report in a format of `mc conform --report`."""
+        return _render(self._results, form)
+
+    def __repr__(self) -> str:
+        """Summarise the verdict in one line."""
+        if len(self.logs) > 1:
+            return f"<{self.spec}: {totals_text([each.verdict for each in self._results])}>"
+        log = self.logs[0]
+        detail = f"{log.path}:{log.line}" if log.verdict == "differs" and log.path else log.reason
+        return f"<{self.spec}: {self.verdict}{f' ({detail})' if detail else ''}>"
+
+
+def to_conform_result(results: Sequence[Conformance]) -> ConformResult:
+    """Convert the results of one or more logs."""
+    logs = tuple(map(_to_log_result, results))
+    code = int(worst_exit_code(each.exit_code for each in logs))
+    verdict: Verdict = next(each.verdict for each in logs if each.exit_code == code)
+    seconds = sum(each.seconds for each in results)
+    return ConformResult(results[0].spec, verdict, code, logs, seconds, tuple(results))
+
+
+def _to_log_result(result: Conformance) -> LogResult:
+    divergence = result.divergence
+    return LogResult(
+        log=result.log,
+        verdict=result.verdict.value,
+        reason=result.reason,
+        exit_code=int(result.exit_code),
+        events=result.events,
+        explained=result.explained,
+        path=None if divergence is None else divergence.blamed.path,
+        line=None if divergence is None else divergence.blamed.line,
+        because=None if divergence is None else "\n".join(divergence.blamed.because),
+        allowed=() if divergence is None else divergence.allowed,
+        violated=tuple(each.name for each in result.broken_claims),
+        sizes=Map(result.sizes),
+        skipped=Map((each.kind, each.count) for each in result.skipped),
+        ignored=Map(result.ignored),
+        unchecked=Map(result.unchecked),
+        hidden=Map(result.hidden),
+        unseen=result.unseen,
+    )
+
+
+def _render(results: Sequence[Conformance], form: str) -> str:
+    parts = [render_conformance(each, form, RenderOptions()) for each in results]
+    return join_reports(parts, form, results[0].spec)

@@ -1,0 +1,148 @@
+"""`mc conform`: check whether a spec explains the logs of a system."""
+
+from __future__ import annotations
+
+import sys
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from modelcheck.cli.log_options import log_options
+from modelcheck.cli.options import (
+    color_option,
+    parameter_option,
+    report_options,
+    resource_limit_options,
+    spec_argument,
+)
+from modelcheck.cli.output import append_github_summary, emit
+from modelcheck.cli.report_on_failure import ReportCommand
+from modelcheck.commands.conformance.request import ConformRequest, LogOptions
+from modelcheck.report.format_names import CI_FORMATS
+from modelcheck.report.terminal.progress import ProgressLine
+from modelcheck.semantics.results.verdict import Limits
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+    from modelcheck.cli.report_writer import ReportWriter
+    from modelcheck.manifests.parameters import RawParameters
+    from modelcheck.report.results.conformance import Conformance
+
+_EPILOG = """\b
+Examples:
+  mc init specs/isis --from isis                  copy the example spec
+  echo '{"event": "multicast"}' > a.jsonl         the log of one process
+  echo '{"event": "propose"}' > b.jsonl           and of another
+  mc conform specs/isis.py a.jsonl b.jsonl        do they fit together?
+  mc conform specs/isis.py b.jsonl                no: nothing was sent
+  mc conform specs/isis.py b.jsonl --hidden multicast
+  mc conform specs/isis.py a.jsonl b.jsonl --claims --json
+
+Limits apply to each log.
+
+Exit codes: 0 conforms, 2 usage error, unreadable log or faulty mapping, 12 differs or violates a
+claim, 14 no event became a step, 20 inconclusive, 150 invalid spec, 255 internal error.
+"""
+
+
+def _logs_in_folders(ctx: click.Context) -> Iterator[str]:
+    """Yield the logs in the given folders, and the report if it would become one of them."""
+    report: Path | None = ctx.params.get("path")
+    if report is None:
+        return
+    from modelcheck.logs.reading.files import is_named_like_a_log
+
+    for folder in map(Path, ctx.params.get("logs") or ()):
+        with suppress(OSError, ValueError):  # An unusable name is reported where it is read.
+            files = [folder / report.name, *folder.iterdir()]
+            yield from map(str, filter(is_named_like_a_log, files))
+
+
+@click.command("conform", cls=ReportCommand, implied_inputs=_logs_in_folders, epilog=_EPILOG)
+@spec_argument
+@click.argument("logs", metavar="LOG...", type=click.Path(readable=False), nargs=-1, required=True)
+@log_options
+@click.option("--each", is_flag=True, help="Check each file as a log of its own.")
+@click.option("--claims", is_flag=True, help="Also check the invariants along the trace.")
+@parameter_option
+@click.option(
+    "--max-states",
+    type=click.IntRange(min=1),
+    metavar="N",
+    help="Limit on visited states.  The result is inconclusive if it is reached.",
+)
+@resource_limit_options
+@report_options("text", "json", "html", *CI_FORMATS)
+@click.option("--full", is_flag=True, help="Print every item of a long list.")
+@color_option
+def command(
+    *,
+    spec: str,
+    logs: tuple[str, ...],
+    mapping: str | None,
+    split: str | None,
+    skew_s: float | None,
+    hidden: tuple[str, ...],
+    ignored: tuple[str, ...],
+    each: bool,
+    claims: bool,
+    parameters: RawParameters,
+    max_states: int | None,
+    seconds: float | None,
+    memory: int | None,
+    writer: ReportWriter,
+) -> int:
+    """Check whether some behaviour of SPEC explains the logs of a system.
+
+    SPEC is `path.py` or `path.py::Class`: a spec, or a plain class whose methods are the operations
+    of a linearizable object.  LOG is a file or a folder.  Files of events are the processes of one
+    log; each Jepsen history is a log of its own.
+    """
+    from modelcheck.commands.conformance.conform import conform
+
+    request = ConformRequest(
+        spec,
+        logs,
+        parameters,
+        LogOptions(mapping, split, skew_s, hidden, ignored),
+        Limits(max_states, None, seconds, memory),
+        each,
+        claims,
+        writer.has_diagrams,
+    )
+    progress = ProgressLine(sys.stderr)
+    try:
+        return _report(conform(request, progress.show_text), writer, progress)
+    finally:
+        progress.clear()
+
+
+def _report(results: Iterable[Conformance], writer: ReportWriter, progress: ProgressLine) -> int:
+    """Report each result as it arrives, and return the exit code."""
+    from modelcheck.commands.common.exit_status import worst_exit_code
+    from modelcheck.report.conformance.formats import render_conformance
+    from modelcheck.report.conformance.text import totals_text
+
+    options, is_text = writer.render_options, writer.stdout_format == "text"
+    reported: list[Conformance] = []
+    for result in results:
+        progress.clear()
+        if writer.path is not None:
+            writer.append_to_file(
+                render_conformance(result, writer.file_format, options.for_file())
+            )
+        gap = "\n" if reported and is_text else ""
+        writer.write_stdout(gap + render_conformance(result, writer.stdout_format, options))
+        reported.append(result)
+    if len(reported) > 1 and is_text:
+        writer.write_stdout(f"\n{totals_text([each.verdict for each in reported])}")
+    writer.finish()
+    if "github" in {writer.stdout_format, writer.file_format}:
+        parts = [render_conformance(each, "markdown", options) for each in reported]
+        append_github_summary(f"{writer.join(parts, 'markdown', None)}\n")
+    if writer.path is not None and writer.stdout_format != "json":
+        emit(f"report in {writer.path}")
+    return worst_exit_code(each.exit_code for each in reported)

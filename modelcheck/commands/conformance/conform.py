@@ -1,0 +1,188 @@
+"""`mc conform`: decide whether some behaviour of a spec explains each of some logs."""
+
+from __future__ import annotations
+
+import time
+import traceback
+from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Final, TypeAlias
+
+from modelcheck.commands.common.exit_status import InconclusiveError
+from modelcheck.commands.conformance.log_loader import LogLoader
+from modelcheck.commands.conformance.verdicts import (
+    decisive_failure,
+    with_events,
+    with_replay,
+    with_searches,
+)
+from modelcheck.explicit.conformance.matching import ObservationError
+from modelcheck.explicit.conformance.search import search_all
+from modelcheck.explicit.conformance.sequential_model import SequentialModel
+from modelcheck.explicit.cpython.spec_model import spec_model
+from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, stop_reason
+from modelcheck.frontend.log_mapping.errors import InvalidStep, entry_span
+from modelcheck.host.interrupts import current_latch
+from modelcheck.logs.entries import Skip
+from modelcheck.report.phrases import inconclusive_reason_text
+from modelcheck.report.results.conformance import Conformance, ConformanceVerdict, Skipped
+from modelcheck.report.saved_traces.errors import NoResult
+from modelcheck.source.diagnostic import ConfigError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from modelcheck.commands.conformance.log_loader import LoadedLog, RawLog
+    from modelcheck.commands.conformance.request import ConformRequest
+    from modelcheck.explicit.conformance.problem import SearchResult
+    from modelcheck.explicit.limits import Progress, ProgressObserver
+    from modelcheck.semantics.results.verdict import Limits
+    from modelcheck.source.diagnostic import Diagnostic
+
+StatusCallback: TypeAlias = Callable[[str], None]
+"""Receives a line that says what the command is doing."""
+
+_QUIET_S: Final = 1.0
+"""No status is reported for a log that has taken less than this."""
+_MAX_NAMED_FILES: Final = 3
+
+
+def conform(
+    request: ConformRequest, show_status: StatusCallback | None = None
+) -> Iterator[Conformance]:
+    """Yield the result of each independent log; there is at least one.
+
+    After Ctrl-C, the remaining logs are inconclusive.
+    Raises: `SpecError` for an invalid spec; `ConfigError` for an unreadable log or a faulty
+    mapping; `InconclusiveError` if a limit is reached before the files are read.
+    """
+    start = time.monotonic()
+    loader = LogLoader(request.spec, request.parameters, request.options)
+    try:
+        logs = LimitMonitor(request.limits, None).run_with_limits(
+            lambda: loader.read(request.logs, is_each_file_a_log=request.is_each_file_a_log)
+        )
+    except STOP_EXCEPTIONS as error:
+        if isinstance(error, KeyboardInterrupt):
+            raise
+        reason = f"{inconclusive_reason_text(stop_reason(error))} while reading the logs"
+        raise InconclusiveError(NoResult(reason, "allow more with --time or --memory")) from None
+    logs.reverse()
+    while logs:  # The entries of a log are freed as soon as they are mapped.
+        yield _LogCheck(request, loader, logs.pop(), start, show_status).run()
+        start = time.monotonic()
+
+
+def search_log(
+    loaded: LoadedLog, limits: Limits, observer: ProgressObserver | None = None
+) -> list[SearchResult]:
+    """Return the result of the search for each key of a log."""
+    problems = [problem for _, problem in loaded.mapped.problems]
+    if isinstance(loaded.subject, SequentialModel):
+        return search_all(loaded.subject, problems, limits, observer)
+    return search_all(spec_model(loaded.subject), problems, limits, observer)
+
+
+def faulty_observation(error: ObservationError, mapping: str | None) -> Diagnostic:
+    """Return the diagnostic for a location of the mapping that raised an exception."""
+    cause = error.__cause__ or error
+    name = Path(mapping or "").name
+    lines = [
+        e.lineno for e in traceback.extract_tb(cause.__traceback__) if Path(e.filename).name == name
+    ]
+    return InvalidStep(
+        error.event.name,
+        f"{mapping}:{lines[-1]}" if lines else mapping or "mapped by name",
+        f"observes a location that raised {type(cause).__name__}: {cause}",
+        "make the location read the spec's fields, as in `lambda s: s.FIELD`",
+        span=entry_span(error.event.origin),
+    )
+
+
+class _LogCheck:
+    """The phases of checking one log.  A limit may end any of them with what is known so far."""
+
+    def __init__(
+        self,
+        request: ConformRequest,
+        loader: LogLoader,
+        log: RawLog,
+        start: float,
+        show_status: StatusCallback | None,
+    ) -> None:
+        self._request = request
+        self._loader = loader
+        self._pending = [log]
+        self._paths = log.paths
+        self._start = start
+        self._show_status = show_status
+        self._result = Conformance(
+            spec=loader.spec,
+            log=_label(log.paths),
+            files=tuple(each.path for each in log.files),
+            verdict=ConformanceVerdict.INCONCLUSIVE,
+            parameters=tuple(request.parameters),
+            skipped=tuple(_count_skipped(log)),
+        )
+
+    def run(self) -> Conformance:
+        try:
+            current_latch().raise_if_interrupted()
+            self._decide()
+        except ObservationError as error:
+            raise ConfigError(faulty_observation(error, self._request.options.mapping)) from None
+        except STOP_EXCEPTIONS as error:
+            if self._result.verdict is ConformanceVerdict.INCONCLUSIVE and not self._result.reason:
+                self._result = replace(
+                    self._result, reason=inconclusive_reason_text(stop_reason(error))
+                )
+        return replace(self._result, seconds=time.monotonic() - self._start)
+
+    def _decide(self) -> None:
+        self._report("mapping events to steps")
+        loaded = self._monitor().run_with_limits(lambda: self._loader.load(self._pending.pop()))
+        self._result = with_events(self._result, loaded)
+        if self._result.verdict is ConformanceVerdict.EMPTY:
+            return
+        self._report("searching")
+        searches = search_log(loaded, self._remaining_limits(), self._observe)
+        index = decisive_failure(searches)
+        self._result = with_searches(self._result, loaded, searches, index)
+        if index is None:
+            self._report("replaying the trace")
+            self._result = self._monitor().run_with_limits(
+                lambda: with_replay(self._result, loaded, searches, self._request.checks_claims)
+            )
+
+    def _remaining_limits(self) -> Limits:
+        return self._request.limits.remaining_after(time.monotonic() - self._start)
+
+    def _monitor(self) -> LimitMonitor:
+        return LimitMonitor(self._remaining_limits(), None)
+
+    def _observe(self, progress: Progress) -> None:
+        self._report(f"searching, {progress.distinct:,} states")
+
+    def _report(self, activity: str) -> None:
+        seconds = time.monotonic() - self._start
+        if self._show_status is not None and seconds >= _QUIET_S:
+            self._show_status(f"{activity}, {seconds:.0f} s")
+
+
+def _label(paths: Sequence[str]) -> str:
+    if len(paths) > _MAX_NAMED_FILES:
+        return f"{paths[0]} and {len(paths) - 1:,} other files"
+    return ", ".join(paths)
+
+
+def _count_skipped(log: RawLog) -> Iterator[Skipped]:
+    for kind in Skip:
+        if files := [each for each in log.files if kind in each.skipped]:
+            count = sum(each.skipped[kind] for each in files)
+            first = f"{files[0].path}:{files[0].first_skipped[kind]}"
+            yield Skipped(kind.name.lower(), kind.value, count, first)
+    if empty := [each.path for each in log.files if not each.entries]:
+        yield Skipped("empty_files", "files without events", len(empty), empty[0])
+    if other := log.other_files:
+        yield Skipped("other_files", "files not named like logs", len(other), other[0])

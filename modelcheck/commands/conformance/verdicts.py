@@ -1,0 +1,160 @@
+"""Derive the verdict on a log from its searches and their replay.
+
+A result starts as inconclusive.  Only an exhausted search makes it `differs`, and only a trace that
+the user's class has replayed makes it `conforms`.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from modelcheck.explicit.conformance.problem import Status
+from modelcheck.explicit.conformance.sequential_model import SequentialModel
+from modelcheck.explicit.conformance.witness import replay_calls, replay_witness
+from modelcheck.explicit.cpython.claims import check_assumptions
+from modelcheck.report.phrases import inconclusive_reason_text
+from modelcheck.report.results.conformance import BrokenClaim, ClaimResults, ConformanceVerdict
+from modelcheck.report.results.divergence import Blocked, Divergence
+from modelcheck.semantics.results.blocked_event import Cause
+from modelcheck.semantics.results.verdict import Reason
+from modelcheck.source.quoting import escape_controls
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from modelcheck.commands.conformance.log_loader import LoadedLog
+    from modelcheck.explicit.conformance.problem import Move, Problem, SearchResult
+    from modelcheck.explicit.conformance.trace_claims import TraceClaims
+    from modelcheck.report.results.conformance import Conformance
+
+
+def with_events(result: Conformance, loaded: LoadedLog) -> Conformance:
+    """Add what the mapping made of the log; it is `empty` if nothing needs an explanation."""
+    mapped = loaded.mapped
+    result = replace(
+        _with_counts(result, (problem for _, problem in mapped.problems)),
+        order=mapped.order,
+        sizes=loaded.sizes,
+        split=mapped.split,
+        keys=0 if mapped.split is None else len(mapped.problems),
+        ignored=tuple(mapped.ignored.items()),
+        unchecked=tuple(mapped.unused_keys.items()),
+    )
+    if not isinstance(program := loaded.subject, SequentialModel):
+        module = program.module
+        claims = (each for each in module.claims if each.kind.is_safety)
+        result = replace(
+            result,
+            has_claims=any(claims) or bool(module.refinements),
+            false_assumptions=tuple(e.name for e in check_assumptions(program) if not e.holds),
+        )
+    if result.events:
+        return result
+    reason = "no call returned" if result.open_calls else "no event became a step or an observation"
+    return replace(result, verdict=ConformanceVerdict.EMPTY, reason=reason)
+
+
+def decisive_failure(searches: Sequence[SearchResult]) -> int | None:
+    """Return the index of a rejected key, or else of the hardest undecided one, if there is any."""
+    failed = (index for index, each in enumerate(searches) if each.status is not Status.FOUND)
+    return max(
+        failed,
+        key=lambda index: (searches[index].status is Status.EXHAUSTED, searches[index].visited),
+        default=None,
+    )
+
+
+def with_searches(
+    result: Conformance, loaded: LoadedLog, searches: Sequence[SearchResult], failure: int | None
+) -> Conformance:
+    """Add the outcome of the searches, of which `failure` is the `decisive_failure`."""
+    result = replace(result, visited=sum(each.visited for each in searches))
+    if failure is not None:
+        key, problem = loaded.mapped.problems[failure]
+        searches = [searches[failure]]
+        result = replace(
+            _with_counts(result, [problem]), key=key, divergence=_due_events(searches[0])
+        )
+        if searches[0].status is Status.EXHAUSTED:
+            result = replace(result, verdict=ConformanceVerdict.DIFFERS)
+        else:
+            result = replace(result, reason=_undecided_reason(searches[0]))
+    moves = [move for each in searches for move in each.moves[1:]]
+    names = loaded.action_names
+    hidden = Counter(dict.fromkeys(loaded.mapped.hidden, 0))
+    hidden.update(names[m.action] for m in moves if m.event is None and m.action is not None)
+    explained = sum(move.event is not None and not move.event.is_optional for move in moves)
+    return replace(result, explained=explained, hidden=tuple(hidden.items()))
+
+
+def with_replay(
+    result: Conformance, loaded: LoadedLog, searches: Sequence[SearchResult], checks_claims: bool
+) -> Conformance:
+    """Replay the trace of every key on the user's class.  Requires: every search found one."""
+    subject = loaded.subject
+    per_key: list[ClaimResults] = []
+    for (key, problem), search in zip(loaded.mapped.problems, searches, strict=True):
+        if isinstance(subject, SequentialModel):
+            witness = replay_calls(subject.cls, problem, search.moves)
+        else:
+            witness = replay_witness(subject, problem, search.moves, checks_claims=checks_claims)
+        if witness.failure is not None:
+            reason = f"the class did not replay the trace that was found: {witness.failure}"
+            return replace(result, reason=reason, key=key)
+        if witness.claims is not None:
+            per_key.append(_claim_results(witness.claims, search.moves))
+    claims = _merge_claims(per_key) if checks_claims else None
+    result = replace(result, unseen=loaded.mapped.unseen, claims=claims)
+    if claims is not None and claims.violated:
+        return replace(result, verdict=ConformanceVerdict.VIOLATED)
+    if claims is not None and claims.too_costly:
+        return replace(result, reason="the log conforms, but is too large to check every claim")
+    return replace(result, verdict=ConformanceVerdict.CONFORMS)
+
+
+def _claim_results(claims: TraceClaims, moves: Sequence[Move]) -> ClaimResults:
+    violated: list[BrokenClaim] = []
+    for each in claims.violations:
+        taken = moves[1 : each.move + 1]
+        step = sum(move.action is not None for move in taken)
+        origin = next((move.event.origin for move in reversed(taken) if move.event), (None, None))
+        violated.append(BrokenClaim(each.claim, step, origin[0], origin[1], each.error))
+    return ClaimResults(claims.holding, tuple(violated), claims.too_costly, claims.not_safety)
+
+
+def _merge_claims(per_key: Sequence[ClaimResults]) -> ClaimResults:
+    """Give each claim its worst result over the keys."""
+    if not per_key:
+        return ClaimResults()
+    violated: dict[str, BrokenClaim] = {}
+    for claim in (claim for each in per_key for claim in each.violated):
+        violated.setdefault(claim.name, claim)
+    costly = dict.fromkeys(n for each in per_key for n in each.too_costly if n not in violated)
+    holding = tuple(n for n in per_key[0].holding if n not in violated and n not in costly)
+    return ClaimResults(holding, tuple(violated.values()), tuple(costly), per_key[0].not_safety)
+
+
+def _with_counts(result: Conformance, problems: Iterable[Problem]) -> Conformance:
+    chains = [chain for problem in problems for chain in problem.chains if chain]
+    open_calls = sum(chain[-1].is_optional for chain in chains)
+    return replace(result, events=sum(map(len, chains)) - open_calls, open_calls=open_calls)
+
+
+def _due_events(search: SearchResult) -> Divergence | None:
+    """Return the blocked events without causes, in case a limit stops their explanation."""
+    because = ("no step was found for this event; the cause was not determined",)
+    due = [
+        Blocked(e.origin.path, e.origin.line, escape_controls(e.name), "", Cause.UNREACHED, because)
+        for e in search.blocked
+    ]
+    return Divergence(due[0], waiting=tuple(due[1:])) if due else None
+
+
+def _undecided_reason(search: SearchResult) -> str:
+    if search.status is Status.BOUND:
+        return f"a step cannot be taken in this model: {search.detail}"
+    reasons = {each.value: each for each in Reason}
+    detail = search.detail or Reason.UNKNOWN.value
+    return inconclusive_reason_text(reasons[detail]) if detail in reasons else detail

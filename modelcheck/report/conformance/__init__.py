@@ -1,0 +1,1 @@
+"""The reports of `mc conform`."""

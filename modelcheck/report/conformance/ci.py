@@ -1,0 +1,59 @@
+"""JUnit, SARIF, GitHub and Markdown reports for `mc conform`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from modelcheck.report.ci.github import format_annotation
+from modelcheck.report.ci.junit import junit_single_suite
+from modelcheck.report.ci.markdown import markdown_verdict_section
+from modelcheck.report.ci.problems import Problem
+from modelcheck.report.ci.sarif import sarif_fragment
+from modelcheck.report.conformance.text import broken_claim_text, headline
+from modelcheck.report.results.conformance import ConformanceVerdict
+from modelcheck.source.span import Span
+
+if TYPE_CHECKING:
+    from modelcheck.report.results.conformance import Conformance
+
+
+def conformance_for_ci(result: Conformance, form: str, text: str) -> str:
+    """Return one log's part of a report in a CI format; `text` is its text report."""
+    problems = _collect_problems(result)
+    match form:
+        case "junit":
+            is_open = result.verdict is ConformanceVerdict.INCONCLUSIVE
+            status = "error" if is_open else "failure" if problems else "passed"
+            message = "; ".join(each.message for each in problems)
+            return junit_single_suite(
+                result.spec, result.log, status, message, text, result.seconds
+            )
+        case "sarif":
+            return sarif_fragment(problems)
+        case "github":
+            return "\n".join(map(format_annotation, problems))
+        case _:
+            return markdown_verdict_section(result.log, result.verdict.value, problems, text)
+
+
+def _collect_problems(result: Conformance) -> list[Problem]:
+    """Return the failures of a log, located in it."""
+    if result.verdict is ConformanceVerdict.CONFORMS:
+        return []
+
+    def problem(name: str, message: str, path: str | None, line: int | None) -> Problem:
+        span = Span(path or next(iter(result.files), result.log), line or 1, 1, line or 1, 1)
+        return Problem(result.spec, "conformance", f"{result.log} {name}", message, span)
+
+    if result.broken_claims:
+        return [
+            problem(each.name, broken_claim_text(each), each.path, each.line)
+            for each in result.broken_claims
+        ]
+    message = f"{result.verdict.value}: {headline(result)}"
+    if result.divergence is None:
+        return [problem("", message, None, None)]
+    blamed = result.divergence.blamed
+    suspect = "" if result.verdict is ConformanceVerdict.DIFFERS else f"suspect {blamed.event}: "
+    because = " ".join(map(str.strip, blamed.because))
+    return [problem("", f"{message}; {suspect}{because}", blamed.path, blamed.line)]

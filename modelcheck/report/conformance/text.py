@@ -1,0 +1,187 @@
+"""Text report for `mc conform`."""
+
+from __future__ import annotations
+
+from collections import Counter
+from pathlib import PurePath
+from typing import TYPE_CHECKING, Final, assert_never
+
+from modelcheck.report.results.conformance import ConformanceVerdict
+from modelcheck.report.terminal.layout import LabeledRows, wrap_words
+from modelcheck.report.terminal.style import Style
+from modelcheck.source.quoting import escape_controls
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+
+    from modelcheck.report.results.conformance import BrokenClaim, Conformance, Counts
+    from modelcheck.report.results.divergence import Blocked, Divergence
+    from modelcheck.report.terminal.layout import RenderOptions
+
+_MAX_LISTED: Final = 12
+"""The most items of a list that are shown without `--full`."""
+_STYLES: Final = {
+    ConformanceVerdict.CONFORMS: Style.GOOD,
+    ConformanceVerdict.DIFFERS: Style.BAD,
+    ConformanceVerdict.VIOLATED: Style.BAD,
+    ConformanceVerdict.EMPTY: Style.BAD,
+    ConformanceVerdict.INCONCLUSIVE: Style.OPEN,
+}
+
+
+def conformance_text(result: Conformance, options: RenderOptions) -> str:
+    """Return the verdict, its explanation, and everything that it assumes or leaves out."""
+    rows = LabeledRows(options)
+    rows.add_wrapped(result.verdict.value, headline(result), _STYLES[result.verdict])
+    if result.divergence is not None:
+        _add_divergence(rows, result, result.divergence, options)
+    for claim in result.broken_claims:
+        rows.add_wrapped("claim", broken_claim_text(claim))
+    if result.verdict is ConformanceVerdict.EMPTY:
+        rows.add_wrapped("help", _empty_log_help(result))
+    for label, text in _scope_rows(result, options):
+        rows.add_wrapped(label, escape_controls(text))
+    if result.debug_command is not None:
+        rows.add("look", escape_controls(result.debug_command))
+    return rows.text()
+
+
+def conformance_summary(result: Conformance) -> str:
+    """Return the verdict on one line."""
+    return f"{result.verdict.value:12}  {headline(result)}"
+
+
+def totals_text(verdicts: Sequence[ConformanceVerdict]) -> str:
+    """Return the last line of a report on several logs."""
+    counts = Counter(verdicts)
+    words = {ConformanceVerdict.CONFORMS: "conform", ConformanceVerdict.DIFFERS: "differ"}
+    parts = (
+        f"{counts[each]:,} {words.get(each, each.value) if counts[each] > 1 else each.value}"
+        for each in ConformanceVerdict
+        if counts[each]
+    )
+    return f"{len(verdicts):,} logs: {', '.join(parts)}"
+
+
+def headline(result: Conformance) -> str:
+    """Return the place that the verdict is about, and how much of the log is explained."""
+    place, total = result.log, _count(result.events, "event")
+    verb = "is" if result.events == 1 else "are"
+    progress = f"{result.explained:,} of {total} {verb} explained"
+    match result.verdict:
+        case ConformanceVerdict.CONFORMS | ConformanceVerdict.VIOLATED:
+            text = f"{PurePath(result.spec).name} explains {total}"
+            if result.broken_claims:
+                text += f", but violates {', '.join(each.name for each in result.broken_claims)}"
+        case ConformanceVerdict.DIFFERS:
+            text = progress
+            if result.divergence is not None:
+                blamed = result.divergence.blamed
+                place, text = _place(blamed), f"{blamed.event}; {progress}"
+        case ConformanceVerdict.EMPTY:
+            text = result.reason or "no event became a step or an observation"
+        case ConformanceVerdict.INCONCLUSIVE:
+            text = f"{result.reason}; {progress}"
+        case _:
+            assert_never(result.verdict)
+    return escape_controls(f"{place}  {text}")
+
+
+def broken_claim_text(claim: BrokenClaim) -> str:
+    """Say where on the trace a claim fails."""
+    when = "in the initial state" if claim.step == 0 else f"after step {claim.step:,}"
+    if claim.path is not None:
+        when += f", at {claim.path}:{claim.line}"
+    detail = f": {claim.message}" if claim.message else ""
+    return escape_controls(f"{claim.name} is violated {when}{detail}")
+
+
+def _add_divergence(
+    rows: LabeledRows, result: Conformance, divergence: Divergence, options: RenderOptions
+) -> None:
+    blamed = divergence.blamed
+    if result.verdict is ConformanceVerdict.INCONCLUSIVE:
+        suspect = f"{_place(blamed)}  {blamed.event}; the search got no farther"
+        rows.add_wrapped("suspect", escape_controls(suspect))
+    if blamed.step:
+        returns = "" if blamed.return_line is None else f", returns at line {blamed.return_line}"
+        rows.add_wrapped("step", escape_controls(f"{blamed.step}{returns}"))
+    rows.add_lines("because", _wrap_lines(blamed.because, rows.text_width))
+    rows.add_wrapped("spec", escape_controls(blamed.spec_location or ""))
+    rows.add_lines("allowed", _wrap_lines(divergence.allowed, rows.text_width))
+    rows.add_wrapped("waiting", escape_controls(_list(map(_place, divergence.waiting), options)))
+    rows.add_lines("help", _wrap_lines(divergence.hints, rows.text_width))
+
+
+def _wrap_lines(lines: Iterable[str], width: int) -> list[str]:
+    """Wrap each line, keeping its indentation."""
+    wrapped: list[str] = []
+    for line in map(escape_controls, lines):
+        indent = line[: len(line) - len(line.lstrip())]
+        wrapped += wrap_words(line.lstrip(), width, indent, indent)
+    return wrapped
+
+
+def _scope_rows(result: Conformance, options: RenderOptions) -> Iterator[tuple[str, str]]:
+    """Yield the labels and texts of the assumptions and omissions; a text may be empty."""
+    if result.split is not None:
+        about = "" if result.key is None else f"; this verdict is about {result.key}"
+        keys = _count(result.keys, "value")
+        yield "split", f"by `{result.split}`: {keys}, assumed to be independent{about}"
+    if result.verdict is not ConformanceVerdict.EMPTY:
+        yield "order", result.order
+        yield "model", _model_text(result)
+    if result.open_calls:
+        calls = _count(result.open_calls, "call")
+        yield "open", f"{calls} without a return, which may or may not have taken effect"
+    for index, each in enumerate(result.skipped):
+        place = each.first if each.count == 1 else f"the first is {each.first}"
+        yield "" if index else "skipped", f"{each.description}: {each.count:,} ({place})"
+    yield "ignored", _list_counts(result.ignored, options)
+    yield "unchecked", _list_counts(result.unchecked, options)
+    yield "hidden", _list_counts(result.hidden, options)
+    yield "never seen", _list(result.unseen, options)
+    if result.claims is not None:
+        groups = {
+            "true along this trace only": result.claims.holding,
+            "too costly to check at every step": result.claims.too_costly,
+            "not decided by a finite trace": result.claims.not_safety,
+        }
+        texts = [f"{title}: {_list(names, options)}" for title, names in groups.items() if names]
+        yield from zip(("claims", "", ""), texts, strict=False)
+    elif result.has_claims and result.verdict is ConformanceVerdict.CONFORMS:
+        yield "claims", "not checked at these sizes; --claims checks them along this trace"
+
+
+def _model_text(result: Conformance) -> str:
+    sizes = "  ".join(f"{name}={size}" for name, size in result.sizes)
+    given = "  ".join(f"{name}={text}" for name, text in result.parameters)
+    unmet = (f"assumption {name} is false" for name in result.false_assumptions)
+    return "; ".join(filter(None, (sizes and f"{sizes}, from the log", given, *unmet)))
+
+
+def _empty_log_help(result: Conformance) -> str:
+    if result.open_calls:
+        return "log the return of each call"
+    if result.ignored:
+        return "ignore fewer events, or map them to steps"
+    return 'write one event a line, as in {"event": "ACTION"}, or give a line parser with --map'
+
+
+def _place(event: Blocked) -> str:
+    return f"{event.path}:{event.line}"
+
+
+def _count(number: int, noun: str) -> str:
+    return f"{number:,} {noun}{'' if number == 1 else 's'}"
+
+
+def _list_counts(counts: Counts, options: RenderOptions) -> str:
+    return _list((f"{name} ({count:,})" for name, count in counts), options)
+
+
+def _list(items: Iterable[str], options: RenderOptions) -> str:
+    listed = list(items)
+    if len(listed) > _MAX_LISTED and not options.is_full:
+        listed[_MAX_LISTED:] = [f"and {len(listed) - _MAX_LISTED:,} more"]
+    return ", ".join(listed)

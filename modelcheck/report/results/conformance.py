@@ -1,0 +1,131 @@
+"""The result of checking one log against a spec: the input to every report of `mc conform`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import Enum
+from typing import TYPE_CHECKING, TypeAlias
+
+from modelcheck.source.exit_codes import ExitCode
+
+if TYPE_CHECKING:
+    from modelcheck.report.results.divergence import Divergence
+
+
+class ConformanceVerdict(Enum):
+    """Whether some behaviour of the spec explains the log."""
+
+    CONFORMS = "conforms"
+    """A trace was found, and the spec's class has replayed it."""
+    DIFFERS = "differs"
+    VIOLATED = "violated"
+    """The log conforms, and the trace that explains it violates a claim."""
+    EMPTY = "empty"
+    """No event became a step or an observation."""
+    INCONCLUSIVE = "inconclusive"
+
+    @property
+    def exit_code(self) -> ExitCode:
+        """The exit code of this verdict."""
+        return {
+            ConformanceVerdict.CONFORMS: ExitCode.HOLDS,
+            ConformanceVerdict.DIFFERS: ExitCode.SAFETY,
+            ConformanceVerdict.VIOLATED: ExitCode.SAFETY,
+            ConformanceVerdict.EMPTY: ExitCode.UNREACHED,
+            ConformanceVerdict.INCONCLUSIVE: ExitCode.INCONCLUSIVE,
+        }[self]
+
+
+Counts: TypeAlias = tuple[tuple[str, int], ...]
+
+
+@dataclass(frozen=True)
+class Skipped:
+    """Lines or files that are not entries.  `kind` is a stable name, `first` the earliest place."""
+
+    kind: str
+    description: str
+    count: int
+    first: str
+
+
+@dataclass(frozen=True)
+class BrokenClaim:
+    """A claim that is false after `step` steps; `path` and `line` locate the latest event."""
+
+    name: str
+    step: int
+    path: str | None = None
+    line: int | None = None
+    message: str | None = None
+
+
+@dataclass(frozen=True)
+class ClaimResults:
+    """The claims of a spec along the trace that explains a log.
+
+    `too_costly` claims were not evaluated at every step.  `not_safety` ones are about infinite or
+    other behaviours, so the trace says nothing about them.
+    """
+
+    holding: tuple[str, ...] = ()
+    violated: tuple[BrokenClaim, ...] = ()
+    too_costly: tuple[str, ...] = ()
+    not_safety: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True)
+class Conformance:
+    """One checked log, and what the verdict rests on.  All text uses the log's names.
+
+    `log` names the log as it was typed.  `explained` of its `events` are on the trace that was
+    found, or on the one that got farthest.  `reason` says why the verdict is inconclusive; the
+    event that `divergence` blames is then only a suspect.
+    """
+
+    spec: str
+    log: str
+    files: tuple[str, ...]
+    verdict: ConformanceVerdict
+    reason: str | None = None
+    events: int = 0
+    explained: int = 0
+    open_calls: int = 0
+    """The calls without a return, which need no explanation and are not among `events`."""
+    divergence: Divergence | None = None
+    order: str = ""
+    """The order of events that was assumed."""
+    sizes: Counts = ()
+    """The sorts whose size comes from the log."""
+    parameters: tuple[tuple[str, str], ...] = ()
+    split: str | None = None
+    keys: int = 0
+    key: str | None = None
+    """With `split`, the key that the verdict is about, unless the log conforms."""
+    skipped: tuple[Skipped, ...] = ()
+    ignored: Counts = ()
+    """The entries that the mapping drops, by event."""
+    unchecked: Counts = ()
+    """The logged values that nothing was compared with, by name."""
+    hidden: Counts = ()
+    """The steps on the trace that have no event, by action."""
+    unseen: tuple[str, ...] = ()
+    """The actions that are not on the trace."""
+    has_claims: bool = False
+    claims: ClaimResults | None = None
+    """Set if the claims were evaluated along the trace."""
+    false_assumptions: tuple[str, ...] = ()
+    """The spec's assumptions that the log's sizes do not meet."""
+    visited: int = 0
+    seconds: float = 0.0
+    debug_command: str | None = None
+
+    @property
+    def broken_claims(self) -> tuple[BrokenClaim, ...]:
+        """The claims that the trace violates."""
+        return () if self.claims is None else self.claims.violated
+
+    @property
+    def exit_code(self) -> ExitCode:
+        """The exit code for this log alone."""
+        return self.verdict.exit_code
