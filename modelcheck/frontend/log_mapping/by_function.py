@@ -64,6 +64,10 @@ class RuleByFunction:
         self._result_hint = next((each.hint for each in parameters if each.name == RESULT), None)
         self._takes_rest = inspect.getfullargspec(inspect.unwrap(function)).varkw is not None
 
+    def reads(self, key: str) -> bool:
+        """Return whether the function receives a key."""
+        return self._takes_rest or key in self._keys
+
     def scan(self, entry: Entry) -> None:
         """Pass the entry's identifiers to the converters, without calling the function."""
         if entry.call is None or not is_dropped(entry.call, self._result_hint):

@@ -71,6 +71,10 @@ class RuleByName:
         self._known = {*RESERVED_KEYS, *self._names, split}
         self._observers: dict[str, Callable[[object, object], Observation]] = {}
 
+    def reads(self, key: str) -> bool:
+        """Return whether a key is an argument."""
+        return key in self._hints
+
     def scan(self, entry: Entry) -> None:
         """Pass the entry's identifiers to the converters."""
         self.steps(entry)
@@ -138,14 +142,11 @@ class RuleByName:
         return (make_result(self._result(result)),)
 
     def _check_call(self, entry: Entry, call: Call) -> None:
-        """Reject a call whose key or result would be lost, which could change the verdict."""
+        """Reject a call whose result would be lost, which could change the verdict."""
         name = self._operation.name
         is_echo = call.is_jepsen and call.result == entry.fields.get("value") is not None
         hint = self._result_hint
-        if call.is_jepsen and "key" in entry.fields and "key" not in self._known:
-            problem = f"it has a key, but `{name}` has no parameter `key`"
-            advice = "check each key separately, with `--split key`"
-        elif hint is None:
+        if hint is None:
             is_read = call.is_jepsen and entry.fields.get("value") is None and not self._names
             is_empty = call.result is NO_RESULT or (call.result is None and not is_read)
             if call.outcome is not Outcome.RETURNED or is_echo or is_empty:

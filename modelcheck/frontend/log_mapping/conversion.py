@@ -9,7 +9,7 @@ from collections.abc import Set as AbstractSet
 from dataclasses import MISSING, fields, is_dataclass
 from enum import Enum
 from types import NoneType
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final, TypeAlias, is_typeddict
 
 from modelcheck.lang import Map, Monotonic
 from modelcheck.lang.sorts import Sort
@@ -23,6 +23,9 @@ Converter: TypeAlias = Callable[["PyObject"], "PyObject"]
 
 TAG: Final = "type"
 """The key that names the class of a record in a union."""
+
+NOT_REQUIRED: Final = ("is_required", False)
+"""Among the limits of a hint, marks an optional key of a `TypedDict`."""
 
 _MAX_SHOWN: Final = 60
 _SCALARS: Final[Mapping[type, tuple[type, ...]]] = {
@@ -74,7 +77,7 @@ class Converters:
             return _identifier_converter(cls, self._elements(cls))
         if cls in _SCALARS or issubclass(cls, Monotonic):
             return _scalar_converter(_SCALARS.get(cls, (int,)), describe(hint))
-        if hint.attributes or is_dataclass(cls) or hasattr(cls, "_fields"):
+        if _is_record(hint):
             return self._record(hint, is_partial=is_partial)
         return self._untyped() if cls is object else self._collection(hint)
 
@@ -104,7 +107,7 @@ class Converters:
             return _scalar_converter((cls,), describe(hint))  # only a parser can supply one
         item = self.converter(first)
         if not self._constructs:
-            build = list
+            build = tuple
 
         def convert(value: PyObject) -> PyObject:
             if type(value) not in _ARRAYS:
@@ -113,6 +116,8 @@ class Converters:
                 return build(map(item, value))
             except MismatchError:
                 return [_part(item, each, f"[{n}]") for n, each in enumerate(value)]
+            except TypeError:
+                raise MismatchError(value, "an array of strings or numbers, for a set") from None
 
         return convert
 
@@ -143,7 +148,7 @@ class Converters:
     def _record(self, hint: TypeHint, *, is_partial: bool) -> Converter:
         """Convert an array of all fields, or an object that lacks keys or has others, not both."""
         cls, names = hint.cls, _field_names(hint)
-        optional = _optional_fields(cls)
+        optional = _optional_fields(hint)
         parts: dict[str, Converter] = {}
 
         def convert(value: PyObject) -> PyObject:
@@ -156,7 +161,9 @@ class Converters:
             elif cls is tuple or not is_object(value):
                 raise MismatchError(value, _describe_record(hint))
             missing = [name for name in names if name not in value]
-            may_lack = is_partial and cls is not dict and all(k in parts or k == TAG for k in value)
+            may_lack = (
+                is_partial and not is_typeddict(cls) and all(k in parts or k == TAG for k in value)
+            )
             if not (may_lack or optional.issuperset(missing)):
                 raise MismatchError(value, _describe_record(hint))
             items = {k: _part(each, value[k], f".{k}") for k, each in parts.items() if k in value}
@@ -249,7 +256,7 @@ def fits(convert: Converter, value: object) -> bool:
 
 def _fit(hint: TypeHint, value: PyObject) -> tuple[int, ...]:
     """Rank an option of a union that accepts a value: a more specific one is greater."""
-    if is_object(value) and (hint.attributes or hasattr(hint.cls, "_fields")):
+    if is_object(value) and _is_record(hint):
         is_named = str(value.get(TAG)).casefold() == hint.cls.__name__.casefold()
         return 3, is_named, -len(value.keys() ^ set(_field_names(hint)))
     if hint.literals is not None or issubclass(hint.cls, Enum):
@@ -300,20 +307,30 @@ def _constant_converter(hint: TypeHint) -> Converter:
     return convert
 
 
+def _is_record(hint: TypeHint) -> bool:
+    cls = hint.cls
+    is_tuple = hasattr(cls, "_fields") or (cls is tuple and bool(hint.attributes))
+    return is_tuple or is_dataclass(cls) or is_typeddict(cls)
+
+
 def _field_names(hint: TypeHint) -> tuple[str, ...]:
     if is_dataclass(hint.cls):
         return tuple(each.name for each in fields(hint.cls) if each.init)
     return getattr(hint.cls, "_fields", None) or tuple(hint.attributes)
 
 
-def _optional_fields(cls: type) -> frozenset[str]:
+def _optional_fields(hint: TypeHint) -> frozenset[str]:
+    cls = hint.cls
     if is_dataclass(cls):
         return frozenset(
             each.name
             for each in fields(cls)
             if each.default is not MISSING or each.default_factory is not MISSING
         )
-    return frozenset(getattr(cls, "_field_defaults", None) or getattr(cls, "__optional_keys__", ()))
+    # `__optional_keys__` misses the qualifiers in quoted annotations.
+    marked = [name for name, each in hint.attributes.items() if NOT_REQUIRED in each.limits]
+    declared = getattr(cls, "_field_defaults", None) or getattr(cls, "__optional_keys__", ())
+    return frozenset((*marked, *declared))
 
 
 def _describe_record(hint: TypeHint) -> str:

@@ -4,8 +4,18 @@ from __future__ import annotations
 
 import inspect
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Final, NamedTuple, get_args, get_origin, is_typeddict
+from typing import (
+    TYPE_CHECKING,
+    Final,
+    NamedTuple,
+    NotRequired,
+    Required,
+    get_args,
+    get_origin,
+    is_typeddict,
+)
 
+from modelcheck.frontend.log_mapping.conversion import NOT_REQUIRED
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
     evaluate_annotation,
     raw_annotations,
@@ -24,8 +34,6 @@ if TYPE_CHECKING:
 
 REQUIRED: Final = inspect.Parameter.empty
 """The default of a parameter that has none."""
-
-_QUALIFIERS: Final = ("Required", "NotRequired", "ReadOnly")
 
 
 class Parameter(NamedTuple):
@@ -82,8 +90,9 @@ class Hints(HintAnalyser):
     ) -> TypeHint:
         evaluated = evaluate_annotation(annotation, namespace)
         cls: PyObject = get_origin(evaluated) or evaluated
-        if getattr(cls, "_name", None) in _QUALIFIERS:
-            return self._analyse(get_args(evaluated)[0], namespace, variables, expanding)
+        if cls is Required or cls is NotRequired:
+            hint = self._analyse(get_args(evaluated)[0], namespace, variables, expanding)
+            return hint if cls is Required else replace(hint, limits=(NOT_REQUIRED,))
         hint = super()._analyse(annotation, namespace, variables, expanding)
         is_generic = hint.cls is cls and hint.arguments and hint.attributes
         if not (is_generic or is_typeddict(cls)) or cls in expanding:

@@ -11,7 +11,12 @@ from modelcheck.frontend.log_mapping.binding import missing_key
 from modelcheck.frontend.log_mapping.by_function import RuleByFunction
 from modelcheck.frontend.log_mapping.by_name import RuleByName
 from modelcheck.frontend.log_mapping.conversion import Converters
-from modelcheck.frontend.log_mapping.errors import InvalidMapping, UnknownEvent, entry_span
+from modelcheck.frontend.log_mapping.errors import (
+    InvalidMapping,
+    UncheckedValue,
+    UnknownEvent,
+    entry_span,
+)
 from modelcheck.frontend.log_mapping.identifiers import Identifiers
 from modelcheck.frontend.log_mapping.interface import Hints
 from modelcheck.frontend.log_mapping.patterns import InvalidStepError, PatternBuilder
@@ -142,7 +147,9 @@ class Mapper:
             for entry in file.entries:
                 rules = events if entry.call is None else calls
                 if entry.name not in rules:
-                    rules[entry.name] = self._rule(entry, converters, unused, len(files))
+                    rules[entry.name] = rule = self._rule(entry, converters, unused, len(files))
+                    if rule is not None and self.split != "key" and not rule.reads("key"):
+                        _reject_key(entry)
                 yield entry, rules[entry.name]
 
     def _rule(
@@ -214,6 +221,14 @@ def _are_identifiers(listed: PyObject) -> bool:
         and all(type(each) in {str, int} for each in listed)
         and len(set(map(str, listed))) == len(listed) > 0
     )
+
+
+def _reject_key(entry: Entry) -> None:
+    """Keep Jepsen's operations on different objects from being checked against one object."""
+    if entry.call is not None and entry.call.is_jepsen and "key" in entry.fields:
+        problem = "it has a key, but there is no parameter `key`"
+        advice = "check each key separately, with `--split key`"
+        raise ConfigError(UncheckedValue(entry.name, problem, advice, span=entry_span(entry)))
 
 
 def _split_key(entry: Entry, split: str) -> str:
