@@ -54,5 +54,5 @@ def read(result: int) -> Step[Stream]:
 
 
 def mistakes(n: Node, m: Message) -> None:
-    step(Stream.deliver, m, n)  # error: mypy call-overload, pyright reportArgumentType
-    step(Stream.deliver, n)  # error: mypy call-overload, pyright reportArgumentType
+    step(Stream.deliver, m, n)  # error: mypy call-overload, pyright reportCallIssue
+    step(Stream.deliver, n)  # error: mypy call-overload, pyright reportCallIssue

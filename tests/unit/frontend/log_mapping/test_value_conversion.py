@@ -174,7 +174,7 @@ def test_an_option_of_a_union_that_does_not_fit_counts_no_identifier() -> None:
 
 def test_natural_order_compares_digits_as_numbers() -> None:
     names = ["-10", "-2", "3", "20", "n", "n-2", "n-10", "n-10a"]
-    assert sorted(reversed(names), key=natural_key) == names
+    assert sorted(set(names), key=natural_key) == names
 
 
 def assigned(sort: Any, names: list[str], order: Any = None) -> list[str]:
