@@ -71,7 +71,7 @@ def test_without_clocks_the_lines_of_each_file_are_the_order():
         return [{"event": "e", "process": time % 2, "time": time} for time in times]
 
     entries = assemble(a=events(1, 4, 3), b=events(2, 5))
-    assert_generates(entries, is_earlier_line, Random(0))
+    assert_generates(entries, is_earlier_line, Random(0))  # noqa: S311  # test data
     assert [[each.rank for each in chain] for chain in order(entries).chains] == [[0, 2, 3], [1, 4]]
 
 

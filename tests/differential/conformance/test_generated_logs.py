@@ -1,0 +1,89 @@
+"""The searches, with each of their rules, agree with an exhaustive search on generated logs."""
+
+from __future__ import annotations
+
+from collections import Counter
+from pathlib import Path
+
+import pytest
+from fuzz.logged_specs import generate_spec
+from fuzz.logs import LogGenerator, bind_locations
+from support.oracles.naive_conformance import Answer, StateGraph, decide_naively, is_explanation
+from support.thoroughness import IS_FULL, fuzz_spec_count
+
+from modelcheck.commands.conformance.growth import load_subject
+from modelcheck.explicit.conformance.problem import Problem, SearchResult, Status
+from modelcheck.explicit.conformance.rules import ALL_RULES, NO_RULES, Rule
+from modelcheck.explicit.conformance.search import search, search_all
+from modelcheck.explicit.conformance.witness import replay_witness
+from modelcheck.explicit.cpython.spec_model import SpecModel
+from modelcheck.explicit.cpython.transition_system import TransitionSystem
+
+LOGS_PER_SPEC = 100
+MAX_NODES = 3000 if IS_FULL else 300
+RULE_SETS = (NO_RULES, *Rule)
+
+
+class Subject:
+    """A generated spec, with one model for the oracle and another for the searches."""
+
+    def __init__(self, seed: int, folder: Path) -> None:
+        self.spec = generate_spec(seed)
+        path = folder / "generated.py"
+        path.write_text(self.spec.source, encoding="utf-8")
+        prepared = load_subject(str(path), ()).initial
+        self.program = prepared.program
+        self.model = SpecModel(TransitionSystem(self.program))
+        self.graph = StateGraph(SpecModel(TransitionSystem(self.program)))
+        classes = prepared.loaded.classes
+        self.locations = bind_locations(self.spec.locations, classes["P"], classes["K"])
+
+    def logs(self, seed: int):
+        """Yield the logs that the oracle can decide, with its answers."""
+        attempt = count = 0
+        while count < LOGS_PER_SPEC:
+            attempt += 1
+            is_corrupted = attempt % 4 > 0
+            generator = LogGenerator(self.graph, self.locations, 1000 * seed + attempt)
+            problem = generator.generate(is_corrupted=is_corrupted)
+            if answer := decide_naively(self.graph, problem, MAX_NODES):
+                assert answer.conforms or is_corrupted
+                count += 1
+                yield problem, answer
+
+    def check(self, problem: Problem, answer: Answer, result: SearchResult, engine: object) -> None:
+        def describe() -> str:
+            events = (f"{n}: {each}" for n, chain in enumerate(problem.chains) for each in chain)
+            unlogged = f"hidden {problem.hidden}, truncated {problem.truncated}"
+            return "\n".join([f"{engine}: {result.status}", self.spec.source, unlogged, *events])
+
+        if problem.truncated and result.status is Status.LIMIT:
+            return  # A lost step of a process with a complete file is not searched for.
+        expected = {Status.FOUND} if answer.conforms else {Status.EXHAUSTED}
+        if answer.meets_error and not answer.conforms:
+            expected = {Status.BOUND}
+        assert result.status in expected, describe()
+        assert is_explanation(self.graph, problem, result.moves, is_complete=answer.conforms), (
+            describe()
+        )
+
+
+@pytest.mark.parametrize("seed", range(fuzz_spec_count(20)))
+def test_every_rule_keeps_the_verdict_of_an_exhaustive_search(seed, tmp_path):
+    subject = Subject(seed, tmp_path)
+    logs = list(subject.logs(seed))
+    for index, (problem, answer) in enumerate(logs):
+        for rules in RULE_SETS if IS_FULL else [RULE_SETS[index % len(RULE_SETS)]]:
+            subject.check(problem, answer, search(subject.model, problem, rules=rules), rules)
+        result = search(subject.model, problem)
+        subject.check(problem, answer, result, ALL_RULES)
+        if result.status is Status.FOUND:
+            assert replay_witness(subject.program, problem, result.moves).failure is None
+    print("STAT", Counter(answer for _, answer in logs), subject.program.runtime is not None)
+
+    keys = [each for each in logs if not each[0].truncated][:8]
+    results = search_all(subject.model, [problem for problem, _ in keys])
+    is_rejected = any(each.status is Status.EXHAUSTED for each in results)
+    for (problem, answer), result in zip(keys, results, strict=True):
+        if not (is_rejected and result.status is Status.LIMIT):
+            subject.check(problem, answer, result, "split")
