@@ -19,11 +19,11 @@ from annotated_types import Interval
 from modelcheck.lang import Ordered, Spec, Symmetric, action, init, invariant, oneof, require
 
 
-class P({kind}, size=3):
+class P({kind}, size={processes}):
     pass
 
 
-class K(Symmetric, size=3):
+class K(Symmetric, size={keys}):
     pass
 
 
@@ -160,7 +160,7 @@ def _split(text: str, separator: str = ";") -> list[str]:
 
 
 def generate_spec(seed: int) -> LoggedSpec:
-    """Return a spec of two or three fields; every fourth is on the Python tier."""
+    """Return a spec of two or three fields; every seventh is on the Python tier."""
     random = Random(seed)
     first = list(_FIELDS)[seed % len(_FIELDS)]
     names = dict.fromkeys([first, *random.sample(list(_FIELDS), 2)])
@@ -178,9 +178,11 @@ def generate_spec(seed: int) -> LoggedSpec:
         parameters = "".join(f", {each}: {_PARAMETERS[each]}" for each in used)
         lines += ["@action", f"def step_{index}(self{parameters}) -> None:"]
         lines += [f"    {each}" for each in body]
-    claim = "(lambda *values: True)()" if seed % 4 == 3 else "True"
+    claim = "(lambda *values: True)()" if seed % 7 == 3 else "True"
     lines += ["@invariant", "def anything(self) -> bool:", f"    return {claim}"]
-    header = _HEADER.format(kind=random.choice(["Symmetric", "Symmetric", "Ordered"]))
+    kind = random.choice(["Symmetric", "Symmetric", "Ordered"])
+    processes, keys = random.choice([(2, 2), (2, 3), (3, 2)])
+    header = _HEADER.format(kind=kind, processes=processes, keys=keys)
     source = header + "".join(f"    {each}\n" for each in lines)
     return LoggedSpec(source, [each for field in fields for each in _split(field.locations)])
 

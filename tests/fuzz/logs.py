@@ -46,9 +46,10 @@ class LogGenerator:
         self.locations = locations
         self.random = random = Random(seed)
         self.actions = range(len(graph.model.signature.actions))
-        self.hidden = tuple(random.sample(self.actions, random.choice([0, 0, 0, 1, 1, 2])))
+        self.hidden = tuple(random.sample(self.actions, random.choice([0, 0, 0, 0, 0, 1, 1, 2])))
         self.vagueness = random.choice([0, 0, 0.2, 0.6])
         self.order = random.choice(ORDERS)
+        self.visited = [each[3] for each in graph.initial]
 
     def generate(self, *, is_corrupted: bool) -> Problem:
         """Return a log, which conforms unless it is corrupted."""
@@ -92,6 +93,7 @@ class LogGenerator:
                     random.shuffle(patterns)
                 steps.append(tuple(patterns))
             state = transition[3]
+            self.visited.append(state)
         return steps
 
     def _pattern(self, state: ModelState, transition: Transition) -> StepPattern:
@@ -131,20 +133,24 @@ class LogGenerator:
             return LookupError
 
     def _corrupt(self, steps: list[tuple[StepPattern, ...]]) -> None:
-        """Lose, repeat or move an event, or take one from another walk."""
+        """Lose, repeat, move or replace an event, or give it the values of another state."""
         random = self.random
         if not steps:
             return
         source, target = random.randrange(len(steps)), random.randrange(len(steps))
-        match random.randrange(5):
+        match random.randrange(7):
             case 0:
                 del steps[source]
             case 1:
                 steps.insert(target, steps[source])
             case 2:
                 steps.insert(target, steps.pop(source))
-            case _:
+            case 3:
                 steps[source : source + 1] = self._walk(6)[-1:]
+            case _:
+                state = random.choice(self.visited)
+                wrong = self._observe(random.choice(self.visited), state)
+                steps[source] = tuple(each._replace(observations=wrong) for each in steps[source])
 
     def _entries(self, count: int) -> list[Entry]:
         """Return entries whose order allows the order of the list."""

@@ -1,0 +1,166 @@
+"""The verdicts on histories of calls are those of `CallHistory`, from the lines of a file on."""
+
+from __future__ import annotations
+
+import json
+from contextlib import suppress
+from random import Random
+
+import pytest
+from support.oracles.brute_force_histories import Event, Invocation, Response
+from support.thoroughness import example_count
+
+from modelcheck.explicit.conformance.problem import Problem, Status
+from modelcheck.explicit.conformance.rules import ALL_RULES, NO_RULES, Rule
+from modelcheck.explicit.conformance.search import search
+from modelcheck.explicit.conformance.sequential_model import SequentialModel
+from modelcheck.guarantees import CallHistory
+from modelcheck.lang import Disabled, require
+from modelcheck.lang.sequential import make_result, public_methods
+from modelcheck.logs.entries import LogFile, Outcome
+from modelcheck.logs.events import StepPattern
+from modelcheck.logs.ordering.chains import order_events
+from modelcheck.logs.reading.assembly import assemble_entries
+from modelcheck.logs.reading.scanning import scan_json
+
+
+class Register:
+    def __init__(self) -> None:
+        self.value = 0
+
+    def read(self) -> int:
+        return self.value
+
+    def write(self, value: int) -> None:
+        self.value = value
+
+    def reset(self) -> None:
+        self.value = 0
+
+    def cas(self, old: int, new: int) -> bool:
+        if self.value != old:
+            return False
+        self.value = new
+        return True
+
+
+class Text:
+    def __init__(self) -> None:
+        self.text = ""
+
+    def get(self) -> str:
+        return self.text
+
+    def put(self, word: str) -> None:
+        self.text = word
+
+    def append(self, word: str) -> None:
+        self.text += word
+
+
+class Queue:
+    def __init__(self) -> None:
+        self.items: list[int] = []
+
+    def push(self, value: int) -> None:
+        self.items.append(value)
+
+    def pop(self) -> int:
+        require(len(self.items) > 0)
+        return self.items.pop(0)
+
+    def drop(self) -> None:
+        self.items = self.items[1:]
+
+    def size(self) -> int:
+        return len(self.items)
+
+
+def random_invocation(cls: type, process: int, now: int, random: Random) -> Invocation:
+    name, method = random.choice(list(public_methods(cls).items()))
+    values = [f"w{now} ", f"w{now} ", "w "] if cls is Text else range(3)
+    count = method.__code__.co_argcount - 1
+    return Invocation(process, name, tuple(random.choices(values, k=count)))
+
+
+def random_history(cls: type, random: Random) -> list[Event]:
+    """Run clients, some of which crash, on one object; then perhaps change a result."""
+    instance, events = cls(), []
+    clients = list(range(random.randint(2, 4)))
+    pending: dict[int, Invocation] = {}
+    results: dict[int, object] = {}
+    for now in range(random.randint(12, 36)):
+        slot = random.randrange(len(clients))
+        client = clients[slot]
+        if client not in pending:
+            pending[client] = random_invocation(cls, client, now, random)
+            events.append(pending[client])
+        elif client not in results:
+            with suppress(Disabled):
+                results[client] = getattr(instance, pending[client].method)(*pending[client][2])
+        elif random.random() < 0.2 and max(clients) < 5:
+            clients[slot] = max(clients) + 1
+        else:
+            del pending[client]
+            events.append(Response(client, results.pop(client)))
+    answers = [i for i, e in enumerate(events) if isinstance(e, Response) and e.result is not None]
+    if answers and random.random() < 0.8:
+        index = random.choice(answers)
+        events[index] = events[index]._replace(result=wrong_result(events[index].result, random))
+    return events
+
+
+def wrong_result(result: object, random: Random) -> object:
+    if isinstance(result, str):
+        words = [f"{each} " for each in result.split()]
+        return "".join(random.sample(words, max(len(words) - random.randrange(2), 0)))
+    return not result if isinstance(result, bool) else (result + random.randint(1, 2)) % 3
+
+
+def first_violation(cls: type, events: list[Event]) -> int | None:
+    """Return the line of the first return that `CallHistory` cannot linearize."""
+    history = CallHistory(range(6), cls, promises=("linearizable",))
+    for line, event in enumerate(events, 1):
+        if isinstance(event, Invocation):
+            history.call(event.process, getattr(cls, event.method), *event.arguments)
+        else:
+            history.respond(event.process, event.result)
+        if not history.linearizable():
+            return line
+    return None
+
+
+def read_history(cls: type, events: list[Event]) -> Problem:
+    lines, called = [], {}
+    for event in events:
+        if isinstance(event, Invocation):
+            called[event.process] = event.method
+        key = "call" if isinstance(event, Invocation) else "return"
+        lines.append(json.dumps({key: called[event.process], **event._asdict()}))
+    file = LogFile("history")
+    assemble_entries(scan_json(lines, file), file, "history")
+    names = list(public_methods(cls))
+    mapped = []
+    for entry in file.entries:
+        choices = None if entry.call.outcome is Outcome.OPEN else (make_result(entry.call.result),)
+        pattern = StepPattern(names.index(entry.name), tuple(entry.fields["arguments"]), choices)
+        mapped.append((entry, [(pattern,)]))
+    return Problem(order_events(mapped).chains)
+
+
+@pytest.mark.parametrize("cls", [Register, Text, Queue])
+def test_the_verdict_and_the_blamed_return_are_those_of_call_history(cls):
+    model = SequentialModel(cls)
+    rule_sets = (NO_RULES, *Rule)
+    rejected = 0
+    count = example_count(80, 4000)
+    for seed in range(count):
+        events = random_history(cls, Random(seed))  # noqa: S311  # test data
+        line, problem = first_violation(cls, events), read_history(cls, events)
+        rejected += line is not None
+        for rules in (ALL_RULES, rule_sets[seed % len(rule_sets)]):
+            result = search(model, problem, rules=rules)
+            assert result.status is (Status.EXHAUSTED if line else Status.FOUND), (seed, rules)
+            if line:
+                assert result.blocked[0].returned.line == line, (seed, rules)
+    assert count / 5 < rejected < count * 4 / 5
