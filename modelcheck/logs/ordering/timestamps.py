@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime, timedelta
+from itertools import repeat
 from typing import Final, TypeGuard
 
 NS_PER_S: Final = 10**9
@@ -29,13 +30,19 @@ def to_nanoseconds(times: Sequence[object]) -> list[int | None]:
         else each
         for each in times
     ]
-    is_unix = all(_unix_unit_ns(each) for each in values if _is_number(each))
-    return [
-        _scale(each, _unix_unit_ns(each) if is_unix else NS_PER_S)
-        if _is_number(each)
-        else _from_text(each)
-        for each in values
-    ]
+    numbers = [each for each in values if _is_number(each)]
+    unit_ns = _unix_unit_ns(min(numbers, default=0))
+    units: Iterable[int]
+    if unit_ns and unit_ns == _unix_unit_ns(max(numbers)):
+        units = repeat(unit_ns)
+    else:
+        units = (
+            map(_unix_unit_ns, numbers) if all(map(_unix_unit_ns, numbers)) else repeat(NS_PER_S)
+        )
+    scaled = map(_scale, numbers, units)
+    if len(numbers) == len(values):
+        return list(scaled)
+    return [next(scaled) if _is_number(each) else _from_text(each) for each in values]
 
 
 def _is_number(value: object) -> TypeGuard[float]:
