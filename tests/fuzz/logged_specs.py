@@ -135,7 +135,7 @@ _FIELDS: Final = {
     "nodes": _Field(
         "dict[P, Node]",
         "{e: Node(True, set()) for e in P}",
-        "self.nodes[p].is_up; k not in self.nodes[q].keys; self.nodes[p].keys <= self.nodes[q].keys",
+        "self.nodes[p].is_up; k not in self.nodes[q].keys;self.nodes[p].keys <= self.nodes[q].keys",
         "self.nodes[p].is_up = b; self.nodes[p].keys.add(k); self.nodes[p] = Node(False, set());"
         "self.nodes[p].keys |= self.nodes[q].keys",
         "s.nodes[p].is_up; s.nodes[p].keys; len(s.nodes[p].keys)",
@@ -160,8 +160,8 @@ def _split(text: str, separator: str = ";") -> list[str]:
 
 
 def generate_spec(seed: int) -> LoggedSpec:
-    """Return a spec of two or three fields; every seventh is on the Python tier."""
-    random = Random(seed)
+    """Return a spec of two or three fields; every tenth is on the Python tier."""
+    random = Random(seed)  # noqa: S311  # test data
     first = list(_FIELDS)[seed % len(_FIELDS)]
     names = dict.fromkeys([first, *random.sample(list(_FIELDS), 2)])
     fields = [_FIELDS[name] for name in names]
@@ -178,7 +178,7 @@ def generate_spec(seed: int) -> LoggedSpec:
         parameters = "".join(f", {each}: {_PARAMETERS[each]}" for each in used)
         lines += ["@action", f"def step_{index}(self{parameters}) -> None:"]
         lines += [f"    {each}" for each in body]
-    claim = "(lambda *values: True)()" if seed % 7 == 3 else "True"
+    claim = "(lambda *values: True)()" if seed % 10 == 3 else "True"
     lines += ["@invariant", "def anything(self) -> bool:", f"    return {claim}"]
     kind = random.choice(["Symmetric", "Symmetric", "Ordered"])
     processes, keys = random.choice([(2, 2), (2, 3), (3, 2)])

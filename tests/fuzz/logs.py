@@ -8,12 +8,13 @@ from dataclasses import dataclass, field
 from itertools import product
 from random import Random
 
+from support.oracles.naive_conformance import StateGraph
+
 from modelcheck.explicit.conformance.problem import Problem
 from modelcheck.explicit.model import ModelState, StepError, Transition
 from modelcheck.logs.entries import Call, Entry, Outcome
 from modelcheck.logs.events import ANY, Observation, Origin, StepPattern
 from modelcheck.logs.ordering.chains import order_events
-from support.oracles.naive_conformance import StateGraph
 
 ORDERS = ("lines", "lines", "clocks", "skew", "calls", "calls")
 
@@ -44,7 +45,7 @@ class LogGenerator:
     def __init__(self, graph: StateGraph, locations: list[list[Location]], seed: int) -> None:
         self.graph = graph
         self.locations = locations
-        self.random = random = Random(seed)
+        self.random = random = Random(seed)  # noqa: S311  # test data
         self.actions = range(len(graph.model.signature.actions))
         self.hidden = tuple(random.sample(self.actions, random.choice([0, 0, 0, 0, 0, 1, 1, 2])))
         self.vagueness = random.choice([0, 0, 0.2, 0.6])

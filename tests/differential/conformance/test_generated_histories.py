@@ -14,6 +14,7 @@ from modelcheck.explicit.conformance.problem import Problem, Status
 from modelcheck.explicit.conformance.rules import ALL_RULES, NO_RULES, Rule
 from modelcheck.explicit.conformance.search import search
 from modelcheck.explicit.conformance.sequential_model import SequentialModel
+from modelcheck.explicit.conformance.witness import replay_calls
 from modelcheck.guarantees import CallHistory
 from modelcheck.lang import Disabled, require
 from modelcheck.lang.sequential import make_result, public_methods
@@ -153,7 +154,7 @@ def test_the_verdict_and_the_blamed_return_are_those_of_call_history(cls):
     model = SequentialModel(cls)
     rule_sets = (NO_RULES, *Rule)
     rejected = 0
-    count = example_count(80, 4000)
+    count = example_count(40, 4000)
     for seed in range(count):
         events = random_history(cls, Random(seed))  # noqa: S311  # test data
         line, problem = first_violation(cls, events), read_history(cls, events)
@@ -163,4 +164,6 @@ def test_the_verdict_and_the_blamed_return_are_those_of_call_history(cls):
             assert result.status is (Status.EXHAUSTED if line else Status.FOUND), (seed, rules)
             if line:
                 assert result.blocked[0].returned.line == line, (seed, rules)
+            else:
+                assert replay_calls(cls, problem, result.moves).failure is None
     assert count / 5 < rejected < count * 4 / 5

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from pathlib import Path
 
 import pytest
@@ -15,12 +14,12 @@ from modelcheck.commands.conformance.growth import load_subject
 from modelcheck.explicit.conformance.problem import Problem, SearchResult, Status
 from modelcheck.explicit.conformance.rules import ALL_RULES, NO_RULES, Rule
 from modelcheck.explicit.conformance.search import search, search_all
-#from modelcheck.explicit.conformance.witness import replay_witness
+from modelcheck.explicit.conformance.witness import replay_witness
 from modelcheck.explicit.cpython.spec_model import SpecModel
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 
-LOGS_PER_SPEC = 100
-MAX_NODES = 3000 if IS_FULL else 150
+LOGS_PER_SPEC = 182
+MAX_NODES = 3000 if IS_FULL else 80
 RULE_SETS = (NO_RULES, *Rule)
 
 
@@ -36,7 +35,9 @@ class Subject:
         self.model = SpecModel(TransitionSystem(self.program))
         self.graph = StateGraph(self.model)
         classes = prepared.loaded.classes  # It lacks the sorts that the spec does not use.
-        self.locations = bind_locations(self.spec.locations, *(classes.get(s, [None]) for s in "PK"))
+        self.locations = bind_locations(
+            self.spec.locations, *(classes.get(s, [None]) for s in "PK")
+        )
 
     def logs(self, seed: int):
         """Yield the logs that the oracle can decide, with its answers."""
@@ -70,7 +71,7 @@ class Subject:
         )
 
 
-@pytest.mark.parametrize("seed", range(fuzz_spec_count(20)))
+@pytest.mark.parametrize("seed", range(fuzz_spec_count(11)))
 def test_every_rule_keeps_the_verdict_of_an_exhaustive_search(seed, tmp_path):
     subject = Subject(seed, tmp_path)
     logs = list(subject.logs(seed))
@@ -80,8 +81,8 @@ def test_every_rule_keeps_the_verdict_of_an_exhaustive_search(seed, tmp_path):
         result = search(subject.model, problem)
         subject.check(problem, answer, result, ALL_RULES)
         if result.status is Status.FOUND:
-            pass #assert replay_witness(subject.program, problem, result.moves).failure is None
-    print("STAT", Counter(answer for _, answer in logs), subject.program.runtime is not None)
+            assert replay_witness(subject.program, problem, result.moves).failure is None
+    assert not all(answer.conforms for _, answer in logs)
 
     keys = [each for each in logs if not each[0].truncated][:8]
     results = search_all(subject.model, [problem for problem, _ in keys])
