@@ -32,6 +32,7 @@ from modelcheck.frontend.errors.statements import STATEMENT_DIAGNOSTICS
 from modelcheck.frontend.errors.temporal import TEMPORAL_DIAGNOSTICS
 from modelcheck.frontend.errors.tiers import TIER_DIAGNOSTICS
 from modelcheck.frontend.errors.typing import TYPE_DIAGNOSTICS
+from modelcheck.frontend.log_mapping.errors import MAPPING_DIAGNOSTICS
 from modelcheck.manifests.errors import MANIFEST_DIAGNOSTICS
 from modelcheck.report.saved_traces.errors import REPORT_DIAGNOSTICS
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
@@ -67,6 +68,7 @@ ALL_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     *EXPORT_DIAGNOSTICS,
     *CLUSTER_DIAGNOSTICS,
     *STORE_DIAGNOSTICS,
+    *MAPPING_DIAGNOSTICS,
 )
 
 RETIRED_CODES: tuple[str, ...] = (

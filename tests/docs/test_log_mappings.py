@@ -27,4 +27,4 @@ def test_the_logs_of_the_page_conform(
     assert sessions
     for command, printed in sessions:
         assert run(shlex.split(command)) == 0
-        assert printed in capsys.readouterr().out
+        assert capsys.readouterr().out == printed

@@ -22,7 +22,6 @@ from modelcheck.frontend.log_mapping.errors import (
     InvalidStep,
     MappingRaised,
     entry_span,
-    function_span,
 )
 from modelcheck.frontend.log_mapping.interface import REQUIRED
 from modelcheck.frontend.log_mapping.patterns import InvalidStepError
@@ -42,6 +41,7 @@ if TYPE_CHECKING:
     from modelcheck.frontend.log_mapping.patterns import PatternBuilder
     from modelcheck.logs.entries import Entry
     from modelcheck.runtime.structure import PyObject
+    from modelcheck.source.span import Span
 
 _PROCESS: Final = "who"
 
@@ -50,10 +50,16 @@ class RuleByFunction:
     """Maps the entries of one event with a function of the mapping file."""
 
     def __init__(
-        self, function: PyObject, hints: Hints, converters: Converters, patterns: PatternBuilder
+        self,
+        function: PyObject,
+        span: Span,
+        hints: Hints,
+        converters: Converters,
+        patterns: PatternBuilder,
     ) -> None:
-        """Analyse the function.  Raises: `ConfigError` if entries cannot fill its parameters."""
-        _check_signature(function)
+        """Analyse the function at `span`.  Raises: `ConfigError` if its parameters are unusable."""
+        _check_signature(function, span)
+        self._path, self._place = span.path, f"{span.path}:{span.line}"
         self._function, self._patterns = function, patterns
         parameters = hints.parameters(function, {})
         self._parameters = [
@@ -114,7 +120,7 @@ class RuleByFunction:
                     advice = f"rename the parameter `{name}`, or give it the default `ANY`"
                     raise missing_key(entry, key, advice)
         except MismatchError as error:
-            advice = f"log a value of that type, or change the annotation at {self._place()}"
+            advice = f"log a value of that type, or change the annotation at {self._place}"
             raise wrong_value(entry, key, error, advice) from None
         if self._takes_rest:
             taken = {*self._keys, *arguments}
@@ -152,19 +158,15 @@ class RuleByFunction:
         advice = "return `step(...)`, `sees(...)`, a list of them, or `None`"
         raise self._invalid(entry, InvalidStepError(f"returns {show(returned)}", advice))
 
-    def _place(self) -> str:
-        span = function_span(inspect.unwrap(self._function))
-        return f"{span.path}:{span.line}"
-
     def _invalid(self, entry: Entry, error: InvalidStepError) -> ConfigError:
         name, span = self._function.__name__, entry_span(entry)
-        return ConfigError(InvalidStep(name, self._place(), error.problem, error.advice, span=span))
+        return ConfigError(InvalidStep(name, self._place, error.problem, error.advice, span=span))
 
     def _raised(self, entry: Entry, error: BaseException) -> ConfigError:
-        path = function_span(inspect.unwrap(self._function)).path
+        path = inspect.getfile(inspect.unwrap(self._function))
         frames = traceback.walk_tb(error.__traceback__)
         lines = [line for frame, line in frames if frame.f_code.co_filename == path]
-        place = f"{path}:{lines[-1]}" if lines else self._place()
+        place = f"{self._path}:{lines[-1]}" if lines else self._place
         text = f"{type(error).__name__}: {error}" if str(error) else type(error).__name__
         name = self._function.__name__
         return ConfigError(MappingRaised(name, f"`{text}`", place, span=entry_span(entry)))
@@ -175,9 +177,8 @@ def _key_of(parameter: str) -> str:
     return parameter[:-1] if parameter.endswith("_") and iskeyword(parameter[:-1]) else parameter
 
 
-def _check_signature(function: PyObject) -> None:
+def _check_signature(function: PyObject, span: Span) -> None:
     plain = inspect.unwrap(function)
-    span = function_span(plain)
     if not inspect.isfunction(plain) or inspect.iscoroutinefunction(plain):
         problem = f"`{getattr(plain, '__name__', plain)}` is not a plain function"
         raise ConfigError(InvalidMapping(problem, "define it with `def`", span=span))

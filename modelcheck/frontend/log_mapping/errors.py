@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, ClassVar
 
 from modelcheck.source.diagnostic import Diagnostic
-from modelcheck.source.span import NO_SPAN, Span
+from modelcheck.source.span import Span
 
 if TYPE_CHECKING:
     from modelcheck.logs.entries import Entry
@@ -129,11 +129,3 @@ MAPPING_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
 def entry_span(entry: Entry | Origin) -> Span:
     """Return the start of an entry's line."""
     return Span(entry.path, entry.line, 1, entry.line, 1)
-
-
-def function_span(function: object) -> Span:
-    """Return the start of a function's first line."""
-    code = getattr(function, "__code__", None)
-    if code is None:
-        return NO_SPAN
-    return Span(code.co_filename, code.co_firstlineno, 1, code.co_firstlineno, 1)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 from collections import Counter
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
@@ -47,6 +48,15 @@ class MappingFile(NamedTuple):
     namespace: Mapping[str, object]
     span: Span
 
+    def span_of(self, function: PyObject) -> Span:
+        """Return the first line of a function, with the path that the user gave."""
+        code = getattr(inspect.unwrap(function), "__code__", None)
+        if code is None:
+            return self.span
+        is_own = code.co_filename == self.namespace.get("__file__")
+        path = self.span.path if is_own else code.co_filename
+        return Span(path, code.co_firstlineno, 1, code.co_firstlineno, 1)
+
 
 def find_mapping(namespace: Mapping[str, object], path: str) -> MappingFile:
     """Return the mapping in a file's globals.  Raises: `ConfigError` unless it has exactly one."""
@@ -85,7 +95,7 @@ class Mapper:
         """Combine a mapping file with the options of the command line."""
         self.interface = interface
         mapping = mapping or MappingFile(Log(interface.cls), dict[str, object](), NO_SPAN)
-        self._log, self._span = mapping.log, mapping.span
+        self._mapping, self._log, self._span = mapping, mapping.log, mapping.span
         self._hints = Hints(interface.file, mapping.namespace)
         self._patterns = PatternBuilder(interface)
         self._check_declarations()
@@ -160,7 +170,8 @@ class Mapper:
             return None
         functions = log.calls | log.events if entry.call is None else log.events | log.calls
         if name in functions:
-            return RuleByFunction(functions[name], self._hints, converters, self._patterns)
+            span = self._mapping.span_of(functions[name])
+            return RuleByFunction(functions[name], span, self._hints, converters, self._patterns)
         if any(fnmatchcase(name, each) for each in self._ignore):
             return None
         found = self._patterns.find(name)

@@ -119,7 +119,7 @@ class PatternBuilder:
             if (wrong := _misfit(hint, argument)) is not None:
                 expected, found = describe(wrong[0]), type(wrong[1]).__name__
                 problem = f"passes {found} for {expected} in `{name}` of `{operation.name}`"
-                advice = "check the order of the arguments, and the function's annotations"
+                advice = "convert the value, or correct the annotation or the order of arguments"
                 raise InvalidStepError(problem, advice)
 
     def _check_location(self, observation: Observation) -> None:
