@@ -46,7 +46,7 @@ def test_random_walks_have_the_same_matching_steps_and_replay_in_place(
     name = next(each.name for each in file.specs if each.variant is None)
     name = main_spec_name(path) if path in SPECS else name
     program = build_program(lower_cached_spec(path, name) if is_compiled else declare(file, name))
-    model, random = spec_model(program), Random(1)
+    model, random = spec_model(program), Random(1)  # noqa: S311  # not for secrets
     actions = range(len(model.signature.actions))
     with model.activate():
         walk = [random.choice(completed([*model.initial_transitions()]))]
