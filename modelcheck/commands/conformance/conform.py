@@ -20,7 +20,6 @@ from modelcheck.commands.conformance.verdicts import (
 from modelcheck.explicit.conformance.matching import ObservationError
 from modelcheck.explicit.conformance.search import search_all
 from modelcheck.explicit.conformance.sequential_model import SequentialModel
-from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, stop_reason
 from modelcheck.frontend.log_mapping.errors import InvalidStep, entry_span
 from modelcheck.host.interrupts import current_latch
@@ -81,7 +80,9 @@ def search_log(
     problems = [problem for _, problem in loaded.mapped.problems]
     if isinstance(loaded.subject, SequentialModel):
         return search_all(loaded.subject, problems, limits, observer)
-    return search_all(spec_model(loaded.subject), problems, limits, observer)
+    from modelcheck.explicit.conformance.dispatch import decide  # slow to load
+
+    return decide(loaded.subject, problems, limits, observer)
 
 
 def faulty_observation(error: ObservationError, mapping: str | None) -> Diagnostic:

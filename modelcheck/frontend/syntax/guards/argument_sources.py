@@ -152,7 +152,8 @@ def _members(
     function: Callable[..., PyObject], place: _Path, *arguments: object
 ) -> Iterable[object]:
     container = function(*arguments)
-    if class_of(container) not in _CONTAINERS and not is_a(container, tuple):
+    # A proxy gives the class that it stands for.
+    if container.__class__ not in _CONTAINERS and not is_a(container, tuple):
         raise TypeError(container)  # `in` may not mean membership
     return _project(container, place)
 

@@ -1,0 +1,73 @@
+"""Choose the engine for a log: the in-place search first, then the general search."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from modelcheck.explicit.conformance.problem import SearchResult, Status
+from modelcheck.explicit.conformance.search import search_all
+from modelcheck.explicit.conformance.trail.engine import explained_count, search_in_place
+from modelcheck.explicit.cpython.spec_model import spec_model
+from modelcheck.explicit.limits import LimitMonitor
+from modelcheck.semantics.results.verdict import NO_LIMITS, Reason
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from modelcheck.explicit.conformance.problem import Problem
+    from modelcheck.explicit.cpython.loaded_spec import Program
+    from modelcheck.explicit.limits import ProgressObserver
+    from modelcheck.semantics.results.verdict import Limits
+
+
+def decide(
+    program: Program,
+    problems: Sequence[Problem],
+    limits: Limits = NO_LIMITS,
+    observer: ProgressObserver | None = None,
+) -> list[SearchResult]:
+    """Return a result for each key of a split log, as `search_all` does for the program's model.
+
+    Raises: `ObservationError` if a location of the mapping raises.
+    """
+    start, monitor = time.monotonic(), LimitMonitor(limits, observer)
+    results = [SearchResult(Status.LIMIT, ())] * len(problems)
+    for key, problem in enumerate(problems):
+        if _has_calls(problem):
+            continue
+        result = results[key] = search_in_place(program, problem, monitor, limits.states)
+        if limits.states is not None:
+            limits = replace(limits, states=max(0, limits.states - result.visited))
+        if result.status is Status.EXHAUSTED:
+            return _stopped(results, Reason.STOPPED.value)
+        if result.status is Status.LIMIT and result.detail is not None:
+            return _stopped(results, result.detail)
+    undecided = [key for key, each in enumerate(results) if each.status is Status.LIMIT]
+    if undecided:
+        limits = limits.remaining_after(time.monotonic() - start)
+        rest = [problems[key] for key in undecided]
+        general = search_all(spec_model(program), rest, limits, observer)
+        for key, result in zip(undecided, general, strict=True):
+            results[key] = _combined(results[key], result)
+    return results
+
+
+def _has_calls(problem: Problem) -> bool:
+    """Return whether it is a history, whose calls nearly all race and are blamed by return."""
+    return any(event.returned is not None for chain in problem.chains for event in chain)
+
+
+def _stopped(results: Sequence[SearchResult], limit: str) -> list[SearchResult]:
+    return [replace(e, detail=limit) if e.status is Status.LIMIT else e for e in results]
+
+
+def _combined(first: SearchResult, second: SearchResult) -> SearchResult:
+    """Return `second`; if it is unfinished, with the farther of both traces."""
+    second = replace(second, visited=first.visited + second.visited)
+    if second.status is Status.LIMIT and explained_count(first.moves) > explained_count(
+        second.moves
+    ):
+        return replace(second, moves=first.moves, blocked=first.blocked)
+    return second

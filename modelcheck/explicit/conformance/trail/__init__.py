@@ -1,0 +1,1 @@
+"""Trace validation of long logs on one mutable state, with an undo trail."""

@@ -1,0 +1,197 @@
+"""Explain a log in place: one greedy run, and backtracking at races only if that gets stuck.
+
+A step costs what it touches, not the size of the state.  See decision 039.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.explicit.conformance.problem import SearchResult, Status
+from modelcheck.explicit.conformance.trail.backtracking import Backtracker
+from modelcheck.explicit.conformance.trail.hidden_steps import HiddenSteps
+from modelcheck.explicit.conformance.trail.schedule import Schedule
+from modelcheck.explicit.conformance.trail.stepper import Stepper
+from modelcheck.explicit.cpython.choice_enumeration import use_context
+from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, Progress, stop_reason
+from modelcheck.semantics.results.verdict import NO_LIMITS, Reason
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from modelcheck.explicit.conformance.problem import Move, Problem
+    from modelcheck.explicit.cpython.loaded_spec import Program
+
+_POLL_INTERVAL: Final = 256
+_FREE_ATTEMPTS: Final = 3000
+_ATTEMPTS_PER_EVENT: Final = 10
+"""With `_FREE_ATTEMPTS`, how long backtracking goes on without explaining more events."""
+_MAX_INITIAL_STATES: Final = 64
+_MAX_CLOCK_ENTRIES: Final = 50_000_000
+
+
+class _Stopped(BaseException):
+    """A limit was reached."""
+
+    def __init__(self, reason: Reason) -> None:
+        self.reason = reason
+
+
+def is_trackable(program: Program, problem: Problem) -> bool:
+    """Return whether the spec has typed fields, and the log needs no timeout or optional event."""
+    module = program.module
+    if program.runtime is not None or module.normalised:
+        return False
+    if any(chain and chain[-1].is_optional for chain in problem.chains):
+        return False
+    # A timeout's guard reads every other action.  A hidden timeout is merely not tried.
+    timeouts = {index for index, each in enumerate(module.actions) if each.timeout}
+    return not timeouts or not any(
+        each.action in timeouts for chain in problem.chains for e in chain for each in e.patterns
+    )
+
+
+def search_in_place(
+    program: Program,
+    problem: Problem,
+    monitor: LimitMonitor | None = None,
+    max_steps: int | None = None,
+) -> SearchResult:
+    """Return a trace that explains the log, or else the farthest one that it found.
+
+    `Status.LIMIT` without a detail means that this engine cannot decide.  With a detail, a limit
+    was reached.
+
+    Raises: `ObservationError` if a location of the mapping raises.
+    """
+    if not is_trackable(program, problem):
+        return SearchResult(Status.LIMIT, ())
+    monitor = monitor or LimitMonitor(NO_LIMITS, None)
+    search = _Search(program, problem, monitor, max_steps)
+    try:
+        with use_context(search.stepper.context):
+            status = monitor.run_with_limits(search.run)
+    except _Stopped as stop:
+        return replace(search.result(Status.LIMIT), detail=stop.reason.value)
+    except STOP_EXCEPTIONS as error:
+        return replace(search.result(Status.LIMIT), detail=stop_reason(error).value)
+    return search.result(status)
+
+
+def explained_count(moves: Sequence[Move]) -> int:
+    """Return the number of events that a trace explains."""
+    return sum(each.event is not None for each in moves)
+
+
+class _Search:
+    def __init__(
+        self, program: Program, problem: Problem, monitor: LimitMonitor, max_steps: int | None
+    ) -> None:
+        self._problem = problem
+        self._monitor = monitor
+        self._max_steps = max_steps
+        self._attempts = 0
+        self.stepper = Stepper(program, self._count_attempt)
+        actions = program.module.actions
+        hidden = [each for each in problem.hidden if not actions[each].timeout]
+        self._hidden = HiddenSteps(self.stepper, hidden) if hidden else None
+        self._moves: list[Move] = []
+        """The current greedy run."""
+        self._farthest: list[Move] = []
+
+    def run(self) -> Status:
+        problem, stepper = self._problem, self.stepper
+        is_exhaustive, has_started = not problem.truncated, False
+        for _ in range(_MAX_INITIAL_STATES):
+            start = stepper.initialise()
+            if start is not None:
+                has_started = True
+                status = self._search_from(start)
+                if status is Status.FOUND:
+                    return status
+                is_exhaustive &= status is Status.EXHAUSTED
+            if not stepper.next_initial_state():
+                if is_exhaustive and has_started and stepper.journal.is_exact:
+                    return Status.EXHAUSTED if stepper.error is None else Status.BOUND
+                break
+        return Status.LIMIT
+
+    def result(self, status: Status) -> SearchResult:
+        if status is Status.FOUND:
+            return SearchResult(status, tuple(self._moves), visited=self._attempts)
+        moves = max(self._farthest, self._moves, key=explained_count)
+        schedule = self._schedule_after(moves)
+        blocked = tuple(map(schedule.head, schedule.due()))
+        detail = self.stepper.error if status is Status.BOUND else None
+        return SearchResult(status, tuple(moves), blocked, self._attempts, detail)
+
+    def _search_from(self, start: Move) -> Status:
+        if self._run_greedily([start]):
+            return Status.FOUND
+        chains, stuck_at = self._problem.chains, len(self._moves) - 1
+        event_count = sum(map(len, chains))
+        if self._problem.hidden or event_count * len(chains) > _MAX_CLOCK_ENTRIES:
+            return Status.LIMIT
+        self.stepper.initialise()
+        search = Backtracker(self.stepper, chains)
+        status, record, deadline = Status.LIMIT, -1, 0
+        while not search.extend():
+            if len(search.farthest) > record:
+                record = len(search.farthest)
+                deadline = self._attempts + _FREE_ATTEMPTS + _ATTEMPTS_PER_EVENT * record
+            if not search.backtrack():
+                status = Status.EXHAUSTED
+                break
+            if self._attempts > deadline:
+                break
+        else:
+            self._moves = [start, *search.moves]
+            return Status.FOUND
+        if record > stuck_at:  # its decisions may have held back events that are not blocked
+            self.stepper.initialise()
+            for move in search.farthest:
+                self.stepper.repeat(move)
+            if self._run_greedily([start, *search.farthest]):
+                return Status.FOUND
+        return status
+
+    def _run_greedily(self, moves: list[Move]) -> bool:
+        """Extend `moves`, which are applied, until it is stuck; return whether it is complete."""
+        self._farthest = max(self._farthest, self._moves, key=explained_count)
+        self._moves = moves
+        stepper, schedule = self.stepper, self._schedule_after(moves)
+        while True:
+            while (chain := schedule.pop()) is not None:
+                outcome = stepper.take(schedule.head(chain))
+                if outcome is None:
+                    schedule.block(chain, stepper.journal)
+                else:
+                    moves.append(outcome[0])
+                    schedule.advance(chain, outcome[1])
+            for chain in schedule.due():
+                unblocked = self._hidden and self._hidden.unblock(schedule.head(chain))
+                if unblocked:
+                    moves += unblocked[0]
+                    schedule.advance(chain, unblocked[1])
+                    break
+            else:
+                return schedule.is_complete
+
+    def _schedule_after(self, moves: Sequence[Move]) -> Schedule:
+        chains, past = self._problem.chains, {each.event for each in moves}
+        cut = [bisect_left(chain, 1, key=lambda event: event not in past) for chain in chains]
+        return Schedule(chains, cut, {})
+
+    def _count_attempt(self) -> None:
+        self._attempts += 1
+        if self._max_steps is not None and self._attempts > self._max_steps:
+            raise _Stopped(Reason.STATES)
+        if self._attempts % _POLL_INTERVAL == 1:
+            reason = self._monitor.poll(self._progress)
+            if reason is not None:
+                raise _Stopped(reason)
+
+    def _progress(self, seconds: float) -> Progress:
+        return Progress(self._attempts, self._attempts, 0, max(0, len(self._moves) - 1), seconds)

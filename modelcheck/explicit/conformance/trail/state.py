@@ -1,0 +1,222 @@
+"""One mutable instance of a spec, whose fields are journalled and bounds-checked as they change."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from functools import partial
+from operator import attrgetter, call, is_
+from types import MethodType
+from typing import TYPE_CHECKING
+
+from modelcheck.explicit.conformance.trail.containers import (
+    TrackedCounter,
+    TrackedDefaultDict,
+    TrackedDict,
+    TrackedList,
+    TrackedSet,
+)
+from modelcheck.explicit.conformance.trail.journal import Adopter, Box, Journal, Shape, Tracked
+from modelcheck.explicit.cpython.codec import Codecs
+from modelcheck.explicit.cpython.state_proxies import lookalike_subclass
+from modelcheck.explicit.cpython.value_conversion import PyObject, to_object
+from modelcheck.explicit.cpython.value_interning import TypeMismatch, int_freezer
+from modelcheck.ir.types import (
+    BagType,
+    IntType,
+    ListKind,
+    ListType,
+    MapType,
+    RecordType,
+    SetType,
+    UnionType,
+    is_mutable,
+)
+from modelcheck.lang.order import class_of
+
+if TYPE_CHECKING:
+    from modelcheck.explicit.conformance.trail.journal import Write
+    from modelcheck.explicit.cpython.loaded_spec import Program
+    from modelcheck.ir.types import Type
+
+
+class Adopters:
+    """Builds the function that checks a value of a type and converts it to its stored form."""
+
+    def __init__(self, classes: Mapping[str, type], journal: Journal) -> None:
+        """Create containers that write to `journal`."""
+        self._codecs = Codecs(classes)
+        self._journal = journal
+
+    def for_type(self, type_: Type) -> Adopter:
+        """Return the adopter of a type.  Mutable values are copied, so none is stored twice."""
+        match type_:
+            case SetType(element, frozen=False):
+                return self._set(type_, self.for_type(element))
+            case MapType(key, item, frozen=False):
+                shape = Shape(self.for_type(key), self.for_type(item))
+                if type_.default is None:
+                    return self._dict(type_, TrackedDict, shape)
+                default = partial(to_object, type_.default.value, item, self._codecs.classes)
+                return self._dict(type_, TrackedDefaultDict, shape._replace(default=default))
+            case BagType(element, bound):
+                shape = Shape(self.for_type(element), int_freezer(1, bound, IntType(0, bound)))
+                return self._dict(type_, TrackedCounter, shape)
+            case ListType(element, bound, kind=ListKind.LIST) if not is_mutable(element):
+                return self._list(type_, self.for_type(element), bound)
+            case _:
+                return self._leaf(type_)
+
+    def _leaf(self, type_: Type) -> Adopter:
+        codec = self._codecs.for_type(type_)
+        if codec.is_mutable:
+            return lambda value: Box(
+                codec.freeze(value.codec.thaw(value.frozen) if type(value) is Box else value), codec
+            )
+        # The codec hash-conses records, which would keep every message of the log in memory.
+        if isinstance(type_, UnionType):
+            options = {
+                cls: self.for_type(each)
+                for each in type_.options
+                if isinstance(each, RecordType)
+                for cls in self._codecs.for_type(each).classes
+                if cls is not tuple
+            }
+            return lambda value: options.get(type(value), codec.freeze)(value)
+        if not isinstance(type_, RecordType) or not hasattr(codec.classes[0], "_fields"):
+            return codec.freeze
+        cls, parts = codec.classes[0], [self.for_type(each) for _, each in type_.fields]
+
+        def adopt_record(value: PyObject) -> PyObject:
+            if class_of(value) is cls and all(map(is_, map(call, parts, value), value)):
+                return value
+            return codec.freeze(value)
+
+        return adopt_record
+
+    def _set(self, type_: Type, adopt_member: Adopter) -> Adopter:
+        shape, journal = Shape(adopt_member, adopt_member), self._journal
+        return lambda value: TrackedSet(
+            set(map(adopt_member, _contents(value, set, type_))), shape, journal
+        )
+
+    def _dict(self, type_: Type, cls: type[TrackedDict], shape: Shape) -> Adopter:
+        def adopt_dict(value: PyObject) -> Tracked:
+            pairs = _contents(value, cls.builtin, type_).items()
+            if cls is TrackedCounter:
+                pairs = [(key, count) for key, count in pairs if count != 0]
+            data = {shape.adopt_key(key): shape.adopt_item(item) for key, item in pairs}
+            return cls(data, shape, self._journal)
+
+        return adopt_dict
+
+    def _list(self, type_: Type, adopt_item: Adopter, bound: int | None) -> Adopter:
+        def check(items: list[object]) -> list[object]:
+            if bound is not None and len(items) > bound:
+                raise TypeMismatch(list(items), type_)
+            return items
+
+        shape, journal = Shape(adopt_item, adopt_item, check), self._journal
+        return lambda value: TrackedList(
+            check(list(map(adopt_item, _contents(value, list, type_)))), shape, journal
+        )
+
+
+def _contents(value: PyObject, cls: type, type_: Type) -> PyObject:
+    if not isinstance(value, cls):
+        raise TypeMismatch(value, type_)
+    return value.contents() if isinstance(value, Tracked) else value
+
+
+class _Fields(TrackedDict):
+    """The fields by their dotted names."""
+
+    __slots__ = ("_adopters",)
+
+    def __init__(self, adopters: Mapping[object, Adopter], journal: Journal) -> None:
+        super().__init__({}, Shape(str, str), journal)
+        self._adopters = adopters
+
+    def adopt(self, key: object, item: PyObject, /) -> PyObject:
+        return self._adopters[key](item)
+
+
+class TrackedState:
+    """An `instance` of the spec's class on which methods run as transactions."""
+
+    def __init__(self, program: Program) -> None:
+        """Create an instance that has no state until `load` is called."""
+        self.journal = Journal()
+        self.adopters = Adopters(program.classes, self.journal)
+        fields = program.module.fields
+        self._names = tuple(each.name for each in fields)
+        self._fields = _Fields(
+            {e.name: self.adopters.for_type(e.type) for e in fields}, self.journal
+        )
+        self.instance = self._new_object(program.spec_class, "")
+        objects: dict[str, PyObject] = {"": self.instance}
+        for wiring in program.components:
+            owner, _, name = wiring.path.rpartition(".")
+            objects[wiring.path] = self._new_object(wiring.cls, wiring.path)
+            vars(objects[owner])[name] = objects[wiring.path]
+        for wiring in program.components:
+            owner = objects[wiring.path.rpartition(".")[0]]
+            handlers = {
+                name: attrgetter(each)(owner) if isinstance(each, str) else MethodType(each, owner)
+                for name, each in wiring.handlers.items()
+            }
+            objects[wiring.path].__dict__.update(wiring.things, **handlers)
+
+    def _new_object(self, cls: type, path: str) -> PyObject:
+        namespace: dict[str, object] = {
+            name.rpartition(".")[2]: property(self._getter(name), self._setter(name))
+            for name in self._names
+            if name.rpartition(".")[0] == path
+        }
+        return object.__new__(lookalike_subclass(cls, namespace))
+
+    def _getter(self, name: str) -> Callable[[object], object]:
+        fields, data, read = self._fields, self._fields.data, self.journal.read
+        location = (fields.id, name)
+
+        def get(_: object) -> object:
+            read(location)
+            value = data[name]
+            return fields[name] if type(value) is Box else value
+
+        return get
+
+    def _setter(self, name: str) -> Callable[[object, object], None]:
+        return lambda _, value: self._fields.__setitem__(name, value)
+
+    def load(self, source: object) -> None:
+        """Copy the fields of a plain instance.
+
+        Raises: `TypeMismatch` if one is outside its type, `AttributeError` if one is not set.
+        """
+        for name in self._names:
+            self._fields.data[name] = self._fields.adopt(name, attrgetter(name)(source))
+
+    def commit(self) -> list[Write]:
+        """End a transaction, and return its writes.
+
+        Raises: `TypeMismatch` if a value is outside its type; the caller then rolls back.
+        """
+        dirty = self.journal.dirty
+        for node in dirty:
+            try:
+                node.normalise()
+            except TypeMismatch:
+                if _contains(self._fields, node):  # only the state after the step has bounds
+                    raise
+        writes: list[Write] = []
+        for node in dirty:
+            node.commit(writes)
+        dirty.clear()
+        return writes
+
+
+def _contains(value: PyObject, node: Tracked) -> bool:
+    """Return whether `node` is reachable through proxies.  Any other reference adopts a copy."""
+    return value is node or (
+        isinstance(value, TrackedDict) and any(_contains(e, node) for e in value.data.values())
+    )
