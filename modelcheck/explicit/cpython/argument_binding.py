@@ -114,11 +114,8 @@ class ArgumentBinder:
 
     def resolve(self, action: int, arguments: Arguments, instance: PyObject) -> Arguments | None:
         """Return complete arguments as objects for `instance`, or `None` if one is not a value."""
-        parameters = self._parameters_of(action)
-        if len(arguments) != len(parameters):
-            return None
-        first = next(_Join(parameters, (), arguments, instance).run(), None)
-        return None if isinstance(first, DomainError) else first
+        first = next(_Join(self._parameters_of(action), (), arguments, instance).run(), None)
+        return None if isinstance(first, DomainError) or first != arguments else first
 
     def bound_violation(self, action: int, arguments: Arguments) -> str | None:
         """Describe the first argument that is outside its declared bounds, if there is one."""

@@ -87,7 +87,8 @@ class _Path:
 class _AnyStep(Model):
     """A model whose states are the paths of a spec, and whose one action takes any step or none.
 
-    The longer path is also the choice of that step.  `entries` are the lengths of the paths that end at the start of the loop.
+    The longer path is also the choice of that step.  `entries` are the lengths of the paths that
+    end at the start of the loop.
     """
 
     def __init__(self, spec: SpecModel, entries: range) -> None:

@@ -45,9 +45,9 @@ def size_parameters(
 ) -> dict[str, int]:
     """Return the parameter values that give each sort in `sizes` at least that many elements.
 
-    A size such as `N - F` is set through its first parameter that enlarges it.  The parameters
-    that `file` was loaded with keep their values.
-    Raises: `ConfigError` (MC881) if a sort is too small and no parameter is left to enlarge it.
+    A size such as `N - F` is set through its first parameter that enlarges it, unless `file`
+    was loaded with a value for that one.
+    Raises: `ConfigError` (MC881) if a sort is too small and cannot be enlarged.
     """
     solver = _SizeSolver(file)
     values: dict[str, int] = {}
