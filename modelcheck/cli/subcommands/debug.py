@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from modelcheck.cli.log_options import log_options
 from modelcheck.cli.options import (
     engine_options,
     limit_options,
@@ -18,6 +19,7 @@ from modelcheck.cli.options import (
 )
 from modelcheck.cli.output import emit, print_error
 from modelcheck.commands.common.errors import ExclusiveOptions
+from modelcheck.commands.conformance.request import ConformRequest, LogOptions
 from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.exit_codes import ExitCode
@@ -38,6 +40,8 @@ Examples:
   mc debug specs/isis.py --model large --property held_back_final
   mc check specs/isis.py::WithoutTieBreak --report json -o run.json
   mc debug specs/isis.py::WithoutTieBreak --trace run.json --step 3
+  echo '{"event": "propose"}' > a.jsonl             a log that differs
+  mc debug specs/isis.py --log a.jsonl              the step of its first fault
 
 Debugger commands: `n` next line, `s` step into a helper, `p self` or `p self.field` print the
 state, `p old(self).field` print the previous state in a step invariant, `c` continue, `q` quit.
@@ -55,6 +59,15 @@ If a claim raises an exception, the debugger opens in the claim.
     "--trace", type=click.Path(path_type=Path), metavar="FILE", help="Load the trace from a report."
 )
 @click.option("--model", metavar="NAME", help="Use the parameters of this model in the manifest.")
+@click.option(
+    "--log",
+    "logs",
+    type=click.Path(readable=False),
+    multiple=True,
+    metavar="LOG",
+    help="Debug the event that `mc conform` blames in this file or folder.  Repeatable.",
+)
+@log_options
 @parameter_option
 @limit_options
 @engine_options
@@ -65,6 +78,12 @@ def command(
     step: int | None,
     trace: Path | None,
     model: str | None,
+    logs: tuple[str, ...],
+    mapping: str | None,
+    split: str | None,
+    skew_s: float | None,
+    hidden: tuple[str, ...],
+    ignored: tuple[str, ...],
     parameters: RawParameters,
     seconds: float | None,
     memory: int | None,
@@ -77,8 +96,21 @@ def command(
     """Open pdb at the first line of a step of a trace; `oneof` replays the recorded choices.
 
     When the step ends, print what it changed and the value of the claim. The trace is the one that
-    `mc check` prints with the same options.
+    `mc check` prints with the same options.  With --log, the step is that of the logged event which
+    the spec does not explain.
     """
+    log_settings = LogOptions(mapping, split, skew_s, hidden, ignored)
+    if logs:
+        others = {"--property": name, "--step": step, "--trace": trace, "--model": model}
+        for option, value in {**others, "--max-depth": max_depth}.items():
+            if value is not None:
+                reason = "the log determines the trace, the step and the sizes"
+                raise ConfigError(ExclusiveOptions("--log", option, reason))
+        limits = Limits(max_states, None, seconds, memory)
+        return _debug_log(ConformRequest(spec, logs, parameters, log_settings, limits))
+    if log_settings != LogOptions():
+        message = "--map, --split, --skew, --hidden and --ignore need --log"
+        raise click.UsageError(message)
     from modelcheck.commands.replay import find_trace, load_saved_trace, prepare_breakpoint
     from modelcheck.explicit.traces.replay import RejectedStep
     from modelcheck.report.text.replay import (
@@ -114,6 +146,19 @@ def command(
         "the step",
         lambda _: debug_step_result(module, before, entry.state(), loaded.name, loaded.binding),
     )
+    return ExitCode.HOLDS
+
+
+def _debug_log(request: ConformRequest) -> int:
+    from modelcheck.commands.conformance.debug import prepare_log_breakpoint
+    from modelcheck.source.quoting import escape_controls
+
+    stop = prepare_log_breakpoint(request)
+    blamed = stop.divergence.blamed
+    place = escape_controls(f"{blamed.path}:{blamed.line}")
+    emit("\n".join([f"{place}: {blamed.step or blamed.event}", *blamed.because]))
+    label = "the step" if blamed.step else "the observation"
+    _run_in_debugger(stop.entry, label, lambda returned: f"{label} returns {stop.show(returned)}")
     return ExitCode.HOLDS
 
 
@@ -155,7 +200,7 @@ def _run_in_debugger(entry: DebugCall, label: str, format_result: Callable[[obje
     try:
         returned: object = entry.context.run(debugger.runcall, entry.method, *entry.arguments)
     except Exception as error:  # noqa: BLE001  # the exception is what the user is debugging
-        emit(f"{label} raised {type(error).__name__}: {error}")
+        emit(f"{label} raised {type(error).__name__}: {error}".removesuffix(": "))
         return
     if not debugger.has_quit:
         emit(format_result(returned))

@@ -112,11 +112,12 @@ class NothingToDebug(Diagnostic):
 
     code: ClassVar[str] = "MC309"
     message_template: ClassVar[str] = "no trace of `{spec}` shows {what}: {why}"
-    help_template: ClassVar[str] = "name a property that is violated or a cover that is reached"
+    help_template: ClassVar[str] = "{fix}"
 
     spec: str
     what: str
     why: str
+    fix: str = "name a property that is violated or a cover that is reached"
 
 
 class NoSuchStep(Diagnostic):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 import traceback
 from collections.abc import Callable
@@ -18,6 +19,7 @@ from modelcheck.commands.conformance.verdicts import (
     with_searches,
 )
 from modelcheck.explicit.conformance.matching import ObservationError
+from modelcheck.explicit.conformance.problem import Status
 from modelcheck.explicit.conformance.search import search_all
 from modelcheck.explicit.conformance.sequential_model import SequentialModel
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, stop_reason
@@ -28,6 +30,7 @@ from modelcheck.report.phrases import inconclusive_reason_text
 from modelcheck.report.results.conformance import Conformance, ConformanceVerdict, Skipped
 from modelcheck.report.saved_traces.errors import NoResult
 from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.quoting import shell_quote
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -44,6 +47,8 @@ StatusCallback: TypeAlias = Callable[[str], None]
 
 _QUIET_S: Final = 1.0
 """No status is reported for a log that has taken less than this."""
+_EXPLANATION_S: Final = 5.0
+"""The least time allowed for explaining a search that a limit has stopped."""
 _MAX_NAMED_FILES: Final = 3
 
 
@@ -155,6 +160,26 @@ class _LogCheck:
             self._result = self._monitor().run_with_limits(
                 lambda: with_replay(self._result, loaded, searches, self._request.checks_claims)
             )
+        elif searches[index].moves and searches[index].blocked:
+            self._report("explaining")
+            monitor = self._monitor().after_limit(_EXPLANATION_S, math.inf)
+            monitor.run_with_limits(lambda: self._explain(loaded, index, searches[index]))
+
+    def _explain(self, loaded: LoadedLog, index: int, search: SearchResult) -> None:
+        from modelcheck.commands.conformance.explanation import explain
+        from modelcheck.explicit.conformance.blame.investigation import Investigation
+
+        _, problem = loaded.mapped.problems[index]
+        case = Investigation(loaded.subject, problem, search, loaded.mapped.names)
+        divergence = explain(case)
+        command = _debug_command(self._request, self._paths, search)
+        self._result = replace(self._result, divergence=divergence, debug_command=command)
+        if self._request.has_diagrams:
+            from modelcheck.commands.conformance.prefix import explained_prefix
+            from modelcheck.report.html.render import prefix_panel
+
+            panel = prefix_panel(explained_prefix(case, divergence, loaded.sources))
+            self._result = replace(self._result, divergence=replace(divergence, prefix_html=panel))
 
     def _remaining_limits(self) -> Limits:
         return self._request.limits.remaining_after(time.monotonic() - self._start)
@@ -169,6 +194,31 @@ class _LogCheck:
         seconds = time.monotonic() - self._start
         if self._show_status is not None and seconds >= _QUIET_S:
             self._show_status(f"{activity}, {seconds:.0f} s")
+
+
+def _debug_command(
+    request: ConformRequest, paths: Sequence[str], search: SearchResult
+) -> str | None:
+    """Return the command that debugs the blamed step, unless a limit has decided which it is."""
+    if search.status is Status.LIMIT:
+        return None
+    options = request.options
+    pairs = (
+        *(("--log", each) for each in paths),
+        ("--map", options.mapping),
+        ("--split", options.split),
+        (
+            "--skew",
+            None
+            if options.skew_s is None
+            else f"{options.skew_s * 1000:f}".rstrip("0").rstrip(".") + "ms",
+        ),
+        *(("--hidden", each) for each in options.hidden),
+        *(("--ignore", each) for each in options.ignored),
+        *(("-p", f"{name}={text}") for name, text in request.parameters),
+    )
+    words = (f"{option} {shell_quote(value)}" for option, value in pairs if value is not None)
+    return " ".join(["mc debug", shell_quote(request.spec), *words])
 
 
 def _label(paths: Sequence[str]) -> str:

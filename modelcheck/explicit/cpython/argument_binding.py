@@ -112,6 +112,13 @@ class ArgumentBinder:
             passing.sort(key=partial(_sort_key, parameters))
         return [*passing, *errors]
 
+    def candidates(
+        self, action: int, patterns: Arguments, instance: PyObject
+    ) -> Iterator[Arguments]:
+        """Yield matching bindings lazily, in canonical order, even if their guards are false."""
+        found = _Join(self._parameters_of(action), (), patterns, instance).run()
+        return (each for each in found if not isinstance(each, DomainError))
+
     def resolve(self, action: int, arguments: Arguments, instance: PyObject) -> Arguments | None:
         """Return complete arguments as objects for `instance`, or `None` if one is not a value."""
         first = next(_Join(self._parameters_of(action), (), arguments, instance).run(), None)

@@ -22,9 +22,9 @@ def render_conformance(result: Conformance, form: str, options: RenderOptions) -
         case "summary":
             return conformance_summary(result)
         case "html":
-            from modelcheck.report.html.render import text_section
+            from modelcheck.report.html.render import conformance_section
 
-            return text_section(result.log, conformance_text(result, options.for_file()))
+            return conformance_section(result, conformance_text(result, options.for_file()))
         case _ if form in CI_FORMATS:
             from modelcheck.report.conformance.ci import conformance_for_ci
 

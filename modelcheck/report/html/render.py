@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from modelcheck.report.html.view_model import Cell, SpecView, StepView, TraceView
     from modelcheck.report.json_values import Json
     from modelcheck.report.markdown.summary_page import SpecSummary
+    from modelcheck.report.results.conformance import Conformance
     from modelcheck.report.results.sweep import Sweep
 
 
@@ -37,8 +38,23 @@ _WORD_BREAK: Final = re.compile(r"(?<=[a-z])(?=[A-Z]|\d+\b)|(?<=[._])(?=\w)")
 
 def spec_section(spec: SpecView) -> str:
     """Return the HTML section of a spec."""
-    return _load_template("spec.html").render(
-        spec=spec,
+    return _render_with_traces("spec.html", spec=spec)
+
+
+def conformance_section(result: Conformance, text: str) -> str:
+    """Return the HTML section of a checked log; `text` is its text report."""
+    prefix = Markup(result.divergence.prefix_html if result.divergence else "")  # noqa: S704  # ours
+    return _load_template("conformance.html").render(result=result, text=text, prefix=prefix)
+
+
+def prefix_panel(trace: TraceView) -> str:
+    """Return the diagram of steps that explain a log, the last of which is the blamed event."""
+    return _render_with_traces("prefix.html", trace=trace)
+
+
+def _render_with_traces(name: str, **values: object) -> str:
+    return _load_template(name).render(
+        **values,
         layout_diagram=layout_diagram,
         step_y=step_y,
         arguments_label=step_arguments_label,
@@ -160,6 +176,8 @@ def _trace_json(view: TraceView) -> Markup:
         "loop": view.loop,
         "broken": list(view.violating_steps),
     }
+    if view.first:
+        data["first"] = view.first
     text = json.dumps(_escape_json_strings(data), separators=(",", ":"), ensure_ascii=False)
     safe = text.replace("&", "\\u0026").replace("<", "\\u003c").replace(">", "\\u003e")
     return Markup(safe)  # noqa: S704  # `&`, `<` and `>` are escaped

@@ -60,6 +60,8 @@ class TraceContext:
     events: tuple[Event, ...] = ()
     processes: tuple[Value, ...] = ()
     cycling: frozenset[str] = frozenset()
+    actors: tuple[Atom | None, ...] | None = None
+    """The process of each step, if a log says so."""
 
 
 def build_trace_view(
@@ -81,7 +83,7 @@ def build_trace_view(
     paths = tuple(each for each in paths if each.place.field not in hidden)
     claims = module.evaluated_claims()
     bundled = {claims[name].span.path for name in module.promises() if name in claims}
-    snippets, actors = SnippetTable(sources), infer_actors(module, trace)
+    snippets, actors = SnippetTable(sources), context.actors or infer_actors(module, trace)
     participants = trace_participants(module, trace, actors, context.processes)
     messages = infer_messages(module, trace, actors, participants)
     shown = tuple(each.place for each in paths)

@@ -94,6 +94,8 @@ class TraceView:
     lost: int | None = None
     higher: str = ""
     """How the monotonic values rise in each pass of the loop, as the end of a sentence."""
+    first: int = 0
+    """The number of the first step, if earlier ones are left out."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -44,3 +44,5 @@ class Divergence:
     allowed: tuple[str, ...] = ()
     waiting: tuple[Blocked, ...] = ()
     hints: tuple[str, ...] = ()
+    prefix_html: str = ""
+    """The diagram of the last explained steps and the blamed event, if a report needs it."""

@@ -114,10 +114,10 @@ for (const panel of document.querySelectorAll(".body")) {
     i = Math.max(0, Math.min(last, i));
     const step = trace.steps[i], isViolated = trace.broken.includes(i) && !loops;
     slider.value = i;
-    slider.setAttribute("aria-valuetext", `${i} of ${last}: ${step.actor} ${step.action} ${step.arguments}${isViolated ? "; the claim is violated" : ""}`);
+    slider.setAttribute("aria-valuetext", `${i} of ${last}: ${step.actor} ${step.action} ${step.arguments}${isViolated ? "; " + panel.dataset.failure : ""}`);
     const heading = bar.querySelector("h2");
     heading.ariaLive = document.activeElement === slider ? "off" : "polite";  // the slider announces its own value
-    heading.replaceChildren(`Step ${i}: ${step.actor ? step.actor + " " : ""}${step.action} `, element("code", "", step.arguments));
+    heading.replaceChildren(`Step ${i + (trace.first || 0)}: ${step.actor ? step.actor + " " : ""}${step.action} `, element("code", "", step.arguments));
     for (const button of bar.querySelectorAll("button")) {
       const to = adjacentStep(i, +button.dataset.by);
       button.disabled = to < 0 || to > last;
@@ -134,7 +134,7 @@ for (const panel of document.querySelectorAll(".body")) {
       element("p", "says", step.description),
       ...(step.events.length ? [element("h3", "", "events"), ...step.events.map(each => element("p", "", element("code", "", each)))] : []),
       ...(step.error ? [element("p", "false", step.error)] : []),
-      element("h3", "", i ? "state and changes" : "initial state"),
+      element("h3", "", i ? "state and changes" : trace.first ? "state" : "initial state"),
       ...stateTables(trace, states[Math.max(0, i - 1)], states[i]),
       ...(never.length ? [element("p", "never", "always empty: " + never.join(", "))] : []),
       ...claimTimelines(trace, i),

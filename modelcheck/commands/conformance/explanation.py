@@ -1,0 +1,203 @@
+"""Explain a search that found no trace: blame an event, and word its cause with the log's names."""
+
+from __future__ import annotations
+
+from collections import Counter
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.explicit.conformance.blame.repair import differing_parts
+from modelcheck.explicit.conformance.blame.source import describe_location
+from modelcheck.explicit.conformance.problem import Status
+from modelcheck.ir.values import format_value
+from modelcheck.report.results.divergence import Blocked, Divergence
+from modelcheck.semantics.results.blocked_event import Cause
+from modelcheck.source.quoting import escape_controls
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from modelcheck.explicit.conformance.blame.diagnosis import Diagnosis
+    from modelcheck.explicit.conformance.blame.guards import FalseGuard
+    from modelcheck.explicit.conformance.blame.investigation import Investigation
+    from modelcheck.explicit.conformance.blame.prober import Attempt, Difference
+
+_MAX_ALLOWED: Final = 4
+
+
+def explain(case: Investigation) -> Divergence:
+    """Return the blamed event with its cause, what the spec allows instead, and what to do."""
+    blame = case.blame
+    return Divergence(
+        _blocked(case, blame.blamed),
+        _allowed(case),
+        tuple(_blocked(case, each) for each in blame.waiting),
+        tuple(_hints(case)),
+    )
+
+
+def _blocked(case: Investigation, diagnosis: Diagnosis) -> Blocked:
+    event, action, guard = diagnosis.event, diagnosis.pattern.action, diagnosis.guard
+    step = case.step_text(action, diagnosis.pattern.arguments)
+    sides: tuple[str | None, ...] = (None, None, None)
+    place = None if action is None else case.action_place(action)
+    if not diagnosis.attempts:
+        because = list(_guard_lines(case, diagnosis))
+        place = place if guard is None else (guard.path, guard.line)
+        if diagnosis is case.blame.blamed and (parts := _wrong_arguments(case)):
+            sides = parts[0]
+            because += [f"the log has {path} = {a}; the spec allows {b}" for path, a, b in parts]
+    elif (attempt := diagnosis.attempts[0]).differences:
+        sides = _sides(case, attempt.differences[0])
+        because = [_difference_text(case, each) for each in attempt.differences]
+    elif attempt.cause is Cause.UNREACHED:
+        because = ["the event is possible here, but the search did not go on"]
+    else:
+        verb = "leaves a bound" if attempt.cause is Cause.BOUND else "fails"
+        because = [f"the step {verb}: {case.show.rename(attempt.message)}"]
+    return Blocked(
+        event.origin.path,
+        event.origin.line,
+        escape_controls(event.name),
+        step,
+        diagnosis.cause,
+        tuple(because),
+        None if place is None else _place_text(*place),
+        *sides,
+        return_line=None if event.returned is None else event.returned.line,
+    )
+
+
+def _place_text(path: str, line: int) -> str:
+    file = Path(path)
+    shown = file.relative_to(Path.cwd()) if file.is_relative_to(Path.cwd()) else file
+    return escape_controls(f"{shown}:{line}")
+
+
+def _guard_lines(case: Investigation, diagnosis: Diagnosis) -> Iterator[str]:
+    guard, step = diagnosis.guard, case.step_text(diagnosis.pattern.action, diagnosis.arguments)
+    if guard is None:
+        action = diagnosis.pattern.action or 0
+        if case.module is not None and case.module.actions[action].timeout:
+            yield "the step is a timeout, and an ordinary action is enabled"
+        else:
+            yield "no such step is enabled"
+        return
+    verdict = "has no options" if guard.text.startswith("oneof(") else "is false"
+    subject = "the choice" if guard.text.startswith("oneof(") else "the guard"
+    logged = case.step_text(diagnosis.pattern.action, diagnosis.pattern.arguments)
+    if logged == step:
+        yield f"{subject} at {_place_text(guard.path, guard.line)} {verdict}:"
+    else:
+        place = _place_text(guard.path, guard.line)
+        yield f"no such step is enabled; for {step}, {subject} at {place} {verdict}:"
+    if guard.text:
+        yield f"  {guard.text}"
+    for each in guard.clauses:
+        if guard.text != f"require({each.text})":
+            yield f"  {each.text} is {'true' if each.is_true else 'false'}"
+        if each.values:
+            yield f"    {each.values}"
+
+
+def _wrong_arguments(case: Investigation) -> list[tuple[str, str, str]]:
+    """Return how the blamed step differs from the only enabled one that no other event logs."""
+    pattern = case.blame.blamed.pattern
+    similar = [each for each in case.blame.alternatives if not each.is_logged]
+    if len(similar) != 1 or pattern.action != similar[0].attempt.pattern.action:
+        return []
+    names = case.prober.model.signature.actions[pattern.action or 0].parameters
+    rows = zip(names, pattern.arguments, similar[0].attempt.pattern.arguments, strict=True)
+    return [
+        (path, case.show(logged), case.show(actual))
+        for name, *pair in rows
+        for path, logged, actual in differing_parts(pair[0], pair[1], name)
+    ]
+
+
+def _sides(case: Investigation, difference: Difference) -> tuple[str, str, str]:
+    """Return the location, the logged value and the spec's value."""
+    logged, expected, show = difference.logged, difference.expected, case.show
+    if difference.observation is not None:
+        location = describe_location(difference.observation.location, show)
+        return location, *show.contrast(logged, expected)
+    if case.module is None:
+        return "result", *show.contrast(logged[0], expected[0])
+    return "choices", show(list(logged)), show(list(expected))
+
+
+def _difference_text(case: Investigation, difference: Difference) -> str:
+    location, logged, expected = _sides(case, difference)
+    observation = difference.observation
+    if observation is None and case.module is None:
+        return f"the log has the result {logged}; the spec returns {expected}"
+    if observation is None:
+        return f"the log has the choices {logged}; the spec chooses {expected}"
+    if difference.is_rewritten:
+        return f"the log appends {logged} to {location}; the spec makes it {expected}"
+    if observation.is_suffix:
+        return f"the log appends {logged} to {location}; the spec appends {expected}"
+    return f"the log has {location} = {logged}; the spec has {expected}"
+
+
+def _allowed(case: Investigation) -> tuple[str, ...]:
+    blamed = case.blame.blamed
+    if blamed.event.returned is not None and blamed.cause is Cause.VALUE:
+        results = case.call_results()
+        if results is not None:
+            shown = [f"the result {each}" for each in sorted(map(case.show, results.values))]
+            return (*shown, *([] if results.is_complete else ["perhaps other results"]))
+    attempts = [each for each in blamed.attempts if each.cause is Cause.VALUE]
+    attempts += [each.attempt for each in case.blame.alternatives]
+    return tuple(dict.fromkeys(_outcome_text(case, each) for each in attempts))[:_MAX_ALLOWED]
+
+
+def _outcome_text(case: Investigation, attempt: Attempt) -> str:
+    """Return a step with the spec's side of each value that differs."""
+    step = case.step_text(attempt.pattern.action, attempt.arguments)
+    logged = case.step_text(case.blame.blamed.pattern.action, case.blame.blamed.pattern.arguments)
+    parts = ["this step" if step and step == logged else step]
+    for each in attempt.differences:
+        location, _, expected = _sides(case, each)
+        if each.observation is None:
+            parts.append(f"{'returning' if case.module is None else 'choosing'} {expected}")
+        elif each.observation.is_suffix and not each.is_rewritten:
+            parts.append(f"appending {expected} to {location}")
+        else:
+            parts.append(f"{'with ' if parts[0] else ''}{location} = {expected}")
+    return " ".join(filter(None, parts))
+
+
+def _hints(case: Investigation) -> Iterator[str]:
+    blame, actions = case.blame, case.prober.model.signature.actions
+    if blame.blamed.guard is not None:
+        yield from _limit_hints(case, blame.blamed.guard)
+    if blame.unlogged:
+        names = list(
+            dict.fromkeys(actions[each.pattern.action or 0].name for each in blame.unlogged)
+        )
+        options = " ".join(f"--hidden {each}" for each in names)
+        yield (
+            f"The step would be enabled after {_listed(names)}, which the log never has. "
+            f"If the system does not log that, pass {options}."
+        )
+    if case.result.status is Status.LIMIT:
+        yield "This line is only a suspect: the search did not try every order."
+        taken = Counter(each.action for each in case.result.moves if each.event is None)
+        if case.problem.hidden:
+            name = actions[max(case.problem.hidden, key=taken.__getitem__)].name
+            yield f"Log the action {name}: as a hidden step it leaves too many orders."
+
+
+def _limit_hints(case: Investigation, guard: FalseGuard) -> Iterator[str]:
+    parameters = {} if case.module is None else dict(case.module.parameters)
+    for name in dict.fromkeys(name for each in guard.clauses for name in each.limits):
+        if type(value := parameters.get(name)) is int:
+            yield (
+                f"The guard depends on the parameter {name} = {format_value(value)}. If that only "
+                f"limits the model, pass a larger value, such as -p {name}={case.ample(value)}."
+            )
+
+
+def _listed(names: Sequence[str]) -> str:
+    return " and ".join(filter(None, (", ".join(names[:-1]), names[-1])))

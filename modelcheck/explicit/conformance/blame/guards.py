@@ -1,0 +1,238 @@
+"""Explain a false guard by evaluating its clauses again in the frame that it disabled.
+
+This needs neither an IR nor a copy of the state, so it serves both tiers and sequential classes,
+at any size.
+"""
+
+from __future__ import annotations
+
+import ast
+import inspect
+from contextlib import suppress
+from dataclasses import dataclass
+from itertools import islice
+from typing import TYPE_CHECKING, Final, TypeAlias
+
+from modelcheck.explicit.conformance.blame.source import parse_file
+from modelcheck.lang.intrinsics import require
+from modelcheck.lang.order import in_order
+from modelcheck.source.quoting import escape_controls
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from modelcheck.explicit.conformance.blame.formatter import ObjectFormatter
+    from modelcheck.explicit.cpython.value_conversion import PyObject
+    from modelcheck.lang.intrinsics import Disabled
+
+_Scope: TypeAlias = dict[str, "PyObject"]
+
+_MAX_CLAUSES: Final = 6
+_MAX_CALL_DEPTH: Final = 3
+_OPERATORS: Final[dict[type[ast.cmpop], str]] = {
+    ast.Eq: "==",
+    ast.NotEq: "!=",
+    ast.Lt: "<",
+    ast.LtE: "<=",
+    ast.Gt: ">",
+    ast.GtE: ">=",
+    ast.Is: "is",
+    ast.IsNot: "is not",
+    ast.In: "in",
+    ast.NotIn: "not in",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Clause:
+    """A subexpression that makes a guard false, with the values of its operands.
+
+    `limits` has the global names on the side of a comparison that is too small.
+    """
+
+    text: str
+    is_true: bool
+    values: str
+    limits: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class FalseGuard:
+    """The call of `require`, or of `oneof` without options, that disables a step."""
+
+    path: str
+    line: int
+    text: str
+    clauses: tuple[Clause, ...]
+
+
+def explain_disabled(error: Disabled, show: ObjectFormatter) -> FalseGuard | None:
+    """Return the guard that raised `error`.  Requires: its instance has not changed since."""
+    entry, innermost = error.__traceback__, None
+    while entry is not None:
+        if entry.tb_frame.f_globals is not require.__globals__:
+            innermost = entry
+        entry = entry.tb_next
+    if innermost is None:
+        return None
+    frame = innermost.tb_frame
+    path = frame.f_code.co_filename
+    position = next(islice(frame.f_code.co_positions(), innermost.tb_lasti // 2, None))
+    calls = (
+        each
+        for each in ast.walk(parse_file(path))
+        if isinstance(each, ast.Call)
+        and (each.end_lineno, each.end_col_offset) == (position[1], position[3])
+    )
+    call = next(calls, None)
+    if call is None:
+        return FalseGuard(path, innermost.tb_lineno, "", ())
+    scope, clauses = {**frame.f_globals, **frame.f_locals}, list[Clause]()
+    with suppress(Exception):  # a clause with a choice or an effect cannot be evaluated again
+        if _evaluate(call.func, scope) is require and not _evaluate(call.args[0], scope):
+            explainer = _ClauseExplainer(show, path)
+            clauses += islice(explainer.deciding_clauses(call.args[0], scope), _MAX_CLAUSES)
+    return FalseGuard(path, call.lineno, _text(call), tuple(clauses))
+
+
+class _ClauseExplainer:
+    def __init__(self, show: ObjectFormatter, path: str, depth: int = 0) -> None:
+        self._show, self._path, self._depth = show, path, depth
+
+    def deciding_clauses(self, node: ast.expr, scope: _Scope) -> Iterator[Clause]:
+        """Yield the atomic clauses that decide the truth of `node`."""
+        is_true = bool(_evaluate(node, scope))
+        match node:
+            case ast.BoolOp(op, operands):
+                if is_true == isinstance(op, ast.Or):  # short circuit
+                    operands = [next(e for e in operands if bool(_evaluate(e, scope)) == is_true)]
+                for each in operands:
+                    yield from self.deciding_clauses(each, scope)
+            case ast.UnaryOp(ast.Not(), operand):
+                yield from self.deciding_clauses(operand, scope)
+            case ast.IfExp(test, body, otherwise):
+                yield from self.deciding_clauses(test, scope)
+                yield from self.deciding_clauses(
+                    body if _evaluate(test, scope) else otherwise, scope
+                )
+            case ast.Compare(left, operators, rights):
+                parts = [self._show(_evaluate(left, scope))]
+                for operator, right in zip(operators, rights, strict=True):
+                    parts += _OPERATORS[type(operator)], self._show(_evaluate(right, scope))
+                limits = self._limits(node, scope, is_true=is_true)
+                yield Clause(_text(node), is_true, " ".join(parts), limits)
+            case ast.Call(ast.Name("all" | "any" as name), [ast.GeneratorExp() as generator]) if (
+                is_true == (name == "any")
+            ):
+                witness = _witness(generator, scope, is_true=is_true)
+                values = ", ".join(f"{key} = {self._show(each)}" for key, each in witness.items())
+                yield Clause(_text(node), is_true, f"for {values}")
+                yield from self.deciding_clauses(generator.elt, {**scope, **witness})
+            case ast.Call():
+                yield Clause(_text(node), is_true, self._operands(node, scope))
+                yield from self._helper_clauses(node, scope)
+            case ast.Constant():
+                pass
+            case _:
+                value = _evaluate(node, scope)
+                values = self._operands(node, scope) if type(value) is bool else self._show(value)
+                yield Clause(_text(node), is_true, values)
+
+    def _operands(self, node: ast.expr, scope: _Scope) -> str:
+        """Return the values of the largest access paths inside `node`."""
+        values: dict[str, str] = {}
+        pending = [*ast.iter_child_nodes(node)]
+        for each in pending:
+            if isinstance(each, (ast.Name, ast.Attribute, ast.Subscript)):
+                with suppress(Exception):  # it may have a variable of a comprehension
+                    value = _evaluate(each, scope)
+                    if not callable(value) and value is not scope.get("self", scope):
+                        values[_text(each)] = self._show(value)
+                        continue
+            pending += ast.iter_child_nodes(each)
+        return ", ".join(f"{name} = {value}" for name, value in values.items())
+
+    def _helper_clauses(self, call: ast.Call, scope: _Scope) -> Iterator[Clause]:
+        """Yield the deciding clauses of a helper that only returns an expression."""
+        helper = _evaluate(call.func, scope)
+        function = inspect.unwrap(getattr(helper, "__func__", helper))
+        if self._depth == _MAX_CALL_DEPTH or not inspect.isfunction(function) or call.keywords:
+            return
+        code = function.__code__
+        for each in ast.walk(parse_file(code.co_filename)):
+            if isinstance(each, ast.FunctionDef) and code.co_firstlineno == (
+                [*each.decorator_list, each][0].lineno
+            ):
+                match each.body[ast.get_docstring(each) is not None :]:
+                    case [ast.Return(ast.expr() as result)]:
+                        owner = [helper.__self__] if inspect.ismethod(helper) else []
+                        arguments = _evaluate(ast.Tuple(call.args, ast.Load()), scope)
+                        bound = inspect.signature(function).bind(*owner, *arguments)
+                        bound.apply_defaults()
+                        inner = _ClauseExplainer(self._show, code.co_filename, self._depth + 1)
+                        inner_scope = {**function.__globals__, **bound.arguments}
+                        yield from inner.deciding_clauses(result, inner_scope)
+                    case _:
+                        pass
+
+    def _limits(self, node: ast.Compare, scope: _Scope, *, is_true: bool) -> tuple[str, ...]:
+        """Return the names, and those in their definitions, that bound a comparison from above."""
+        sides: list[ast.AST] = []
+        for left, operator, right in zip(
+            [node.left, *node.comparators], node.ops, node.comparators, strict=False
+        ):
+            if bool(_evaluate(ast.Compare(left, [operator], [right]), scope)) != is_true:
+                continue
+            if isinstance(operator, (ast.Lt, ast.LtE)):
+                sides.append(left if is_true else right)
+            elif isinstance(operator, (ast.Gt, ast.GtE)):
+                sides.append(right if is_true else left)
+            elif isinstance(operator, ast.In) and isinstance(_evaluate(right, scope), range):
+                sides += [] if is_true else [right]
+        definitions = dict(_definitions(parse_file(self._path)))
+        names: list[str] = []
+        for side in sides:
+            found = [each.id for each in ast.walk(side) if isinstance(each, ast.Name)]
+            names += found
+            sides += [definitions.pop(each) for each in found if each in definitions]
+        return tuple(dict.fromkeys(names))
+
+
+def _definitions(module: ast.Module) -> Iterator[tuple[str, ast.expr]]:
+    for each in module.body:
+        match each:
+            case ast.AnnAssign(ast.Name(name), _, value) if value is not None:
+                yield name, value
+            case ast.Assign([ast.Name(name)], value):
+                yield name, value
+            case _:
+                pass
+
+
+def _witness(generator: ast.GeneratorExp, scope: _Scope, *, is_true: bool) -> _Scope:
+    """Return the variables for which the generator's element first has this truth."""
+    targets = (node for each in generator.generators for node in ast.walk(each.target))
+    names = [each.id for each in targets if isinstance(each, ast.Name)]
+    ordered = [
+        ast.comprehension(each.target, _in_order(each.iter, scope), each.ifs, 0)
+        for each in generator.generators
+    ]
+    row = ast.Tuple([generator.elt, *(ast.Name(each, ast.Load()) for each in names)], ast.Load())
+    rows = _evaluate(ast.GeneratorExp(row, ordered), scope)
+    return dict(
+        zip(names, next(rest for held, *rest in rows if bool(held) == is_true), strict=True)
+    )
+
+
+def _in_order(iterable: ast.expr, scope: _Scope) -> ast.expr:
+    scope["__canonical__"] = in_order
+    return ast.Call(ast.Name("__canonical__", ast.Load()), [iterable], [])
+
+
+def _evaluate(node: ast.expr, scope: _Scope) -> PyObject:
+    code = compile(ast.fix_missing_locations(ast.Expression(node)), "<guard>", "eval")
+    return eval(code, scope)  # noqa: S307  # the spec's own code, which has just run
+
+
+def _text(node: ast.AST) -> str:
+    return escape_controls(ast.unparse(node))
