@@ -178,8 +178,7 @@ class RuleByName:
         convert_item = converters.converter(items[0])
 
         def observe(value: object, actor: object) -> Observation:
-            is_whole = is_object(value) and fits(try_whole, value)
-            if actor is ANY or (is_whole and not fits(try_item, value)):
+            if actor is ANY or (not fits(try_item, value) and fits(try_whole, value)):
                 return Observation(whole, convert(value))
 
             def location(state: object) -> object:

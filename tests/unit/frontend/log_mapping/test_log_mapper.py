@@ -191,7 +191,7 @@ def test_the_only_file_is_not_an_actor_but_a_logged_process_is(folder: Folder) -
 
 def test_a_logged_field_is_observed_whole_or_for_the_actor(folder: Folder) -> None:
     lines = [{"event": "post_text", "sent": 3, "total": 4}]
-    mapped = folder.map("chat", lines, [{"event": "post_text", "sent": {"p": 3, "q": 0}}])
+    mapped = folder.map("chat", lines, [{"event": "post_text", "sent": [["p", 3], ["q", 0]]}])
     assert mapped.steps == [
         "post_text(p, ANY, ANY) = 3 = 4",
         "post_text(q, ANY, ANY) = {p: 3, q: 0}",
