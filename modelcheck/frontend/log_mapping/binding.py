@@ -6,7 +6,12 @@ from types import NoneType
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.frontend.log_mapping.conversion import MismatchError, show
-from modelcheck.frontend.log_mapping.errors import MissingKey, WrongValue, entry_span
+from modelcheck.frontend.log_mapping.errors import (
+    MissingKey,
+    UncheckedValue,
+    WrongValue,
+    entry_span,
+)
 from modelcheck.logs.entries import NO_RESULT, Outcome
 from modelcheck.source.diagnostic import ConfigError
 
@@ -75,6 +80,18 @@ def logged_result(entry: Entry, hint: TypeHint) -> object:
     if call.is_jepsen and hint.cls is bool and type(call.result) is not bool:
         return True
     return call.result
+
+
+def require_result(entry: Entry, hint: TypeHint) -> None:
+    """Reject a return that lacks the declared result, since any result would then conform."""
+    call = entry.call
+    if call is None or call.returned is None or call.outcome is not Outcome.RETURNED:
+        return
+    if hint.cls is not NoneType and logged_result(entry, hint) is NO_RESULT:
+        problem = "its return has no key `result`"
+        advice = "log the result under that key, or rename it with `@log.parser`"
+        span = entry_span(call.returned)
+        raise ConfigError(UncheckedValue(entry.name, problem, advice, span=span))
 
 
 def wrong_value(entry: Entry, key: str, error: MismatchError, advice: str) -> ConfigError:

@@ -14,6 +14,7 @@ from modelcheck.frontend.log_mapping.binding import (
     logged_result,
     missing_key,
     named_values,
+    require_result,
     wrong_value,
 )
 from modelcheck.frontend.log_mapping.conversion import MismatchError, show
@@ -115,6 +116,8 @@ class RuleByFunction:
                 elif key == _PROCESS:
                     arguments[name] = convert(entry.process)
                 elif key == RESULT and entry.call is not None:
+                    if is_required and self._result_hint is not None:
+                        require_result(entry, self._result_hint)
                     arguments[name] = ANY
                 elif is_required:
                     advice = f"rename the parameter `{name}`, or give it the default `ANY`"

@@ -12,6 +12,7 @@ from modelcheck.frontend.log_mapping.binding import (
     logged_result,
     missing_key,
     named_values,
+    require_result,
     wrong_value,
 )
 from modelcheck.frontend.log_mapping.conversion import (
@@ -146,6 +147,8 @@ class RuleByName:
         name = self._operation.name
         is_echo = call.is_jepsen and call.result == entry.fields.get("value") is not None
         hint = self._result_hint
+        if hint is not None and not is_untyped(hint):
+            require_result(entry, hint)
         if hint is None:
             is_read = call.is_jepsen and entry.fields.get("value") is None and not self._names
             is_empty = call.result is NO_RESULT or (call.result is None and not is_read)

@@ -103,7 +103,7 @@ class UnplacedIdentifiers(Diagnostic):
 
 
 class UncheckedValue(Diagnostic):
-    """Mapping a call by its name would lose its result or its key."""
+    """Mapping a call would lose its result or its key."""
 
     code: ClassVar[str] = "MC827"
     message_template: ClassVar[str] = "cannot check `{event}`: {problem}"

@@ -248,6 +248,7 @@ def test_a_log_is_split_by_the_values_of_a_key(folder: Folder) -> None:
         ("chat", [{"event": "reset", "args": [1]}], "MC821", 1, "must be absent"),
         ("chat", [{"call": "reset"}, {"return": "reset", "result": 1}], "MC827", 1, "returned 1"),
         ("chat", jepsen("0 invoke reset nil", "0 ok reset 3"), "MC827", 1, "returned 3"),
+        ("register", [{"call": "read"}, {"return": "read", "value": 1}], "MC827", 2, "`result`"),
         ("register", [{"event": "write"}], "MC822", 1, "no key `value`"),
         ("register", jepsen("0 invoke read nil", '0 ok read "1"'), "MC821", 2, "`result`"),
         ("register", jepsen("0 invoke swap [1 2]", "0 ok swap [1 2]"), "MC827", 1, "-> bool"),
