@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, ItemsView, Iterable, KeysView, Mapping, ValuesView
 from enum import Enum
+from operator import attrgetter
 from typing import Any, Final, TypeAlias
 
 from modelcheck.lang.sorts import Sort
@@ -94,8 +95,12 @@ def in_order(iterable: _Any) -> _Any:
         return iterable
 
 
+_INDEX: Final = attrgetter("index")
+
+
 def _sorted_elements(iterable: Iterable[_Any]) -> list[_Any]:
-    return sorted(iterable, key=place_of)
+    cls, *others = {*map(class_of, iterable)}
+    return sorted(iterable, key=_INDEX if not others and issubclass(cls, Sort) else place_of)
 
 
 def _sorted_items(view: Iterable[tuple[_Any, _Any]]) -> list[tuple[_Any, _Any]]:

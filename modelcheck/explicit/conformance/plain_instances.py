@@ -33,8 +33,8 @@ if TYPE_CHECKING:
 _STOPPING: Final = (KeyboardInterrupt, MemoryError, LimitExceeded)
 _COLLECTIONS: Final = (list, set, frozenset, deque, Mapping)
 
-_ITEMS_PER_TRACE: Final = 50_000
-_ITEMS_PER_STEP: Final = 0.25
+_ITEMS_PER_TRACE: Final = 5_000
+_ITEMS_PER_STEP: Final = 0.05
 """With `_ITEMS_PER_TRACE`, how many items of each field the checks of its bounds may visit."""
 _ITEMS_PER_CHECK: Final = 4
 """The fixed cost of a check, in items."""
@@ -162,6 +162,8 @@ class PlainSpec(PlainInstance):
                 if not system.allows_timeouts(self.state()):
                     message = "a timeout occurs while an ordinary step is enabled"
                     raise FailedMove(message)
+        if system.binder.recognises(action, arguments):
+            return arguments
         if self._runtime is not None and any(isinstance(each, Labelled) for each in arguments):
             values = [*map(to_value, arguments)]
             objects = self._runtime.arguments(declared.name, self.instance, values) or None
@@ -176,11 +178,14 @@ class PlainSpec(PlainInstance):
 
     def _check_bounds(self, total_steps: int) -> None:
         count, due = self.step_count, self._due
-        if count in (1, total_steps):
+        if count == total_steps:
             self.state()
         while due and due[0][0] <= count:
             index = due[0][1]
-            value = self._fields[index](self.instance)
+            try:
+                value = self._fields[index](self.instance)
+            except AttributeError as error:  # `@init` has not set it.
+                raise _failure(error) from error
             if violation := self.system.instances.field_violation(index, value):
                 raise FailedMove(violation)
             rate = _ITEMS_PER_STEP + _ITEMS_PER_TRACE / total_steps

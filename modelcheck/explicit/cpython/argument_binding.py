@@ -6,81 +6,26 @@ that the leading guards name, and are enumerated from their types as a last reso
 
 from __future__ import annotations
 
-from abc import ABC, abstractmethod
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
-from enum import Enum
-from functools import cached_property, partial
-from itertools import product
-from math import prod
-from typing import TYPE_CHECKING, Final
+from functools import partial
+from operator import call
+from typing import TYPE_CHECKING
 
-from modelcheck.explicit.cpython.codec import Codecs, describe_type_error
+from modelcheck.explicit.cpython.codec import Codecs
 from modelcheck.explicit.cpython.parameter_domains import (
     Arguments,
     DomainError,
-    dynamic_domain,
-    enumerate_objects,
 )
+from modelcheck.explicit.cpython.parameter_values import ParameterValues, TypedValues, is_known
 from modelcheck.explicit.cpython.value_conversion import PyObject
-from modelcheck.explicit.cpython.value_interning import TypeMismatch
-from modelcheck.ir.bit_width import cardinality
-from modelcheck.ir.type_relations.accessors import union_members
-from modelcheck.ir.type_relations.bounds import erase_bounds
-from modelcheck.ir.types import IntType, RecordType, SortType, Type, is_mutable
-from modelcheck.ir.values import is_tuple
-from modelcheck.lang import Map
-from modelcheck.lang.intrinsics import Failure
-from modelcheck.lang.order import class_of, field_names, is_a, place_of
+from modelcheck.lang.order import class_of, is_a
 from modelcheck.lang.sorts import Sort
 from modelcheck.logs.events import ANY, matches
 from modelcheck.runtime.action_guards import ActionGuards, ArgumentSource
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.cpython.loaded_spec import Domain, Program
-    from modelcheck.ir.stmt import Parameter
-
-MAX_ENUMERATED: Final = 1 << 22
-"""The most values that are tried for an argument that is neither known nor named by a guard."""
-
-
-class TooManyValues(Failure):
-    """An argument that is not known has too many values to try."""
-
-    def __init__(self, parameter: str) -> None:
-        """Name the parameter."""
-        super().__init__(f"`{parameter}` is not logged, and has too many values to try")
-
-
-class ParameterValues(ABC):
-    """The values of one parameter of an action."""
-
-    has_guard_domain: bool
-    """Whether they come from a guard, and not from the type."""
-    scalars: type[Sort] | range | None
-    """All of them, if the type is a sort or a range."""
-
-    @abstractmethod
-    def admit(self, value: PyObject, /) -> Sequence[PyObject]:
-        """Return the argument that equals an immutable `value`, or none.  Bounds are ignored."""
-
-    @abstractmethod
-    def bound_violation(self, value: PyObject, /) -> str | None:
-        """Describe how an argument is outside the declared bounds, if it is."""
-
-    @abstractmethod
-    def select(self, members: Iterable[PyObject], /) -> Sequence[PyObject]:
-        """Return the distinct arguments among the members of the guard's collection."""
-
-    @abstractmethod
-    def candidates(
-        self, pattern: object, instance: PyObject, earlier: Arguments, /
-    ) -> Sequence[PyObject]:
-        """Return at least the arguments that match `pattern`.  Raises: what a guard raises."""
-
-    @abstractmethod
-    def sort_key(self, value: PyObject, /) -> PyObject:
-        """Return the key of an argument in the canonical order."""
+    from modelcheck.explicit.cpython.loaded_spec import Program
 
 
 class ArgumentBinder:
@@ -91,6 +36,7 @@ class ArgumentBinder:
         self._program = program
         self._codecs = Codecs(program.classes)
         self._parameters: dict[int, Sequence[ParameterValues]] = {}
+        self._tests: dict[int, list[Callable[[PyObject], bool]]] = {}
         self._guards: dict[int, ActionGuards] = {}
 
     def bindings(
@@ -101,6 +47,8 @@ class ArgumentBinder:
         A known argument may be outside its declared bounds: see `bound_violation`.
         """
         parameters, guards = self._parameters_of(action), self._guards_of(action)
+        if self.recognises(action, patterns):
+            return [patterns] if _may_pass(guards, instance, patterns) else []
         found = [*_Join(parameters, guards.sources, patterns, instance).run()]
         errors = [each for each in found if isinstance(each, DomainError)]
         passing = [
@@ -118,6 +66,13 @@ class ArgumentBinder:
         """Yield matching bindings lazily, in canonical order, even if their guards are false."""
         found = _Join(self._parameters_of(action), (), patterns, instance).run()
         return (each for each in found if not isinstance(each, DomainError))
+
+    def recognises(self, action: int, arguments: Arguments) -> bool:
+        """Return whether the arguments are evidently complete, well typed and within bounds."""
+        if action not in self._tests:
+            self._tests[action] = [each.recognises for each in self._parameters_of(action)]
+        tests = self._tests[action]
+        return len(tests) == len(arguments) and all(map(call, tests, arguments))
 
     def resolve(self, action: int, arguments: Arguments, instance: PyObject) -> Arguments | None:
         """Return complete arguments as objects for `instance`, or `None` if one is not a value."""
@@ -137,7 +92,7 @@ class ArgumentBinder:
             function = program.module.actions[action].function
             self._parameters[action] = (
                 [
-                    _TypedValues(e, program.domains.get((function.name, e.name)), self._codecs)
+                    TypedValues(e, program.domains.get((function.name, e.name)), self._codecs)
                     for e in function.parameters
                 ]
                 if program.runtime is None
@@ -188,7 +143,7 @@ class _Join:
         unbound: list[int] = []
         for position, parameter in enumerate(self._parameters):
             pattern = self._patterns[position]
-            if _is_known(pattern) and (admitted := parameter.admit(pattern)):
+            if is_known(pattern) and (admitted := parameter.admit(pattern)):
                 row.append(admitted[0])
             elif isinstance(pattern, Sort):
                 return iter(())
@@ -250,90 +205,3 @@ def _scalars_among(scalars: type[Sort] | range, values: Iterable[PyObject]) -> l
         return [*{each for each in values if class_of(each) is scalars}]
     numbers = (each for each in values if hasattr(each, "__int__") and each == int(each))
     return [each for each in {*map(int, numbers)} if each in scalars]
-
-
-def _is_known(pattern: PyObject) -> bool:
-    """Return whether `pattern` is an immutable value without `ANY`."""
-    if isinstance(pattern, Sort | int | str):
-        return True
-    if is_a(pattern, (tuple, frozenset)):
-        return all(map(_is_known, pattern))
-    if is_a(pattern, Map):
-        return all(map(_is_known, pattern.values()))
-    if (names := field_names(class_of(pattern))) is not None:
-        is_frozen = pattern.__dataclass_params__.frozen and pattern.__dataclass_params__.eq
-        return is_frozen and all(_is_known(getattr(pattern, name)) for name in names)
-    return pattern is not ANY and (pattern is None or is_a(pattern, (Enum, float, bytes)))
-
-
-class _TypedValues(ParameterValues):
-    """A parameter of a compiled spec."""
-
-    def __init__(self, parameter: Parameter, domain: Domain | None, codecs: Codecs) -> None:
-        self._name, self._type, self._codecs = parameter.name, parameter.type, codecs
-        self._domain = domain and dynamic_domain(parameter, domain, codecs.classes)
-        self._unbounded = codecs.for_type(erase_bounds(self._type))
-        self.has_guard_domain = domain is not None and not is_mutable(self._type)
-        self.scalars = None
-        match self._type:
-            case SortType(name) if issubclass(sort := codecs.classes[name], Sort):
-                self.scalars = sort
-            case IntType(int(low), int(high)):
-                self.scalars = range(low, high + 1)
-            case _:
-                pass
-        # The members of a guard's collection are not checked against the parameter's bounds.
-        is_checked = domain is None or self.scalars is not None
-        self._has_bounds = is_checked and erase_bounds(self._type) != self._type
-
-    def admit(self, value: PyObject, /) -> Sequence[PyObject]:
-        try:
-            return [self._unbounded.thaw(self._unbounded.freeze(value))]
-        except TypeMismatch:
-            return ()
-
-    def bound_violation(self, value: PyObject, /) -> str | None:
-        try:
-            if self._has_bounds:
-                self._codecs.for_type(self._type).freeze(value)
-        except TypeMismatch as error:
-            return describe_type_error(error, value, self._type, f"the argument {self._name}")
-        return None
-
-    def select(self, members: Iterable[PyObject], /) -> Sequence[PyObject]:
-        return [*{each for each in members if class_of(each) in self._unbounded.classes}]
-
-    def candidates(
-        self, pattern: object, instance: PyObject, earlier: Arguments, /
-    ) -> Sequence[PyObject]:
-        if self._domain is None:
-            return self._all if pattern is ANY else self._instances(self._type, pattern)
-        values = self._domain(instance, earlier)
-        if isinstance(values, DomainError):
-            raise values.error
-        return [*values]
-
-    def sort_key(self, value: PyObject, /) -> PyObject:
-        return place_of(value)
-
-    @cached_property
-    def _all(self) -> Sequence[PyObject]:
-        return self._instances(self._type, ANY)
-
-    def _instances(self, type_: Type, pattern: PyObject) -> Sequence[PyObject]:
-        """Return values of a finite type, enumerating only the unknown items of a record."""
-        classes = self._codecs.classes
-        if _is_known(pattern):
-            with suppress(TypeMismatch):
-                return [self._codecs.for_type(erase_bounds(type_)).freeze(pattern)]
-        for member in union_members(type_) if is_a(pattern, tuple) else ():
-            if isinstance(member, RecordType) and len(member.fields) == len(pattern):
-                cls = tuple if is_tuple(member.name) else classes[member.name]
-                if class_of(pattern) is cls:
-                    items = [*map(self._instances, (each for _, each in member.fields), pattern)]
-                    if prod(map(len, items)) > MAX_ENUMERATED:
-                        raise TooManyValues(self._name)
-                    return [tuple.__new__(cls, each) for each in product(*items)]
-        if cardinality(type_) > MAX_ENUMERATED:
-            raise TooManyValues(self._name)
-        return enumerate_objects(type_, classes)

@@ -13,8 +13,8 @@ from modelcheck.lang import Spec
 from modelcheck.lang.components import Wiring
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.cpython.argument_binding import ParameterValues
     from modelcheck.explicit.cpython.claims import BoundClaim
+    from modelcheck.explicit.cpython.parameter_values import ParameterValues
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
     from modelcheck.ir.module import Claim
     from modelcheck.ir.values import Value

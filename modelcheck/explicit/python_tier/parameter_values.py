@@ -7,7 +7,7 @@ from functools import cached_property
 from operator import attrgetter
 from typing import TYPE_CHECKING
 
-from modelcheck.explicit.cpython.argument_binding import ParameterValues, TooManyValues
+from modelcheck.explicit.cpython.parameter_values import ParameterValues, TooManyValues
 from modelcheck.explicit.cpython.value_conversion import format_object
 from modelcheck.explicit.python_tier.bounds import BoundsChecker
 from modelcheck.lang import Disabled
@@ -32,6 +32,12 @@ class HintedValues(ParameterValues):
         self.scalars = hint.cls if issubclass(hint.cls, Sort) else None
         if (bounds := hint.integer_bounds) is not None and hint.literals is None:
             self.scalars = range(bounds[0], bounds[1] + 1)
+        self.recognises = self._is_scalar
+
+    def _is_scalar(self, value: PyObject) -> bool:
+        if isinstance(self.scalars, range):
+            return type(value) is int and value in self.scalars
+        return type(value) is self.scalars
 
     def admit(self, value: PyObject, /) -> Sequence[PyObject]:
         value = self._hint.as_argument(value)

@@ -41,7 +41,7 @@ from modelcheck.runtime.limits import MAX_ITERATIONS
 from modelcheck.runtime.structure import PyObject
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.cpython.argument_binding import ParameterValues
+    from modelcheck.explicit.cpython.parameter_values import ParameterValues
 
 
 def python_tier(description: SpecDescription, module: Module) -> GenericRuntime:

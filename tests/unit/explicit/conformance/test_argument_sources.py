@@ -8,7 +8,7 @@ from typing import Any, Final
 import pytest
 from support.python_tier import declared_program
 
-from modelcheck.explicit.cpython.argument_binding import ParameterValues
+from modelcheck.explicit.cpython.parameter_values import ParameterValues
 from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.python_tier.parameter_values import HintedValues
 from modelcheck.logs.events import ANY, matches
