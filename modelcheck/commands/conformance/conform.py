@@ -172,6 +172,8 @@ class _LogCheck:
         _, problem = loaded.mapped.problems[index]
         case = Investigation(loaded.subject, problem, search, loaded.mapped.names)
         divergence = explain(case)
+        if search.status is Status.EXHAUSTED and not self._request.parameters:
+            divergence = replace(divergence, hints=divergence.hints + loaded.mapped.size_hints())
         command = _debug_command(self._request, self._paths, search)
         self._result = replace(self._result, divergence=divergence, debug_command=command)
         if self._request.has_diagrams:

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.explicit.conformance.problem import Problem
+from modelcheck.logs.events import ANY
 from modelcheck.logs.ordering.chains import order_events
 
 if TYPE_CHECKING:
@@ -25,8 +26,6 @@ class MappedLog:
     names: Mapping[object, str]
     """The log's name of each element that it names."""
     events: int
-    required: int
-    """The events other than calls without a return.  Without any, the log shows nothing."""
     order: str
     """What orders the events."""
     ignored: Mapping[str, int]
@@ -37,6 +36,16 @@ class MappedLog:
     split: str | None
     unused_keys: Mapping[str, int]
     """The keys of events that are mapped by name, and that name no parameter or field."""
+    partly_named: tuple[str, ...]
+    """The sorts whose size is counted, although some event leaves an argument of them unnamed."""
+
+    def size_hints(self) -> tuple[str, ...]:
+        """Return the advice for a log that differs, perhaps only for lack of an element."""
+        return tuple(
+            f"some events omit their {sort}; if there are more than the log names, "
+            f"set the size with -p {sort}=N"
+            for sort in self.partly_named
+        )
 
 
 def build_problems(
@@ -57,22 +66,30 @@ def build_problems(
         for key, entries in translation.entries.items()
     }
     chains = [chain for order in orders.values() for chain in order.chains]
-    events = sum(map(len, chains))
-    seen = {each.action for chain in chains for event in chain for each in event.patterns}
-    seen.update(mapper.hidden)
+    patterns = [each for chain in chains for event in chain for each in event.patterns]
+    seen = {*mapper.hidden, *(each.action for each in patterns)}
     operations = mapper.interface.operations
+    unnamed = {
+        parameter.hint.cls.__name__
+        for each in patterns
+        if each.action is not None and ANY in each.arguments
+        for parameter, argument in zip(
+            operations[each.action].parameters, each.arguments, strict=True
+        )
+        if argument is ANY
+    }
     return MappedLog(
         problems=tuple(
             (key, Problem(order.chains, mapper.hidden, order.truncated))
             for key, order in orders.items()
         ),
         names=translation.names,
-        events=events,
-        required=events - sum(chain[-1].is_optional for chain in chains if chain),
+        events=sum(map(len, chains)),
         order=next((order.basis for order in orders.values()), "lines"),
         ignored=dict(translation.ignored),
         hidden=tuple(operations[index].name for index in mapper.hidden),
         unseen=tuple(each.name for each in operations if each.index not in seen),
         split=mapper.split,
         unused_keys=dict(translation.unused_keys),
+        partly_named=tuple(each for each in translation.counted if each in unnamed),
     )

@@ -76,6 +76,8 @@ class Translation:
     entries: dict[str | None, list[MappedEntry]] = field(default_factory=dict)
     names: dict[object, str] = field(default_factory=dict)
     """The log's name of each element that it names."""
+    counted: list[str] = field(default_factory=list)
+    """The sorts that have no elements but those that entries name."""
     ignored: Counter[str] = field(default_factory=Counter)
     unused_keys: Counter[str] = field(default_factory=Counter)
 
@@ -126,8 +128,10 @@ class Mapper:
 
         def elements(sort: type[Sort]) -> Callable[[str], object]:
             if sort not in tables:
-                table = identifiers.assign(sort, self._log.order.get(sort), self._span)
-                tables[sort] = table
+                order = self._log.order.get(sort)
+                tables[sort] = table = identifiers.assign(sort, order, self._span)
+                if len(table) == len(sort) and (order is None or callable(order)):
+                    result.counted.append(sort.__name__)
                 result.names.update(zip(table.values(), table, strict=True))
             return tables[sort].__getitem__
 

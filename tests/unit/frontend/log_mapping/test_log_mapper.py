@@ -189,6 +189,13 @@ def test_the_only_file_is_not_an_actor_but_a_logged_process_is(folder: Folder) -
     assert folder.map("chat", lines).steps == ["post_text(ANY, ANY, ANY)", "post_text(x, y, ANY)"]
 
 
+def test_a_counted_sort_that_an_event_leaves_unnamed_may_be_too_small(folder: Folder) -> None:
+    named = {"event": "post_text", "args": ["x", "y", "t"]}
+    assert folder.map("chat", [named]).log.size_hints() == ()
+    log = folder.map("chat", [named, {"event": "post_text", "n": "x", "target": "y"}]).log
+    assert ["-p Text=N" in each for each in log.size_hints()] == [True]
+
+
 def test_a_logged_field_is_observed_whole_or_for_the_actor(folder: Folder) -> None:
     lines = [{"event": "post_text", "sent": 3, "total": 4}]
     mapped = folder.map("chat", lines, [{"event": "post_text", "sent": [["p", 3], ["q", 0]]}])
@@ -223,7 +230,7 @@ def test_jepsen_outcomes_become_results(folder: Folder) -> None:
     mapped = folder.map("register", history)
     expected = ["read() -> None", "write(1, 0)", "cas(1, 2) -> 1", "cas(1, 3) -> 0", "cas(2, 5)"]
     assert mapped.steps == expected
-    assert (mapped.log.required, mapped.log.ignored) == (4, {"write (failed)": 1})
+    assert mapped.log.ignored == {"write (failed)": 1}
 
 
 def test_the_result_of_a_call_is_the_parameter_result_of_an_action(folder: Folder) -> None:
