@@ -24,10 +24,10 @@ def measure(members: int, events: int, bug: str | None = None) -> None:
             f"--messages={messages}",
             *([f"--bug={bug}"] if bug else []),
         ]
-        subprocess.run([sys.executable, EXAMPLE / "group.py", logs, *options], check=True)
+        subprocess.run([sys.executable, EXAMPLE / "group.py", logs, *options], check=True)  # noqa: S603  # the example
         lines = sum(each.read_bytes().count(b"\n") for each in Path(logs).iterdir())
         conform = ["conform", ROOT / "specs" / "isis.py", logs, "--map", EXAMPLE / "isis_log.py"]
-        with subprocess.Popen(
+        with subprocess.Popen(  # noqa: S603  # our own command
             [sys.executable, "-m", "modelcheck", *conform], stdout=subprocess.DEVNULL
         ) as process:
             _, status, usage = os.wait4(process.pid, 0)

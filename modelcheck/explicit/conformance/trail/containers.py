@@ -6,7 +6,14 @@ from collections import Counter, defaultdict
 from collections.abc import ItemsView, Iterable, Iterator, KeysView, Mapping, Sequence, ValuesView
 from typing import Self
 
-from modelcheck.explicit.conformance.trail.journal import ABSENT, Box, Tracked, Write
+from modelcheck.explicit.conformance.trail.journal import (
+    ABSENT,
+    Box,
+    Journal,
+    Shape,
+    Tracked,
+    Write,
+)
 from modelcheck.explicit.cpython.value_conversion import PyObject
 from modelcheck.lang.order import class_of, in_order
 from modelcheck.logs.events import matches
@@ -212,6 +219,17 @@ class _Items(ItemsView[object, object]):
 
     def __contains__(self, pair: PyObject) -> bool:
         return pair[0] in self._mapping and super().__contains__(pair)  # no default is looked up
+
+
+class FastLookupDict(TrackedDict):
+    """A `dict` without boxed items, whose lookups are those of the built-in class: unjournalled."""
+
+    __slots__ = ("__getitem__",)
+
+    def __init__(self, data: PyObject, shape: Shape, journal: Journal) -> None:
+        """Take ownership of `data`."""
+        super().__init__(data, shape, journal)
+        self.__getitem__ = data.__getitem__
 
 
 class TrackedDefaultDict(TrackedDict):

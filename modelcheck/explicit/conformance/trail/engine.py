@@ -28,6 +28,8 @@ _POLL_INTERVAL: Final = 256
 _FREE_ATTEMPTS: Final = 3000
 _ATTEMPTS_PER_EVENT: Final = 10
 """With `_FREE_ATTEMPTS`, how long backtracking goes on without explaining more events."""
+_MAX_POLLED_CHAINS: Final = 6
+"""For this many, retrying blocked events after each step is faster than watching their reads."""
 _MAX_INITIAL_STATES: Final = 64
 _MAX_CLOCK_ENTRIES: Final = 50_000_000
 
@@ -105,7 +107,7 @@ class _Search:
         problem, stepper = self._problem, self.stepper
         is_exhaustive, has_started = not problem.truncated, False
         for _ in range(_MAX_INITIAL_STATES):
-            start = stepper.initialise()
+            start = stepper.initialise(journals_all_reads=len(problem.chains) > _MAX_POLLED_CHAINS)
             if start is not None:
                 has_started = True
                 status = self._search_from(start)

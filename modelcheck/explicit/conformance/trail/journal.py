@@ -50,6 +50,8 @@ class Journal:
         """The containers with uncommitted changes."""
         self.is_exact = True
         """False once a proxy may have behaved differently from its built-in class."""
+        self.has_all_reads = True
+        """If false when a state is loaded, lookups of fields and in dicts are not journalled."""
         self.ids = count()
         self.read = self.reads.append
 

@@ -31,6 +31,8 @@ class Schedule:
         self.blocked: set[int] = set()
         """The chains whose next event is due, but has no step in the current state."""
         self._watchers: defaultdict[object, set[int]] = defaultdict(set)
+        self._polling: list[int] = []
+        """The blocked chains whose reads are unknown, which any write wakes."""
         for chain in range(len(chains)):
             self._enqueue(chain)
 
@@ -55,6 +57,9 @@ class Schedule:
     def block(self, chain: int, journal: Journal) -> None:
         """Hold a chain back until something that the journal has read changes."""
         self.blocked.add(chain)
+        if not journal.has_all_reads:
+            self._polling.append(chain)
+            return
         for location in journal.reads:
             self._watchers[location].add(chain)
         for container, _ in journal.scans:
@@ -70,9 +75,11 @@ class Schedule:
                 self._enqueue(each)
         if not self.blocked:
             self._watchers.clear()
-            return
-        for node, key, _, _ in writes:
-            for each in (*self._watchers.pop((node.id, key), ()), *self._watchers.pop(node.id, ())):
+        elif writes:
+            woken, self._polling = self._polling, []
+            for node, key, _, _ in writes if self._watchers else ():
+                woken += (*self._watchers.pop((node.id, key), ()), *self._watchers.pop(node.id, ()))
+            for each in woken:
                 if each in self.blocked:
                     self.blocked.remove(each)
                     self._enqueue(each)

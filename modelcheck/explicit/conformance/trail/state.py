@@ -9,6 +9,7 @@ from types import MethodType
 from typing import TYPE_CHECKING
 
 from modelcheck.explicit.conformance.trail.containers import (
+    FastLookupDict,
     TrackedCounter,
     TrackedDefaultDict,
     TrackedDict,
@@ -20,6 +21,7 @@ from modelcheck.explicit.cpython.codec import Codecs
 from modelcheck.explicit.cpython.state_proxies import lookalike_subclass
 from modelcheck.explicit.cpython.value_conversion import PyObject, to_object
 from modelcheck.explicit.cpython.value_interning import TypeMismatch, int_freezer
+from modelcheck.ir.type_relations.accessors import union_members
 from modelcheck.ir.types import (
     BagType,
     IntType,
@@ -36,7 +38,8 @@ from modelcheck.lang.order import class_of
 if TYPE_CHECKING:
     from modelcheck.explicit.conformance.trail.journal import Write
     from modelcheck.explicit.cpython.loaded_spec import Program
-    from modelcheck.ir.types import Type
+    from modelcheck.ir.type_relations.accessors import union_members
+from modelcheck.ir.types import Type
 
 
 class Adopters:
@@ -55,13 +58,13 @@ class Adopters:
             case MapType(key, item, frozen=False):
                 shape = Shape(self.for_type(key), self.for_type(item))
                 if type_.default is None:
-                    return self._dict(type_, TrackedDict, shape)
+                    return self._dict(type_, TrackedDict, shape, may_be_fast=not _is_boxed(item))
                 default = partial(to_object, type_.default.value, item, self._codecs.classes)
                 return self._dict(type_, TrackedDefaultDict, shape._replace(default=default))
             case BagType(element, bound):
                 shape = Shape(self.for_type(element), int_freezer(1, bound, IntType(0, bound)))
                 return self._dict(type_, TrackedCounter, shape)
-            case ListType(element, bound, kind=ListKind.LIST) if not is_mutable(element):
+            case ListType(element, bound, kind=ListKind.LIST) if not _is_boxed(type_):
                 return self._list(type_, self.for_type(element), bound)
             case _:
                 return self._leaf(type_)
@@ -99,13 +102,16 @@ class Adopters:
             set(map(adopt_member, _contents(value, set, type_))), shape, journal
         )
 
-    def _dict(self, type_: Type, cls: type[TrackedDict], shape: Shape) -> Adopter:
+    def _dict(
+        self, type_: Type, cls: type[TrackedDict], shape: Shape, *, may_be_fast: bool = False
+    ) -> Adopter:
         def adopt_dict(value: PyObject) -> Tracked:
             pairs = _contents(value, cls.builtin, type_).items()
             if cls is TrackedCounter:
                 pairs = [(key, count) for key, count in pairs if count != 0]
             data = {shape.adopt_key(key): shape.adopt_item(item) for key, item in pairs}
-            return cls(data, shape, self._journal)
+            is_fast = may_be_fast and not self._journal.has_all_reads
+            return (FastLookupDict if is_fast else cls)(data, shape, self._journal)
 
         return adopt_dict
 
@@ -119,6 +125,17 @@ class Adopters:
         return lambda value: TrackedList(
             check(list(map(adopt_item, _contents(value, list, type_)))), shape, journal
         )
+
+
+def _is_boxed(type_: Type) -> bool:
+    """Return whether values of the type may be mutable, and have no proxy."""
+    match type_:
+        case SetType() | MapType() | BagType():
+            return False
+        case ListType(element, kind=ListKind.LIST):
+            return any(map(is_mutable, union_members(element)))
+        case _:
+            return any(map(is_mutable, union_members(type_)))
 
 
 def _contents(value: PyObject, cls: type, type_: Type) -> PyObject:
@@ -144,14 +161,25 @@ class TrackedState:
     """An `instance` of the spec's class on which methods run as transactions."""
 
     def __init__(self, program: Program) -> None:
-        """Create an instance that has no state until `load` is called."""
+        """Prepare for `load`."""
+        self._program = program
         self.journal = Journal()
         self.adopters = Adopters(program.classes, self.journal)
-        fields = program.module.fields
-        self._names = tuple(each.name for each in fields)
         self._fields = _Fields(
-            {e.name: self.adopters.for_type(e.type) for e in fields}, self.journal
+            {each.name: self.adopters.for_type(each.type) for each in program.module.fields},
+            self.journal,
         )
+        self.instance: PyObject = None
+
+    def load(self, source: object) -> None:
+        """Create `instance`, with copies of the fields of a plain instance.
+
+        Raises: `TypeMismatch` if one is outside its type, `AttributeError` if one is not set.
+        """
+        program = self._program
+        for each in program.module.fields:
+            value = attrgetter(each.name)(source)
+            self._fields.data[each.name] = self._fields.adopt(each.name, value)
         self.instance = self._new_object(program.spec_class, "")
         objects: dict[str, PyObject] = {"": self.instance}
         for wiring in program.components:
@@ -169,32 +197,19 @@ class TrackedState:
     def _new_object(self, cls: type, path: str) -> PyObject:
         namespace: dict[str, object] = {
             name.rpartition(".")[2]: property(self._getter(name), self._setter(name))
-            for name in self._names
+            for name in (each.name for each in self._program.module.fields)
             if name.rpartition(".")[0] == path
         }
         return object.__new__(lookalike_subclass(cls, namespace))
 
     def _getter(self, name: str) -> Callable[[object], object]:
-        fields, data, read = self._fields, self._fields.data, self.journal.read
-        location = (fields.id, name)
-
-        def get(_: object) -> object:
-            read(location)
-            value = data[name]
-            return fields[name] if type(value) is Box else value
-
-        return get
+        fields = self._fields
+        if self.journal.has_all_reads or type(fields.data[name]) is Box:
+            return lambda _: fields[name]
+        return partial(fields.data.get, name)  # runs no Python code; the default is never used
 
     def _setter(self, name: str) -> Callable[[object, object], None]:
         return lambda _, value: self._fields.__setitem__(name, value)
-
-    def load(self, source: object) -> None:
-        """Copy the fields of a plain instance.
-
-        Raises: `TypeMismatch` if one is outside its type, `AttributeError` if one is not set.
-        """
-        for name in self._names:
-            self._fields.data[name] = self._fields.adopt(name, attrgetter(name)(source))
 
     def commit(self) -> list[Write]:
         """End a transaction, and return its writes.

@@ -65,9 +65,10 @@ class Stepper:
         self.error: str | None = None
         """The description of the first of them."""
 
-    def initialise(self) -> Move | None:
+    def initialise(self, *, journals_all_reads: bool = True) -> Move | None:
         """Reset the state to the current outcome of `@init`; return `None` if it is disabled."""
         self._on_attempt()
+        self.journal.has_all_reads = journals_all_reads
         init, blank = (
             self.program.method(self.program.module.init.name),
             self._instances.blank_instance(),
