@@ -24,6 +24,7 @@ from modelcheck.frontend.errors.classes import CLASS_DIAGNOSTICS
 from modelcheck.frontend.errors.components import COMPONENT_DIAGNOSTICS
 from modelcheck.frontend.errors.effects import EFFECT_DIAGNOSTICS
 from modelcheck.frontend.errors.expressions import EXPRESSION_DIAGNOSTICS
+from modelcheck.frontend.errors.growth import GROWTH_DIAGNOSTICS
 from modelcheck.frontend.errors.loading import LOADING_DIAGNOSTICS
 from modelcheck.frontend.errors.monotonic import MONOTONIC_DIAGNOSTICS
 from modelcheck.frontend.errors.parametric import PARAMETRIC_DIAGNOSTICS
@@ -69,6 +70,7 @@ ALL_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     *CLUSTER_DIAGNOSTICS,
     *STORE_DIAGNOSTICS,
     *MAPPING_DIAGNOSTICS,
+    *GROWTH_DIAGNOSTICS,
 )
 
 RETIRED_CODES: tuple[str, ...] = (

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.stmt import Function
     from modelcheck.semantics.trace import Binding
 
-MAX_EVALUATIONS: Final = 2_000_000
+MAX_EVALUATIONS: Final = 500_000
 """The most bindings, summed over the steps, for which one claim is evaluated."""
 
 
