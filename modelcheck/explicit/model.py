@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 from modelcheck.logs.events import matches
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Hashable, Iterator
 
     from modelcheck.explicit.claim_hits import ClaimInfo, Hit
     from modelcheck.ir.values import Value
@@ -152,6 +152,15 @@ class Model(ABC):
 
     def view(self, state: ModelState, /) -> object:
         """Return an object whose attributes are the fields of a state, only to be read."""
+        return state
+
+    @property
+    def symmetric_elements(self) -> frozenset[object]:
+        """The elements that `orbit_key` may permute."""
+        return frozenset()
+
+    def orbit_key(self, state: ModelState, _free: frozenset[object], /) -> Hashable:
+        """Return a key that two states share only if they are symmetric in these elements."""
         return state
 
     def find_transition(

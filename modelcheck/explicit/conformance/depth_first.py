@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 from modelcheck.explicit.conformance.cuts import Lattice
 from modelcheck.explicit.conformance.hidden_steps import HiddenSteps
 from modelcheck.explicit.conformance.matching import Matcher
+from modelcheck.explicit.conformance.orbits import VisitedOrbits
 from modelcheck.explicit.conformance.problem import Move, SearchResult, Status
 from modelcheck.explicit.conformance.rules import Rule
 from modelcheck.explicit.conformance.write_order import prioritise_writes
@@ -91,6 +92,13 @@ class DepthFirstSearch:
         self._hidden = HiddenSteps(
             model, problem, self._matcher, self._lattice, is_ranked=self._is_ranked
         )
+        # Which steps a lost tail may have depends on the identity of their actors.
+        self._is_symmetric = Rule.SYMMETRY in rules and not problem.truncated
+        self._orbits = VisitedOrbits(model, self._lattice)
+        self._merged: list[tuple[_Node | None, Cut, Vertex | None, Match]] = []
+        """The steps into orbits that are only provisionally visited."""
+        self._stacks: list[_Stack] = []
+        self._queue: deque[_Stack] = deque()
         self._farthest: _Node | None = None
         self._farthest_progress: tuple[tuple[float, ...], int] = ((), -1)
         self._farthest_enabled = -1
@@ -116,7 +124,7 @@ class DepthFirstSearch:
         matcher = self._matcher
         while True:
             matcher.is_refuted = False
-            yield from self._take_turns(_Stack([self._initial_nodes()]))
+            yield from self._take_turns()
             if self._status is Status.FOUND:
                 return
             yield from self._check_reads()
@@ -142,9 +150,12 @@ class DepthFirstSearch:
         events = tuple(each.event for each in blocked)
         return SearchResult(status, tuple(moves[::-1]), events, self.visited, details.get(status))
 
-    def _take_turns(self, first: _Stack) -> Iterator[None]:
+    def _take_turns(self) -> Iterator[None]:
         """Run the oldest stack, the farthest one and the next in a queue, in rotation."""
-        stacks, queue = [first], deque([first])
+        stacks, queue = self._stacks, self._queue
+        for each in (stacks, queue, self._merged, self._orbits):
+            each.clear()
+        self._add_stack(self._initial_nodes(), 0)
         turn = 0
         while stacks and self._status is not Status.FOUND and not self._matcher.is_refuted:
             turn = (turn + 1) % 3
@@ -155,16 +166,17 @@ class DepthFirstSearch:
                     queue.popleft()
                 stack = queue[0]
                 queue.rotate(-1)
-            detached = self._run_slice(stack)
-            if detached is not None:
-                stacks.append(detached)
-                queue.append(detached)
+            self._run_slice(stack)
             if not stack.frames:
                 stacks.remove(stack)
             yield
 
-    def _run_slice(self, stack: _Stack) -> _Stack | None:
-        """Take some steps on a stack; return a new stack if a frame detaches."""
+    def _add_stack(self, frame: _Frame, level: int) -> None:
+        stack = _Stack([frame], level)
+        self._stacks.append(stack)
+        self._queue.append(stack)
+
+    def _run_slice(self, stack: _Stack) -> None:
         frames = stack.frames
         for _ in range(_SLICE):
             item = next(frames[-1], None)
@@ -179,18 +191,19 @@ class DepthFirstSearch:
                     break
                 frames.append(self._expand(item))
             elif item is _Signal.DETACH and len(frames) > 1:
-                return _Stack([frames.pop()], stack.level)
-        return None
+                self._add_stack(frames.pop(), stack.level)
+                break
 
     def _check_reads(self) -> Iterator[None]:
         """Match each event that was taken as a read wherever it could have been taken instead."""
-        for cut in self._lattice.cuts.values():
-            for vertex in cut.floating:
-                if self._matcher.is_refuted:
-                    return
-                for state in cut.visited:
-                    self._matcher.matches(vertex.query, state)
-            yield
+        cuts = self._lattice.cuts.values()
+        pairs = ((each, state) for cut in cuts for each in cut.floating for state in cut.visited)
+        for count, (vertex, state) in enumerate(pairs, 1):
+            if self._matcher.is_refuted:
+                return
+            self._matcher.matches(vertex.query, state)
+            if count % _SLICE == 0:
+                yield
 
     def _initial_nodes(self) -> _Frame:
         cut = self._lattice.restart()
@@ -224,7 +237,7 @@ class DepthFirstSearch:
         return False
 
     def _overwritten_first(self, cut: Cut, state: ModelState) -> list[Vertex]:
-        """Return the ready calls, led by an unread write whose effect the most urgent call erases."""
+        """Return the ready calls, led by an unread write that the most urgent call erases."""
         matches = self._matcher.matches
         urgent = next((each for each in cut.ready if matches(each.query, state)), None)
         if urgent is None:
@@ -299,12 +312,24 @@ class DepthFirstSearch:
         for each in earlier:
             if each == used or (self._uses_dominance and each & used == each):
                 return None
+        if self._is_symmetric and cut.visited and not self._orbits.add(cut, state, used):
+            if self._orbits.is_provisional:
+                self._merged.append((parent, cut, vertex, match))
+            return None
         node = _Node(cut, state, used, parent, vertex, match)
-        if not cut.visited and (progress := self._lattice.progress(cut)) > self._farthest_progress:
-            self._farthest, self._farthest_progress, self._farthest_enabled = node, progress, -1
+        if not cut.visited:
+            self._enter_new_cut(node)
         cut.visited[state] = (*earlier, used)
         self.visited += 1
         return node
+
+    def _enter_new_cut(self, node: _Node) -> None:
+        progress = self._lattice.progress(node.cut)
+        if progress > self._farthest_progress:
+            self._farthest, self._farthest_progress, self._farthest_enabled = node, progress, -1
+        if node.vertex is not None and self._orbits.pass_event(node.vertex):
+            merged, self._merged = self._merged, []
+            self._add_stack((self._visit(*each) or _Signal.TICK for each in merged), 0)
 
     def _prefer_if_enabled(self, node: _Node) -> None:
         """At the farthest cut, keep the state in which most events fail only by a logged value."""

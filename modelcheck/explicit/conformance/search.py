@@ -20,8 +20,8 @@ if TYPE_CHECKING:
     from modelcheck.explicit.model import Model
     from modelcheck.semantics.results.verdict import Limits
 
-_FIRST_BUDGET: Final = 256
-"""The nodes that a key may visit in its first turn.  Each turn allows a quarter more in all."""
+_FIRST_BUDGET: Final = 8
+"""The slices of work in a key's first turn.  Each round allows a quarter more."""
 
 
 def search(
@@ -82,32 +82,38 @@ class _RoundRobin:
 
     def run(self) -> Reason | None:
         """Search until every key is decided; return the reason if it stops before that."""
-        queue = deque(range(len(self._problems)))
-        while queue:
-            key = queue.popleft()
-            if key not in self._searches:
-                problem = self._problems[key]
-                self._searches[key] = DepthFirstSearch(self._model, problem, self._rules)
-            current = self._searches[key]
-            budget = _FIRST_BUDGET + current.visited + current.visited // 4
-            visited = self._visited - current.visited
-            explained = self._explained - current.explained
-            while current.visited < budget:
-                is_finished = not current.advance()
-                self._visited = visited + current.visited
-                self._explained = explained + current.explained
-                if is_finished:
-                    self._results[key] = current.result(None)
-                    del self._searches[key]
-                    if self._results[key].status is Status.EXHAUSTED:
-                        return Reason.STOPPED
-                    break
-                if self._max_nodes is not None and self._visited >= self._max_nodes:
-                    return Reason.STATES
-                if (reason := self._monitor.poll(self._progress)) is not None:
+        keys, budget = list(range(len(self._problems))), _FIRST_BUDGET
+        while keys:
+            for key in keys:
+                if (reason := self._take_turn(key, budget)) is not None:
                     return reason
-            else:
-                queue.append(key)
+            keys = list(self._searches)
+            if keys:
+                # The key that is stuck earliest has the fewest orders to rule out.
+                key = min(keys, key=lambda each: self._searches[each].explained)
+                if (reason := self._take_turn(key, budget * len(keys))) is not None:
+                    return reason
+            keys = list(self._searches)
+            budget += budget // 4
+        return None
+
+    def _take_turn(self, key: int, budget: int) -> Reason | None:
+        if key not in self._searches:
+            self._searches[key] = DepthFirstSearch(self._model, self._problems[key], self._rules)
+        current = self._searches[key]
+        visited, explained = self._visited - current.visited, self._explained - current.explained
+        for _ in range(budget):
+            is_finished = not current.advance()
+            self._visited = visited + current.visited
+            self._explained = explained + current.explained
+            if is_finished:
+                self._results[key] = result = current.result(None)
+                del self._searches[key]
+                return Reason.STOPPED if result.status is Status.EXHAUSTED else None
+            if self._max_nodes is not None and self._visited >= self._max_nodes:
+                return Reason.STATES
+            if (reason := self._monitor.poll(self._progress)) is not None:
+                return reason
         return None
 
     def results(self, limit: str | None) -> list[SearchResult]:

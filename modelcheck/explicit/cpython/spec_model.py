@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from functools import reduce
-from typing import TYPE_CHECKING
+from functools import cached_property, reduce
+from typing import TYPE_CHECKING, cast
 
 from modelcheck.explicit.claim_hits import ClaimInfo
 from modelcheck.explicit.cpython.choice_enumeration import use_context
@@ -11,15 +11,17 @@ from modelcheck.explicit.cpython.claim_evaluator import ClaimEvaluator
 from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.model import INIT_ACTION, ActionInfo, Model, Signature
+from modelcheck.explicit.symmetry.orbit_keys import orbit_key, small_partitions
 from modelcheck.ir.claims import ClaimKind
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Hashable, Iterable, Iterator, Mapping
     from contextlib import AbstractContextManager
 
     from modelcheck.explicit.cpython.choice_enumeration import InternedState
     from modelcheck.explicit.cpython.loaded_spec import Program
     from modelcheck.explicit.cpython.transition_system import Transition
+    from modelcheck.explicit.symmetry.permutations import SortPartition
     from modelcheck.ir.module import Module
     from modelcheck.ir.values import Value
     from modelcheck.semantics.results.verdict import AssumptionResult
@@ -94,6 +96,28 @@ class SpecModel(Model):
     def view(self, state: InternedState, /) -> object:
         """Return an instance of the spec."""
         return self.system.instances.instance_over(state)
+
+    @cached_property
+    def symmetric_elements(self) -> frozenset[object]:
+        """The elements of the sorts that have symmetries."""
+        return frozenset(each for sort in self._symmetric_sorts.values() for each in sort)
+
+    def orbit_key(self, state: InternedState, free: frozenset[object], /) -> Hashable:
+        """Return the state's values, with the free elements sorted by where they occur."""
+        indexes = {
+            name: frozenset(index for index, each in enumerate(sort) if each in free)
+            for name, sort in self._symmetric_sorts.items()
+        }
+        return orbit_key(self.system.instances.to_values(state), self._partitions, indexes)
+
+    @cached_property
+    def _partitions(self) -> tuple[SortPartition, ...]:
+        return small_partitions(self.system.program.module)
+
+    @cached_property
+    def _symmetric_sorts(self) -> dict[str, Iterable[object]]:
+        classes = cast("Mapping[str, Iterable[object]]", self.system.program.classes)
+        return {each.sort.name: classes[each.sort.name] for each in self._partitions}
 
     def find_transition(
         self,
