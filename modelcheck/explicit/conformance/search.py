@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import deque
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.conformance.depth_first import DepthFirstSearch
