@@ -328,7 +328,8 @@ class DepthFirstSearch:
         if progress > self._farthest_progress:
             self._farthest, self._farthest_progress, self._farthest_enabled = node, progress, -1
         if node.vertex is not None and self._orbits.pass_event(node.vertex):
-            merged, self._merged = self._merged, []
+            merged = tuple(self._merged)
+            self._merged.clear()
             self._add_stack((self._visit(*each) or _Signal.TICK for each in merged), 0)
 
     def _prefer_if_enabled(self, node: _Node) -> None:
