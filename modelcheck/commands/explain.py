@@ -34,6 +34,7 @@ from modelcheck.frontend.errors.temporal import TEMPORAL_DIAGNOSTICS
 from modelcheck.frontend.errors.tiers import TIER_DIAGNOSTICS
 from modelcheck.frontend.errors.typing import TYPE_DIAGNOSTICS
 from modelcheck.frontend.log_mapping.errors import MAPPING_DIAGNOSTICS
+from modelcheck.logs.errors import READING_DIAGNOSTICS
 from modelcheck.manifests.errors import MANIFEST_DIAGNOSTICS
 from modelcheck.report.saved_traces.errors import REPORT_DIAGNOSTICS
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
@@ -69,6 +70,7 @@ ALL_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     *EXPORT_DIAGNOSTICS,
     *CLUSTER_DIAGNOSTICS,
     *STORE_DIAGNOSTICS,
+    *READING_DIAGNOSTICS,
     *MAPPING_DIAGNOSTICS,
     *GROWTH_DIAGNOSTICS,
 )
