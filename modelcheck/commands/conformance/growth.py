@@ -13,8 +13,13 @@ from modelcheck.commands.common.loader import (
     resolve_single_target,
 )
 from modelcheck.frontend.histories import with_histories
-from modelcheck.frontend.loader.growth import check_sizes, large_sorts, size_parameters
-from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
+from modelcheck.frontend.loader.growth import (
+    check_sizes,
+    large_sorts,
+    load_grown_file,
+    size_parameters,
+)
+from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.loader.plain_class import find_plain_class
 from modelcheck.frontend.tiers import select_tier
 from modelcheck.manifests.parameters import RawParameters
@@ -53,7 +58,7 @@ class GrowableSpec:
         if key not in self._loads:
             parameters = (*self.initial.parameters, *key)
             with large_sorts():
-                file = replace(load_spec_file(self._target.path, dict(parameters)), is_grown=True)
+                file = load_grown_file(self._target.path, dict(self.initial.parameters), dict(key))
                 grown = with_histories(select_tier(file, loaded.module.name))
             self._loads[key] = replace(self.initial, loaded=grown, parameters=parameters)
         grown = self._loads[key].loaded

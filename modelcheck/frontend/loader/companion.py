@@ -7,6 +7,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING
 
+from modelcheck import logs
 from modelcheck.frontend.errors.growth import MappingFileFailed
 from modelcheck.frontend.loader.import_hooks import run_with_modules
 from modelcheck.frontend.loader.loader import IMPORT_LIMIT_S
@@ -42,13 +43,26 @@ def execute_companion(path: Path, file: LoadedFile) -> Mapping[str, object]:
     loaded = {name: _as_module(name, each) for name, each in namespaces.items()}
     folders = real.parent, Path(str(file.namespace["__file__"])).parent
     try:
-        run_with_modules(code, module, folders, loaded)
+        run_with_modules(code, module, folders, loaded, IMPORT_LIMIT_S)
     except (KeyboardInterrupt, LimitExceeded, MemoryError, ModelcheckError):
         raise
     except BaseException as error:  # noqa: BLE001  # User code can raise anything.
         diagnostics = diagnose_exception(error, {str(real): source}.get, IMPORT_LIMIT_S)
+        if isinstance(error, NameError) and (home := _home_of(error.name, file)):
+            hint = f"import it: `from {home} import {error.name}`"
+            raise ConfigError(
+                MappingFileFailed(str(error), hint, span=diagnostics[0].span)
+            ) from None
         raise ConfigError(*map(_in_mapping, diagnostics)) from None
     return vars(module)
+
+
+def _home_of(name: str | None, file: LoadedFile) -> str | None:
+    """Return the module from which a mapping would import `name`, if it is known."""
+    if name in logs.__all__:
+        return logs.__name__
+    is_defined = getattr(file.namespace.get(name or ""), "__module__", None) == file.name
+    return file.name if is_defined else None
 
 
 def _as_module(name: str, namespace: Mapping[str, object]) -> ModuleType:
@@ -59,4 +73,5 @@ def _as_module(name: str, namespace: Mapping[str, object]) -> ModuleType:
 
 def _in_mapping(diagnostic: Diagnostic) -> Diagnostic:
     """Return the diagnostic of a spec file as one of a mapping, which is a usage error."""
-    return MappingFileFailed(diagnostic.message, diagnostic.help, span=diagnostic.span)
+    problem = diagnostic.message.replace("importing this file", "it")
+    return MappingFileFailed(problem, diagnostic.help, span=diagnostic.span)

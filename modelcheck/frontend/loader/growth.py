@@ -7,15 +7,20 @@ import operator
 from bisect import bisect_left
 from collections.abc import Callable, Generator, Mapping
 from contextlib import contextmanager
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from modelcheck.frontend.errors.growth import SizeNotAdjustable
+from modelcheck.frontend.errors.loading import EachLengthMismatch
 from modelcheck.frontend.loader.definition_graph import DefinitionGraph
+from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.syntax.parameters import Declarations, find_parameters
 from modelcheck.lang.sorts import Sort, size_limit
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     from modelcheck.frontend.loader.execution import UserModule
     from modelcheck.frontend.loader.loader import LoadedFile
     from modelcheck.source.span import Span
@@ -38,6 +43,25 @@ def large_sorts() -> Generator[None]:
         yield
     finally:
         size_limit.reset(token)
+
+
+def load_grown_file(path: Path, given: Mapping[str, str], sizes: Mapping[str, str]) -> LoadedFile:
+    """Load a file with the user's parameters and the log's, inside `large_sorts()`.
+
+    Raises: what `load_spec_file` raises.
+    """
+    try:
+        return replace(load_spec_file(path, {**given, **sizes}), is_grown=True)
+    except ConfigError as error:
+        # The values of an `each` must also fit the sizes at which the spec is loaded first.
+        flags = "".join(f" -p {name}={text}" for name, text in sizes.items())
+        diagnostics = (
+            replace(each, example=each.example + flags)
+            if isinstance(each, EachLengthMismatch)
+            else each
+            for each in error.diagnostics
+        )
+        raise ConfigError(*diagnostics) from None
 
 
 def size_parameters(

@@ -90,11 +90,7 @@ def run_module(
     finder = _UserModuleFinder(folder, overrides, first_imports, instrumentation)
 
     def run(preloaded: _Modules) -> _Modules:
-        deadline = time.monotonic() + limit_s
-
-        def check_deadline() -> type[ModuleTimeout] | None:
-            return ModuleTimeout if time.monotonic() >= deadline else None
-
+        check_deadline = _deadline_check(limit_s)
         with _import_scope(module, folder, finder) as imported, _preserve_io():
             sys.modules.update(preloaded)
             run_with_watchdog(
@@ -115,22 +111,32 @@ def run_module(
 
 
 def run_with_modules(
-    code: CodeType, module: ModuleType, folders: tuple[Path, Path], loaded: _Modules
+    code: CodeType, module: ModuleType, folders: tuple[Path, Path], loaded: _Modules, limit_s: float
 ) -> None:
     """Run `code` as `module` with `folders` on the path, and the `loaded` modules importable.
 
-    Their files give the same modules under any other name.  Raises: what the module raises.
+    Their files give the same modules under any other name.
+    Raises: what the module raises; `ModuleTimeout` after `limit_s` seconds.
     """
+
+    def execute() -> None:
+        exec(code, vars(module))  # noqa: S102  # It is a program that its user runs.
+
     with _import_scope(module, folders[0], _LoadedFileFinder(loaded)), _preserve_io():
         sys.path.insert(1, str(folders[1]))
         hidden = {name: sys.modules[name] for name in loaded if name in sys.modules}
         sys.modules.update(loaded)
         try:
-            exec(code, vars(module))  # noqa: S102  # It is a program that its user runs.
+            run_with_watchdog(execute, _deadline_check(limit_s), None)
         finally:
             for name in loaded:
                 sys.modules.pop(name, None)
             sys.modules.update(hidden)
+
+
+def _deadline_check(limit_s: float) -> Callable[[], type[ModuleTimeout] | None]:
+    deadline = time.monotonic() + limit_s
+    return lambda: ModuleTimeout if time.monotonic() >= deadline else None
 
 
 def _execute_and_check_builtins(code: CodeType, module: ModuleType) -> None:

@@ -144,6 +144,14 @@ def test_a_size_that_cannot_grow_is_reported_where_it_is_declared(
     assert (error.code, error.span.line, error.help) == ("MC881", 4, help_)
 
 
+def test_the_help_for_a_constant_with_a_value_for_each_element_works(tmp_path: Path) -> None:
+    sorts = f"{JOB}\nCOST: Final = each(Job, (1, 2))"
+    with pytest.raises(ConfigError) as raised:
+        pool(tmp_path, sorts).grow({"Job": 3})
+    assert raised.value.diagnostics[0].help.endswith("`-p COST=1,2,2 -p Job=3`")
+    assert size(pool(tmp_path, sorts, COST="1,2,2", Job="3"), "Job", Job=3) == 3
+
+
 def test_a_plain_class_is_found_by_name_or_as_the_only_one_with_methods(tmp_path: Path) -> None:
     path = tmp_path / "register.py"
     path.write_text("class Cell: ...\nclass Register:\n    def read(self): ...\n")
