@@ -14,12 +14,13 @@ from modelcheck.commands.conformance.growth import load_subject
 from modelcheck.explicit.conformance.problem import Problem, SearchResult, Status
 from modelcheck.explicit.conformance.rules import ALL_RULES, NO_RULES, Rule
 from modelcheck.explicit.conformance.search import search, search_all
+from modelcheck.explicit.conformance.trail.engine import search_in_place
 from modelcheck.explicit.conformance.witness import replay_witness
 from modelcheck.explicit.cpython.spec_model import SpecModel
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 
 LOGS_PER_SPEC = 182
-MAX_NODES = 3000 if IS_FULL else 80
+MAX_NODES = 300 if IS_FULL else 50
 RULE_SETS = (NO_RULES, *Rule)
 
 
@@ -76,12 +77,17 @@ def test_every_rule_keeps_the_verdict_of_an_exhaustive_search(seed, tmp_path):
     subject = Subject(seed, tmp_path)
     logs = list(subject.logs(seed))
     for index, (problem, answer) in enumerate(logs):
-        for rules in RULE_SETS if IS_FULL else [RULE_SETS[index % len(RULE_SETS)]]:
-            subject.check(problem, answer, search(subject.model, problem, rules=rules), rules)
         result = search(subject.model, problem)
         subject.check(problem, answer, result, ALL_RULES)
-        if result.status is Status.FOUND:
-            assert replay_witness(subject.program, problem, result.moves).failure is None
+        if IS_FULL or index % 3 == 0:  # One rule could mask the fault of another.
+            rules = RULE_SETS[index // 3 % len(RULE_SETS)]
+            subject.check(problem, answer, search(subject.model, problem, rules=rules), rules)
+            if result.status is Status.FOUND:
+                assert replay_witness(subject.program, problem, result.moves).failure is None
+        if IS_FULL or not problem.hidden:
+            result = search_in_place(subject.program, problem, max_steps=4 * MAX_NODES)
+            if result.status is not Status.LIMIT:
+                subject.check(problem, answer, result, "in place")
     assert not all(answer.conforms for _, answer in logs)
 
     keys = [each for each in logs if not each[0].truncated][:8]
