@@ -16,7 +16,9 @@ Objects: TypeAlias = Iterator[tuple[int, dict[str, Any]]]
 """Objects with the numbers of their lines."""
 
 _BATCH_LINES: Final = 512
-_PUNCTUATION: Final = re.compile(r"(?:[\s,\[\]()\0\x1e\ufeff]|#[\w./-]+(?=\s*\{))*")
+_HOLE: Final = "\0\0"
+"""A crash can leave zeros in place of the last writes."""
+_PUNCTUATION: Final = re.compile(r"(?:[\s,\[\]()\x1e\ufeff]|#[\w./-]+(?=\s*\{))*")
 """What may surround the objects of an array, including the tags of EDN records."""
 
 
@@ -143,6 +145,12 @@ class _Scanner:
             if objects is None:
                 if is_bare and self._is_cut(index):
                     self.file.skip(Skip.TRUNCATED, number)
+                elif (line.strip() == "{" and index == number) or (
+                    self.first_prefixed
+                    and line.startswith('{"', start)
+                    and number < len(self.lines)
+                ):
+                    raise damaged(self.lines, number, self.file)
                 else:
                     self._skip(number)
                     index = number
@@ -202,12 +210,14 @@ class _Scanner:
 
     def _skip(self, number: int) -> None:
         line = self.lines[number - 1]
-        is_unfinished = number == len(self.lines) and (self.first_prefixed or "\0" in line)
+        is_unfinished = number == len(self.lines) and (self.first_prefixed or _HOLE in line)
         if not line.strip(" \t[](),"):
             skip_blank(self.lines, number, self.file)
         elif is_unfinished:
             self.file.skip(Skip.TRUNCATED, number)
-        elif self.syntax.event_key.search(line) or self.syntax.fragment.search(line):
+        elif (
+            _HOLE in line or self.syntax.event_key.search(line) or self.syntax.fragment.search(line)
+        ):
             raise damaged(self.lines, number, self.file)
         else:
             self.file.skip(Skip.OTHER_OUTPUT, number)

@@ -142,7 +142,12 @@ def test_a_file_that_a_crash_padded_with_zeros_is_truncated():
 
 @pytest.mark.parametrize(
     ("line", "shortest"),
-    [(SECOND, 2), (EDN_LINES[1], 2), (f"INFO  jepsen.util - {TEXT_LINES[1]}", 23)],
+    [
+        (SECOND, 1),
+        (f"INFO {SECOND}", 7),
+        (EDN_LINES[1], 2),
+        (f"INFO  jepsen.util - {TEXT_LINES[1]}", 23),
+    ],
 )
 def test_an_event_cut_in_the_middle_of_a_file_is_an_error(line, shortest):
     for length in range(shortest, len(line)):
@@ -159,8 +164,11 @@ def test_an_event_cut_in_the_middle_of_a_file_is_an_error(line, shortest):
         '{"event": "send", "id": \x1b[0m}',
         '{"event": "send", "id": ' + "[" * 5000,
         "{'event': 'send'}",
+        "{",
+        "\0" * 80,
+        "\0" * 80 + FIRST,
     ],
-    ids=range(9),
+    ids=range(12),
 )
 def test_a_line_with_part_of_an_event_is_an_error(line):
     assert rejection(f"{FIRST}\n{line}\n{SECOND}\n") == ("MC802", 2)
