@@ -48,8 +48,8 @@ def _blocked(case: Investigation, diagnosis: Diagnosis) -> Blocked:
             sides = parts[0]
             because += [f"the log has {path} = {a}; the spec allows {b}" for path, a, b in parts]
     elif (attempt := diagnosis.attempts[0]).differences:
-        sides = _sides(case, attempt.differences[0])
-        because = [_difference_text(case, each) for each in attempt.differences]
+        sides = _sides(case, attempt, attempt.differences[0])
+        because = [_difference_text(case, attempt, each) for each in attempt.differences]
     elif attempt.cause is Cause.UNREACHED:
         because = ["the event is possible here, but the search did not go on"]
     else:
@@ -115,19 +115,20 @@ def _wrong_arguments(case: Investigation) -> list[tuple[str, str, str]]:
     ]
 
 
-def _sides(case: Investigation, difference: Difference) -> tuple[str, str, str]:
+def _sides(case: Investigation, attempt: Attempt, difference: Difference) -> tuple[str, str, str]:
     """Return the location, the logged value and the spec's value."""
     logged, expected, show = difference.logged, difference.expected, case.show
     if difference.observation is not None:
         location = describe_location(difference.observation.location, show)
         return location, *show.contrast(logged, expected)
     if case.module is None:
-        return "result", *show.contrast(logged[0], expected[0])
+        one, other = (case.result_text(attempt.pattern.action, e[0]) for e in (logged, expected))
+        return "result", *((one, other) if one != other else show.contrast(logged[0], expected[0]))
     return "choices", show(list(logged)), show(list(expected))
 
 
-def _difference_text(case: Investigation, difference: Difference) -> str:
-    location, logged, expected = _sides(case, difference)
+def _difference_text(case: Investigation, attempt: Attempt, difference: Difference) -> str:
+    location, logged, expected = _sides(case, attempt, difference)
     observation = difference.observation
     if observation is None and case.module is None:
         return f"the log has the result {logged}; the spec returns {expected}"
@@ -145,7 +146,8 @@ def _allowed(case: Investigation) -> tuple[str, ...]:
     if blamed.event.returned is not None and blamed.cause is Cause.VALUE:
         results = case.call_results()
         if results is not None:
-            shown = [f"the result {each}" for each in sorted(map(case.show, results.values))]
+            texts = (case.result_text(blamed.pattern.action, each) for each in results.values)
+            shown = [f"the result {each}" for each in sorted(texts)]
             return (*shown, *([] if results.is_complete else ["perhaps other results"]))
     attempts = [each for each in blamed.attempts if each.cause is Cause.VALUE]
     attempts += [each.attempt for each in case.blame.alternatives]
@@ -158,7 +160,7 @@ def _outcome_text(case: Investigation, attempt: Attempt) -> str:
     logged = case.step_text(case.blame.blamed.pattern.action, case.blame.blamed.pattern.arguments)
     parts = ["this step" if step and step == logged else step]
     for each in attempt.differences:
-        location, _, expected = _sides(case, each)
+        location, _, expected = _sides(case, attempt, each)
         if each.observation is None:
             parts.append(f"{'returning' if case.module is None else 'choosing'} {expected}")
         elif each.observation.is_suffix and not each.is_rewritten:

@@ -7,7 +7,7 @@ from operator import attrgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from modelcheck.explicit.conformance.blame.prober import elements_of, event_elements
+from modelcheck.explicit.conformance.blame.prober import event_elements
 from modelcheck.explicit.conformance.blame.window import Projection
 from modelcheck.ir.module import Action, Field, Module, Typed
 from modelcheck.ir.opaque import NO_BODY, OPAQUE
@@ -22,6 +22,7 @@ from modelcheck.source.quoting import escape_controls
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from modelcheck.explicit.conformance.blame.diagnosis import Diagnosis
     from modelcheck.explicit.conformance.blame.investigation import Investigation
     from modelcheck.explicit.model import ModelState
     from modelcheck.logs.events import LogEvent
@@ -45,11 +46,11 @@ class _Row(NamedTuple):
 def explained_prefix(
     case: Investigation, divergence: Divergence, sources: Mapping[str, SourceFile]
 ) -> TraceView:
-    """Return the end of the farthest trace.  Cost: replays the trace once more."""
-    omitted = max(0, len(case.result.moves) - 1 - _MAX_STEPS)
-    rows, model = _last_rows(case, omitted), case.prober.model
-    focus = {each for row in rows for each in elements_of(row.arguments)}
-    projection = Projection(case.show, focus | event_elements(case.blame.blamed.event))
+    """Return the steps that lead to the blamed event.  Cost: replays the trace twice more."""
+    count, blamed = case.shortest_prefix()
+    omitted = max(0, count - 1 - _MAX_STEPS)
+    rows, model = _last_rows(case, blamed, omitted, count), case.prober.model
+    projection = Projection(case.show, event_elements(blamed.event))
     views = [model.view(each.state) for each in rows]
     fields = model.signature.fields or tuple(getattr(views[0], "__dict__", ()))
     columns = [projection.values([_read(each, name) for each in views]) for name in fields]
@@ -67,7 +68,7 @@ def explained_prefix(
         )
     elements = {each.name: each for sort in projection.small_sorts.values() for each in sort}
     processes = {
-        name: elements.get(name, Atom(NO_SORT, name, 0))
+        name: elements.get(name, Atom(NO_SORT, f"process {name}" if name.isdecimal() else name, 0))
         for each in (*(row.event for row in rows), *(e.event for e in case.blame.waiting))
         if each is not None and (name := _process(each))
     }
@@ -82,14 +83,15 @@ def explained_prefix(
         description = f"The state after {omitted:,} earlier steps."
         shown[0] = replace(shown[0], action="earlier steps", description=description, executed=())
     shown[-1] = replace(shown[-1], error=divergence.blamed.because[0])
-    return replace(view, steps=tuple(shown), first=omitted)
+    observed = (divergence.blamed.location or "").partition("[")[0]
+    places = tuple(replace(each, is_read=each.field == observed) for each in view.places)
+    return replace(view, steps=tuple(shown), places=places, first=omitted)
 
 
-def _last_rows(case: Investigation, omitted: int) -> list[_Row]:
-    moves, blamed = case.result.moves, case.blame.blamed
+def _last_rows(case: Investigation, blamed: Diagnosis, omitted: int, count: int) -> list[_Row]:
     rows = [_Row(None, None, (), (), case.state_after(omitted + 1))]
     with case.prober.model.activate():
-        for each in moves[omitted + 1 :]:
+        for each in case.result.moves[omitted + 1 : count]:
             state = case.prober.follow(each, rows[-1].state)
             rows.append(_Row(each.event, each.action, each.arguments, each.choices, state))
     rows += (_Row(None, e.pattern.action, e.arguments, e.choices, e.state) for e in blamed.hidden)
@@ -156,5 +158,7 @@ def _with_origin(case: Investigation, step: StepView, row: _Row) -> StepView:
     origin = "hidden step"
     if row.event is not None:
         origin = f"{Path(row.event.origin.path).name}:{row.event.origin.line}"
-    results = [f"returns {case.show(each)}" for each in row.choices if case.module is None]
+    verb = "the spec returns" if row.event is case.blame.blamed.event else "returns"
+    returned = (each for each in row.choices if case.module is None and each is not None)
+    results = [f"{verb} {case.result_text(row.action, each)}" for each in returned]
     return replace(step, other_changes=(origin, *results, *step.other_changes), events=(origin,))

@@ -52,6 +52,11 @@ class Diagnosis:
         """The cause of the closest outcome."""
         return self.attempts[0].cause if self.attempts else Cause.GUARD
 
+    def agrees_with(self, other: Diagnosis) -> bool:
+        """Return whether both have the same outcomes or the same false guard, in whatever state."""
+        ours, theirs = ([replace(e, state=None) for e in each.attempts] for each in (self, other))
+        return ours == theirs and _line(self.guard) == _line(other.guard)
+
 
 class Blame(NamedTuple):
     """The event at fault, and the others that are due.
@@ -83,14 +88,14 @@ def assign_blame(
     budget = min(_MAX_RUNS, max(_MIN_RUNS, _WORK // sum(map(len, chains))))
     due = [each for each in result.blocked if not each.is_optional] or result.blocked
     if due[0].returned is not None:  # the search has found the call to blame
-        return Blame(_diagnose(prober, due[0], state, show), (), (), ())
+        return Blame(diagnose(prober, due[0], state, show), (), (), ())
     diagnoses: list[Diagnosis] = []
     for event in sorted(due, key=lambda each: (each.rank, each.origin)):
-        diagnosis = _diagnose(prober, event, state, show)
+        diagnosis = diagnose(prober, event, state, show)
         if not diagnosis.attempts and (
             path := frontier.enabling_steps(event, problem.hidden, budget)
         ):
-            diagnosis = replace(_diagnose(prober, event, path[-1].state, show), hidden=tuple(path))
+            diagnosis = replace(diagnose(prober, event, path[-1].state, show), hidden=tuple(path))
         diagnoses.append(diagnosis)
     order = [Cause.BOUND, Cause.ERROR, *Cause] if result.status is Status.BOUND else [*Cause]
     cause = min((each.cause for each in diagnoses), key=order.index)
@@ -133,9 +138,10 @@ def _best_repair(
     return suspects[0] if len(suspects) == 1 else max(suspects, key=best_progress)
 
 
-def _diagnose(
+def diagnose(
     prober: Prober, event: LogEvent, state: ModelState, show: ObjectFormatter
 ) -> Diagnosis:
+    """Return why an event is blocked in a state."""
     if attempts := prober.closest(event, state):
         return Diagnosis(event, state, attempts[0].pattern, attempts[0].arguments, tuple(attempts))
     candidates = (
@@ -147,7 +153,11 @@ def _diagnose(
         or [pattern.arguments]
     )
     # Guards are mostly written in the order in which they are tested.
-    return max(candidates, key=lambda each: 0 if each.guard is None else each.guard.line)
+    return max(candidates, key=lambda each: _line(each.guard))
+
+
+def _line(guard: FalseGuard | None) -> int:
+    return 0 if guard is None else guard.line
 
 
 def _false_guard(

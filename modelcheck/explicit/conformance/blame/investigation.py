@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import inspect
 from functools import cached_property
-from operator import attrgetter
 from typing import TYPE_CHECKING
 
 from modelcheck.explicit.conformance.blame.call_results import possible_results
-from modelcheck.explicit.conformance.blame.diagnosis import assign_blame
+from modelcheck.explicit.conformance.blame.diagnosis import assign_blame, diagnose
 from modelcheck.explicit.conformance.blame.formatter import ObjectFormatter
-from modelcheck.explicit.conformance.blame.prober import Prober
+from modelcheck.explicit.conformance.blame.prober import Prober, elements_of, event_elements
+from modelcheck.explicit.conformance.blame.window import MAX_ITEMS
+from modelcheck.lang.order import class_of
 from modelcheck.explicit.conformance.witness import replay_witness
 from modelcheck.explicit.cpython.argument_binding import ArgumentBinder
 from modelcheck.explicit.cpython.loaded_spec import Program
@@ -18,10 +19,10 @@ from modelcheck.explicit.cpython.spec_model import SpecModel, spec_model
 from modelcheck.source.diagnostic import InternalError
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
 
     from modelcheck.explicit.conformance.blame.call_results import CallResults
-    from modelcheck.explicit.conformance.blame.diagnosis import Blame
+    from modelcheck.explicit.conformance.blame.diagnosis import Blame, Diagnosis
     from modelcheck.explicit.conformance.blame.prober import Arguments
     from modelcheck.explicit.conformance.problem import Problem, SearchResult
     from modelcheck.explicit.model import Model, ModelState
@@ -68,6 +69,30 @@ class Investigation:
             raise InternalError(witness.failure)
         return model.system.instances.state_after_init(witness.instance)
 
+    def shortest_prefix(self) -> tuple[int, Diagnosis]:
+        """Return a number of moves after which the blamed event fails alike, and its diagnosis.
+
+        The farthest trace ends with whatever other processes could still do, which says little.
+        """
+        moves, blamed = self.result.moves, self.blame.blamed
+        event, named = blamed.event, event_elements(blamed.event)
+        own = next({*chain} for chain in self.problem.chains if event in chain)
+        rare = {each for each in named if len(class_of(each)) > MAX_ITEMS}
+        related = (
+            count
+            for count in range(len(moves), 0, -1)
+            if moves[count - 1].event in own
+            or not rare.isdisjoint(elements_of(moves[count - 1].arguments))
+        )
+        count = next(related, len(moves))
+        if count < len(moves) and not blamed.hidden and event.returned is None:
+            state = self.state_after(count)
+            with self.prober.model.activate():
+                earlier = diagnose(self.prober, event, state, self.show)
+            if earlier.agrees_with(blamed):
+                return count, earlier
+        return len(moves), blamed
+
     def call_results(self) -> CallResults | None:
         """Return the results that the blamed call could have had."""
         with self.prober.model.activate():
@@ -83,12 +108,20 @@ class Investigation:
         if self.module is not None:
             span = self.module.actions[action].function.span
             return span.path, span.line
-        model = self.prober.model
-        method = attrgetter(model.signature.actions[action].name)(
-            model.view(self.blame.blamed.state)
-        )
-        code = inspect.unwrap(method.__func__).__code__
+        code = inspect.unwrap(self._method(action)).__code__
         return code.co_filename, code.co_firstlineno
+
+    def result_text(self, action: int | None, value: object) -> str:
+        """Return a call's result.  That of a sequential class is encoded, a `bool` as 0 or 1."""
+        if action is not None and self.module is None and value in (0, 1):
+            annotation = inspect.signature(self._method(action)).return_annotation
+            return self.show(bool(value) if annotation in (bool, "bool") else value)
+        return self.show(value)
+
+    def _method(self, action: int) -> Callable[..., object]:
+        model = self.prober.model
+        instance = model.view(self.blame.blamed.state)
+        return getattr(type(instance), model.signature.actions[action].name)
 
     def ample(self, value: int) -> int:
         """Return a value above `value` that no count of the log's events reaches."""

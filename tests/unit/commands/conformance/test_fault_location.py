@@ -1,0 +1,157 @@
+"""Faults that are seeded in logs of ISIS are reported at their lines."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from random import Random
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from modelcheck.commands.conformance.conform import search_log
+from modelcheck.commands.conformance.explanation import explain
+from modelcheck.commands.conformance.log_loader import LogLoader
+from modelcheck.commands.conformance.request import LogOptions
+from modelcheck.explicit.conformance.blame.investigation import Investigation
+from modelcheck.explicit.conformance.problem import Status
+from modelcheck.semantics.results.verdict import Limits
+
+if TYPE_CHECKING:
+    from modelcheck.report.results.divergence import Divergence
+
+ROOT = Path(__file__).parents[4]
+NODES = ("node-a", "node-b", "node-c")
+Logs = dict[str, list[dict[str, Any]]]
+
+
+def run_isis(random: Random, messages: int) -> Logs:
+    """Simulate the protocol without the spec, delivering packets in random order."""
+    logs: Logs = {each: [] for each in NODES}
+    largest = dict.fromkeys(NODES, 0)
+    queues: dict[str, dict[str, tuple[int, str, bool]]] = {each: {} for each in NODES}
+    answers: dict[str, list[tuple[int, str]]] = {}
+    senders = {f"m{number}": random.choice(NODES) for number in range(messages)}
+    packets = [("multicast", node, message, 0, "") for message, node in senders.items()]
+    while packets:
+        event, node, message, seq, proposer = packets.pop(random.randrange(len(packets)))
+        entry: dict[str, Any] = {"event": event, "id": message}
+        if event == "multicast":
+            packets += [("propose", each, message, 0, "") for each in NODES]
+        elif event == "propose":
+            entry["seq"] = largest[node] = largest[node] + 1
+            queues[node][message] = largest[node], node, False
+            packets.append(("collect", senders[message], message, largest[node], node))
+        elif event == "collect":
+            entry |= {"seq": seq, "proposer": proposer}
+            answers.setdefault(message, []).append((seq, proposer))
+            if len(answers[message]) == len(NODES):
+                packets += [("learn", each, message, *max(answers[message])) for each in NODES]
+        else:
+            entry |= {"seq": seq, "proposer": proposer, "delivered": []}
+            largest[node], queue = max(largest[node], seq), queues[node]
+            queue[message] = seq, proposer, True
+            while queue and queue[head := min(queue, key=queue.__getitem__)][2]:
+                entry["delivered"].append(head)
+                del queue[head]
+        logs[node].append(entry)
+    return logs
+
+
+def seed_fault(random: Random, logs: Logs, event: str, fault: str) -> tuple[str, int]:
+    """Corrupt one entry, and return the file and line that are then wrong."""
+    node, index = random.choice(
+        [
+            (node, index)
+            for node in NODES
+            for index, each in enumerate(logs[node])
+            if each["event"] == event and (fault != "delivered" or each["delivered"])
+        ]
+    )
+    entry = logs[node][index]
+    match fault:
+        case "seq":
+            entry["seq"] += 1
+        case "proposer":
+            entry["proposer"] = NODES[NODES.index(entry["proposer"]) - 1]
+        case "delivered":
+            entry["delivered"].pop()
+        case _:
+            index += 1
+            logs[node].insert(index, entry)
+    return f"{node}.jsonl", index + 1
+
+
+def load_isis(*hidden: str) -> LogLoader:
+    mapping = str(ROOT / "examples/isis/isis_log.py")
+    return LogLoader(str(ROOT / "specs/isis.py"), (), LogOptions(mapping, hidden=hidden))
+
+
+@pytest.fixture(scope="module")
+def loader() -> LogLoader:
+    return load_isis()
+
+
+def check(
+    loader: LogLoader, logs: Logs, folder: Path, max_states: int | None = None
+) -> tuple[Status, Divergence]:
+    for node, entries in logs.items():
+        (folder / f"{node}.jsonl").write_text("".join(f"{json.dumps(e)}\n" for e in entries))
+    loaded = loader.load(*loader.read([str(folder)]))
+    (result,), ((_, problem),) = search_log(loaded, Limits(max_states)), loaded.mapped.problems
+    assert result.status is not Status.FOUND
+    case = Investigation(loaded.subject, problem, result, loaded.mapped.names)
+    return result.status, explain(case)
+
+
+FAULTS = [
+    *(("propose", each) for each in ("seq", "repeated")),
+    *(("collect", each) for each in ("seq", "proposer", "repeated")),
+    *(("learn", each) for each in ("seq", "proposer", "delivered", "repeated")),
+    ("multicast", "repeated"),
+]
+
+
+@pytest.mark.parametrize("seed", range(40))
+def test_a_seeded_fault_is_blamed_on_its_line(loader: LogLoader, tmp_path: Path, seed: int) -> None:
+    random = Random(seed)
+    logs = run_isis(random, 10)
+    expected = seed_fault(random, logs, *FAULTS[seed % len(FAULTS)])
+    status, divergence = check(loader, logs, tmp_path)
+    assert status is Status.EXHAUSTED
+    assert (Path(divergence.blamed.path).name, divergence.blamed.line) == expected
+
+
+def test_a_wrong_argument_is_shown_beside_the_right_one(loader: LogLoader, tmp_path: Path) -> None:
+    random = Random(1)
+    logs = run_isis(random, 10)
+    name, line = seed_fault(random, logs, "learn", "seq")
+    seq = logs[Path(name).stem][line - 1]["seq"]
+    blamed = check(loader, logs, tmp_path)[1].blamed
+    assert (blamed.location, blamed.logged) == ("news.priority.number", str(seq))
+    assert blamed.expected == str(seq - 1)
+    assert "  news in self.network is false" in blamed.because
+    assert not any("Message" in each or "Receiver" in each for each in blamed.because)
+
+
+def without(logs: Logs, event: str) -> Logs:
+    return {node: [e for e in entries if e["event"] != event] for node, entries in logs.items()}
+
+
+def test_an_action_that_is_never_logged_is_offered_as_hidden(
+    loader: LogLoader, tmp_path: Path
+) -> None:
+    _, divergence = check(loader, without(run_isis(Random(2), 10), "collect"), tmp_path)
+    assert divergence.blamed.event == "learn"
+    assert divergence.hints[0].endswith("pass --hidden collect.")
+
+
+def test_a_wrong_value_is_found_behind_hidden_steps(tmp_path: Path) -> None:
+    random = Random(3)
+    logs = without(run_isis(random, 10), "collect")
+    expected = seed_fault(random, logs, "learn", "delivered")
+    status, divergence = check(load_isis("collect"), logs, tmp_path, max_states=400)
+    blamed = divergence.blamed
+    assert (Path(blamed.path).name, blamed.line) == expected
+    assert blamed.location == f"log[{Path(blamed.path).stem}]"
+    assert (status is Status.LIMIT) == any("Log the action collect" in e for e in divergence.hints)
