@@ -46,8 +46,8 @@ class _Row(NamedTuple):
 def explained_prefix(
     case: Investigation, divergence: Divergence, sources: Mapping[str, SourceFile]
 ) -> TraceView:
-    """Return the steps that lead to the blamed event.  Cost: replays the trace twice more."""
-    count, blamed = case.shortest_prefix()
+    """Return the steps that lead to the blamed event.  Cost: replays the trace once more."""
+    count, blamed = case.shortest_prefix(_MAX_STEPS)
     omitted = max(0, count - 1 - _MAX_STEPS)
     rows, model = _last_rows(case, blamed, omitted, count), case.prober.model
     projection = Projection(case.show, event_elements(blamed.event))

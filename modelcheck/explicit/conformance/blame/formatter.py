@@ -11,7 +11,7 @@ from heapq import nsmallest
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.conformance.blame.prober import Missing
+from modelcheck.explicit.conformance.blame.prober import Missing, elements_of
 from modelcheck.explicit.cpython.value_conversion import Labelled
 from modelcheck.ir.values import format_value
 from modelcheck.lang.order import class_of, field_names, is_a, place_of
@@ -23,8 +23,9 @@ if TYPE_CHECKING:
 
     from modelcheck.explicit.cpython.value_conversion import PyObject
 
-MAX_ITEMS: Final = 6
+_MAX_ITEMS: Final = 6
 _MAX_CHARACTERS: Final = 60
+_MAX_SIMILAR: Final = 3
 _MAX_DEPTH: Final = 6
 _WORD: Final = re.compile(r'"(?:[^"\\]|\\.)*"|\w+')
 
@@ -73,6 +74,20 @@ class ObjectFormatter:
             return f"{self(one[part])} at index {index}", f"{self(other[part])} at index {index}"
         return f"{texts[0]} ({class_of(one).__name__})", f"{texts[1]} ({class_of(other).__name__})"
 
+    def members_like(self, wanted: PyObject, container: PyObject) -> str:
+        """Format a container; of a large set, only the members most like `wanted`."""
+        if not is_a(container, (set, frozenset)) or len(container) <= _MAX_SIMILAR:
+            return self(container)
+        named, cls = {*elements_of(wanted)}, class_of(wanted)
+
+        def distance(member: PyObject) -> tuple[bool, int, str]:
+            shared = named.intersection(elements_of(member))
+            rarity = sum(len(class_of(each)) for each in shared)
+            return class_of(member) is not cls, -rarity, self(member)
+
+        nearest = map(self, nsmallest(_MAX_SIMILAR, container, key=distance))
+        return f"{{{', '.join(nearest)}, <{len(container) - _MAX_SIMILAR:,} more>}}"
+
     def call(self, name: str, arguments: Iterable[PyObject]) -> str:
         """Return a call of `name`."""
         return f"{name}({', '.join(map(self, arguments))})"
@@ -92,7 +107,7 @@ class ObjectFormatter:
         if (fields := getattr(cls, "_fields", None) or field_names(cls)) is not None:
             return f"{cls.__name__}({', '.join(self(getattr(obj, e), depth) for e in fields)})"
         if is_a(obj, (list, deque, tuple)):
-            last = [self(each, depth) for each in islice(reversed(obj), MAX_ITEMS)]
+            last = [self(each, depth) for each in islice(reversed(obj), _MAX_ITEMS)]
             text = ", ".join([*_omitted(obj), *reversed(last)])
             return f"({text})" if cls is tuple else f"[{text}]"
         if is_a(obj, Mapping):
@@ -102,18 +117,18 @@ class ObjectFormatter:
             return f"{{{', '.join([*(self(e, depth) for e in _first(obj)), *_omitted(obj)])}}}"
         attributes = getattr(obj, "__dict__", {})
         parts = (f"{name}={self(each, depth)}" for name, each in attributes.items())
-        return f"{cls.__name__}({', '.join(islice(parts, MAX_ITEMS))})"
+        return f"{cls.__name__}({', '.join(islice(parts, _MAX_ITEMS))})"
 
 
 def _first(keys: PyObject) -> list[PyObject]:
     try:
-        return nsmallest(MAX_ITEMS, keys, key=place_of)
+        return nsmallest(_MAX_ITEMS, keys, key=place_of)
     except TypeError:
-        return nsmallest(MAX_ITEMS, keys, key=repr)
+        return nsmallest(_MAX_ITEMS, keys, key=repr)
 
 
 def _omitted(collection: PyObject) -> list[str]:
-    count = len(collection) - MAX_ITEMS
+    count = len(collection) - _MAX_ITEMS
     return [f"<{count:,} more>"] if count > 0 else []
 
 

@@ -115,12 +115,9 @@ class _ClauseExplainer:
                 yield from self.deciding_clauses(
                     body if _evaluate(test, scope) else otherwise, scope
                 )
-            case ast.Compare(left, operators, rights):
-                parts = [self._show(_evaluate(left, scope))]
-                for operator, right in zip(operators, rights, strict=True):
-                    parts += _OPERATORS[type(operator)], self._show(_evaluate(right, scope))
+            case ast.Compare():
                 limits = self._limits(node, scope, is_true=is_true)
-                yield Clause(_text(node), is_true, " ".join(parts), limits)
+                yield Clause(_text(node), is_true, self._comparison(node, scope), limits)
             case ast.Call(ast.Name("all" | "any" as name), [ast.GeneratorExp() as generator]) if (
                 is_true == (name == "any")
             ):
@@ -137,6 +134,16 @@ class _ClauseExplainer:
                 value = _evaluate(node, scope)
                 values = self._operands(node, scope) if type(value) is bool else self._show(value)
                 yield Clause(_text(node), is_true, values)
+
+    def _comparison(self, node: ast.Compare, scope: _Scope) -> str:
+        """Return a comparison with values in place of its operands."""
+        left = _evaluate(node.left, scope)
+        parts = [self._show(left)]
+        for operator, right in zip(node.ops, node.comparators, strict=True):
+            value, is_membership = _evaluate(right, scope), type(operator) in {ast.In, ast.NotIn}
+            text = self._show.members_like(left, value) if is_membership else self._show(value)
+            parts += _OPERATORS[type(operator)], text
+        return " ".join(parts)
 
     def _operands(self, node: ast.expr, scope: _Scope) -> str:
         """Return the values of the largest access paths inside `node`."""

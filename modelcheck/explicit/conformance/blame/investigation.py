@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import inspect
-from functools import cached_property
-from typing import TYPE_CHECKING
+from functools import cached_property, reduce
+from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.conformance.blame.call_results import possible_results
 from modelcheck.explicit.conformance.blame.diagnosis import assign_blame, diagnose
@@ -27,6 +27,9 @@ if TYPE_CHECKING:
     from modelcheck.explicit.conformance.problem import Problem, SearchResult
     from modelcheck.explicit.model import Model, ModelState
 
+_MAX_FOLLOWED: Final = 32
+"""Up to this many moves from a known state are cheaper than a replay from the start."""
+
 
 class Investigation:
     """Everything that the reports and the debugger need to know about one failed search."""
@@ -43,6 +46,7 @@ class Investigation:
         Requires: `result` has moves and blocked events.
         """
         self.problem, self.result, self.show = problem, result, ObjectFormatter(names)
+        self._states: dict[int, ModelState] = {}
         if isinstance(subject, Program):
             self._program, self.module = subject, subject.module
             self.prober = Prober(spec_model(subject), ArgumentBinder(subject))
@@ -59,6 +63,15 @@ class Investigation:
 
     def state_after(self, count: int) -> ModelState:
         """Return the state after the first `count` moves, of which the first is `@init`."""
+        start = max((each for each in self._states if each <= count), default=None)
+        if start is None or count - start > _MAX_FOLLOWED:
+            self._states[count] = self._replay(count)
+            return self._states[count]
+        with self.prober.model.activate():
+            moves = self.result.moves[start:count]
+            return reduce(lambda state, e: self.prober.follow(e, state), moves, self._states[start])
+
+    def _replay(self, count: int) -> ModelState:
         moves, model = self.result.moves[:count], self.prober.model
         if self._program is None or not isinstance(model, SpecModel):
             with model.activate():
@@ -69,10 +82,11 @@ class Investigation:
             raise InternalError(witness.failure)
         return model.system.instances.state_after_init(witness.instance)
 
-    def shortest_prefix(self) -> tuple[int, Diagnosis]:
+    def shortest_prefix(self, shown: int) -> tuple[int, Diagnosis]:
         """Return a number of moves after which the blamed event fails alike, and its diagnosis.
 
         The farthest trace ends with whatever other processes could still do, which says little.
+        The caller will ask for the states of the last `shown` moves.
         """
         moves, blamed = self.result.moves, self.blame.blamed
         event, named = blamed.event, event_elements(blamed.event)
@@ -86,6 +100,7 @@ class Investigation:
         )
         count = next(related, len(moves))
         if count < len(moves) and not blamed.hidden and event.returned is None:
+            self.state_after(max(1, count - shown))
             state = self.state_after(count)
             with self.prober.model.activate():
                 earlier = diagnose(self.prober, event, state, self.show)
