@@ -51,7 +51,7 @@ def _blocked(case: Investigation, diagnosis: Diagnosis) -> Blocked:
         sides = _sides(case, attempt, attempt.differences[0])
         because = [_difference_text(case, attempt, each) for each in attempt.differences]
     elif attempt.cause is Cause.UNREACHED:
-        because = ["the event is possible here, but the search did not go on"]
+        because = ["the event is possible here, but the search stopped"]
     else:
         verb = "leaves a bound" if attempt.cause is Cause.BOUND else "fails"
         because = [f"the step {verb}: {case.show.rename(attempt.message)}"]
@@ -183,6 +183,9 @@ def _hints(case: Investigation) -> Iterator[str]:
             f"The step would be enabled after {_listed(names)}, which the log never has. "
             f"If the system does not log that, pass {options}."
         )
+    if blame.missing is not None:
+        step = case.step_text(blame.missing.pattern.action, blame.missing.arguments)
+        yield f"The step would be enabled after {step}. Is a line for that missing, or too late?"
     if case.result.status is Status.LIMIT:
         yield "This line is only a suspect: the search did not try every order."
         taken = Counter(each.action for each in case.result.moves if each.event is None)

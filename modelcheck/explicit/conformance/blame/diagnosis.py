@@ -29,6 +29,11 @@ _WORK: Final = 2_000_000
 """Bounds the runs of one heuristic times the events of the log, since a run copies fields."""
 _MIN_RUNS: Final = 12
 _MAX_RUNS: Final = 200
+_PRECEDENCE: Final = {
+    Status.BOUND: (Cause.BOUND, Cause.ERROR, *Cause),
+    # While some process can go on, a false guard may only mean that another waits for it.
+    Status.LIMIT: (Cause.VALUE, Cause.ERROR, Cause.BOUND, Cause.UNREACHED, Cause.GUARD),
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,13 +67,15 @@ class Blame(NamedTuple):
     """The event at fault, and the others that are due.
 
     `alternatives` are enabled steps like the blamed one.  `unlogged` are steps, of actions that
-    are neither logged nor hidden, after which the blamed step would be enabled.
+    are neither logged nor hidden, after which the blamed step would be enabled.  So it would
+    be after `missing`, a step of a logged action for which the log has no event.
     """
 
     blamed: Diagnosis
     waiting: tuple[Diagnosis, ...]
     alternatives: tuple[Alternative, ...]
     unlogged: tuple[Attempt, ...]
+    missing: Attempt | None = None
 
 
 def assign_blame(
@@ -97,7 +104,7 @@ def assign_blame(
         ):
             diagnosis = replace(diagnose(prober, event, path[-1].state, show), hidden=tuple(path))
         diagnoses.append(diagnosis)
-    order = [Cause.BOUND, Cause.ERROR, *Cause] if result.status is Status.BOUND else [*Cause]
+    order = _PRECEDENCE.get(result.status, tuple(Cause))
     cause = min((each.cause for each in diagnoses), key=order.index)
     suspects = [each for each in diagnoses if each.cause is cause]
     alternatives = {
@@ -105,14 +112,20 @@ def assign_blame(
     }
     blamed = _best_repair(frontier, suspects, alternatives, budget)
     unlogged: list[Attempt] = []
+    missing = None
     if cause is Cause.GUARD:
         logged = {each.action for chain in chains for event in chain for each in event.patterns}
         actions = [n for n in range(len(prober.model.signature.actions)) if n not in logged]
         if {*actions} - {*problem.hidden}:
             path = frontier.enabling_steps(blamed.event, actions, budget) or ()
             unlogged = [each for each in path if each.pattern.action not in problem.hidden]
+        if not unlogged:
+            missing = frontier.missing_step(
+                blamed.event, sorted(e for e in logged if e is not None)
+            )
     waiting = tuple(each for each in diagnoses if each is not blamed)
-    return Blame(blamed, waiting, tuple(alternatives.get(blamed.event, ())), tuple(unlogged))
+    similar = tuple(alternatives.get(blamed.event, ()))
+    return Blame(blamed, waiting, similar, tuple(unlogged), missing)
 
 
 def _best_repair(

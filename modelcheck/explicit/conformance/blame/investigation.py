@@ -11,11 +11,11 @@ from modelcheck.explicit.conformance.blame.diagnosis import assign_blame, diagno
 from modelcheck.explicit.conformance.blame.formatter import ObjectFormatter
 from modelcheck.explicit.conformance.blame.prober import Prober, elements_of, event_elements
 from modelcheck.explicit.conformance.blame.window import MAX_ITEMS
-from modelcheck.lang.order import class_of
 from modelcheck.explicit.conformance.witness import replay_witness
 from modelcheck.explicit.cpython.argument_binding import ArgumentBinder
 from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.cpython.spec_model import SpecModel, spec_model
+from modelcheck.lang.order import class_of
 from modelcheck.source.diagnostic import InternalError
 
 if TYPE_CHECKING:

@@ -7,6 +7,7 @@ they decide what a report says first, and never a verdict.
 
 from __future__ import annotations
 
+from functools import partial
 from heapq import heappop, heappush, nlargest
 from itertools import count, islice
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -62,12 +63,7 @@ class Frontier:
         for pattern in event.patterns:
             if pattern.action is None:
                 continue
-            later = [
-                other.arguments
-                for each in self._upcoming(_LOOKAHEAD)
-                for other in each.patterns
-                if other.action == pattern.action and each is not event
-            ]
+            later = self._later_arguments(pattern.action, event)
             candidates = {
                 repr(arguments): arguments
                 for relaxed in islice(_relaxations(pattern.arguments), 1, None)
@@ -121,17 +117,12 @@ class Frontier:
 
         The search is best-first: it prefers steps that share the event's rarest elements.
         """
-        prober, named, order = self._prober, event_elements(event), count()
+        prober, weight, order = self._prober, partial(_weight, event_elements(event)), count()
         queue: list[tuple[int, int, int, StepPattern, ModelState, list[Attempt]]] = []
-
-        def weight(arguments: Arguments) -> int:
-            return sum(len(class_of(e)) for e in named.intersection(elements_of(arguments)))
 
         def expand(state: ModelState, path: list[Attempt]) -> None:
             for action in actions:
-                unknown = (ANY,) * len(prober.model.signature.actions[action].parameters)
-                bindings = prober.bindings(action, unknown, state)
-                for each in nlargest(_MAX_BINDINGS, bindings, key=weight):
+                for each in self._related_bindings(event, action, state):
                     step = StepPattern(action, each)
                     heappush(queue, (-weight(each), -len(path), next(order), step, state, path))
 
@@ -147,9 +138,35 @@ class Frontier:
                     expand(attempt.state, [*path, attempt])
         return None
 
+    def missing_step(self, event: LogEvent, actions: Sequence[int]) -> Attempt | None:
+        """Return a step of `actions` that enables that of `event`, and that no later event logs."""
+        for action in actions:
+            later = self._later_arguments(action, event)
+            for arguments in self._related_bindings(event, action, self.state):
+                if any(matches(each, arguments) for each in later):
+                    continue
+                for each in self._prober.attempts(StepPattern(action, arguments), self.state):
+                    if each.state is not None and self._prober.closest(event, each.state):
+                        return each
+        return None
+
+    def _related_bindings(self, event: LogEvent, action: int, state: ModelState) -> list[Arguments]:
+        unknown = (ANY,) * len(self._prober.model.signature.actions[action].parameters)
+        bindings = self._prober.bindings(action, unknown, state)
+        return nlargest(_MAX_BINDINGS, bindings, key=partial(_weight, event_elements(event)))
+
+    def _later_arguments(self, action: int, event: LogEvent) -> list[Arguments]:
+        later = (each for each in self._upcoming(_LOOKAHEAD) if each is not event)
+        return [e.arguments for each in later for e in each.patterns if e.action == action]
+
     def _upcoming(self, limit: int) -> Iterator[LogEvent]:
         for chain, position in zip(self._chains, self._cut, strict=True):
             yield from chain[position : position + limit]
+
+
+def _weight(named: set[PyObject], arguments: Arguments) -> int:
+    """Score the elements that the arguments share with an event; those of large sorts say more."""
+    return sum(len(class_of(each)) for each in named.intersection(elements_of(arguments)))
 
 
 def _relaxations(value: PyObject) -> Iterator[PyObject]:

@@ -123,7 +123,7 @@ class _Search:
     def result(self, status: Status) -> SearchResult:
         if status is Status.FOUND:
             return SearchResult(status, tuple(self._moves), visited=self._attempts)
-        moves = max(self._farthest, self._moves, key=explained_count)
+        moves = max(self._farthest or self._moves, self._moves, key=explained_count)
         schedule = self._schedule_after(moves)
         blocked = tuple(map(schedule.head, schedule.due()))
         detail = self.stepper.error if status is Status.BOUND else None
@@ -161,7 +161,7 @@ class _Search:
 
     def _run_greedily(self, moves: list[Move]) -> bool:
         """Extend `moves`, which are applied, until it is stuck; return whether it is complete."""
-        self._farthest = max(self._farthest, self._moves, key=explained_count)
+        self._farthest = max(self._farthest or self._moves, self._moves, key=explained_count)
         self._moves = moves
         stepper, schedule = self.stepper, self._schedule_after(moves)
         while True:

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import json
+import random
 from pathlib import Path
-from random import Random
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -25,16 +25,20 @@ NODES = ("node-a", "node-b", "node-c")
 Logs = dict[str, list[dict[str, Any]]]
 
 
-def run_isis(random: Random, messages: int) -> Logs:
+def seeded(seed: int) -> random.Random:
+    return random.Random(seed)  # noqa: S311  # test data
+
+
+def run_isis(rng: random.Random, messages: int) -> Logs:
     """Simulate the protocol without the spec, delivering packets in random order."""
     logs: Logs = {each: [] for each in NODES}
     largest = dict.fromkeys(NODES, 0)
     queues: dict[str, dict[str, tuple[int, str, bool]]] = {each: {} for each in NODES}
     answers: dict[str, list[tuple[int, str]]] = {}
-    senders = {f"m{number}": random.choice(NODES) for number in range(messages)}
+    senders = {f"m{number}": rng.choice(NODES) for number in range(messages)}
     packets = [("multicast", node, message, 0, "") for message, node in senders.items()]
     while packets:
-        event, node, message, seq, proposer = packets.pop(random.randrange(len(packets)))
+        event, node, message, seq, proposer = packets.pop(rng.randrange(len(packets)))
         entry: dict[str, Any] = {"event": event, "id": message}
         if event == "multicast":
             packets += [("propose", each, message, 0, "") for each in NODES]
@@ -58,9 +62,9 @@ def run_isis(random: Random, messages: int) -> Logs:
     return logs
 
 
-def seed_fault(random: Random, logs: Logs, event: str, fault: str) -> tuple[str, int]:
+def seed_fault(rng: random.Random, logs: Logs, event: str, fault: str) -> tuple[str, int]:
     """Corrupt one entry, and return the file and line that are then wrong."""
-    node, index = random.choice(
+    node, index = rng.choice(
         [
             (node, index)
             for node in NODES
@@ -114,24 +118,38 @@ FAULTS = [
 
 @pytest.mark.parametrize("seed", range(40))
 def test_a_seeded_fault_is_blamed_on_its_line(loader: LogLoader, tmp_path: Path, seed: int) -> None:
-    random = Random(seed)
-    logs = run_isis(random, 10)
-    expected = seed_fault(random, logs, *FAULTS[seed % len(FAULTS)])
+    rng = seeded(seed)
+    logs = run_isis(rng, 10)
+    name, line = seed_fault(rng, logs, *FAULTS[seed % len(FAULTS)])
     status, divergence = check(loader, logs, tmp_path)
     assert status is Status.EXHAUSTED
-    assert (Path(divergence.blamed.path).name, divergence.blamed.line) == expected
+    file, blamed = logs[Path(name).stem], divergence.blamed
+    assert Path(blamed.path).name == name
+    # A corrupted line may equal a later one.  Then it is a valid step, and that one repeats it.
+    assert blamed.line == max(n for n, each in enumerate(file, 1) if each == file[line - 1])
 
 
 def test_a_wrong_argument_is_shown_beside_the_right_one(loader: LogLoader, tmp_path: Path) -> None:
-    random = Random(1)
-    logs = run_isis(random, 10)
-    name, line = seed_fault(random, logs, "learn", "seq")
+    rng = seeded(1)
+    logs = run_isis(rng, 10)
+    name, line = seed_fault(rng, logs, "learn", "seq")
     seq = logs[Path(name).stem][line - 1]["seq"]
     blamed = check(loader, logs, tmp_path)[1].blamed
     assert (blamed.location, blamed.logged) == ("news.priority.number", str(seq))
     assert blamed.expected == str(seq - 1)
     assert "  news in self.network is false" in blamed.because
     assert not any("Message" in each or "Receiver" in each for each in blamed.because)
+
+
+def test_a_lost_line_is_named_as_the_step_that_would_help(
+    loader: LogLoader, tmp_path: Path
+) -> None:
+    logs = run_isis(seeded(4), 10)
+    lost = next(each for each in logs["node-b"] if each["event"] == "collect")
+    logs["node-b"].remove(lost)
+    message, priority = lost["id"], f"Priority({lost['seq']}, {lost['proposer']})"
+    (hint,) = check(loader, logs, tmp_path)[1].hints
+    assert f"after collect({message}, Proposal({message}, {priority}))." in hint
 
 
 def without(logs: Logs, event: str) -> Logs:
@@ -141,16 +159,16 @@ def without(logs: Logs, event: str) -> Logs:
 def test_an_action_that_is_never_logged_is_offered_as_hidden(
     loader: LogLoader, tmp_path: Path
 ) -> None:
-    _, divergence = check(loader, without(run_isis(Random(2), 10), "collect"), tmp_path)
+    _, divergence = check(loader, without(run_isis(seeded(2), 10), "collect"), tmp_path)
     assert divergence.blamed.event == "learn"
     assert divergence.hints[0].endswith("pass --hidden collect.")
 
 
 def test_a_wrong_value_is_found_behind_hidden_steps(tmp_path: Path) -> None:
-    random = Random(3)
-    logs = without(run_isis(random, 10), "collect")
-    expected = seed_fault(random, logs, "learn", "delivered")
-    status, divergence = check(load_isis("collect"), logs, tmp_path, max_states=400)
+    rng = seeded(3)
+    logs = without(run_isis(rng, 10), "collect")
+    expected = seed_fault(rng, logs, "learn", "delivered")
+    status, divergence = check(load_isis("collect"), logs, tmp_path, max_states=2000)
     blamed = divergence.blamed
     assert (Path(blamed.path).name, blamed.line) == expected
     assert blamed.location == f"log[{Path(blamed.path).stem}]"
