@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
+from support.thoroughness import example_count
 
 from modelcheck.commands.conformance.conform import search_log
 from modelcheck.commands.conformance.explanation import explain
@@ -116,7 +117,7 @@ FAULTS = [
 ]
 
 
-@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.parametrize("seed", range(example_count(20, 200)))
 def test_a_seeded_fault_is_blamed_on_its_line(loader: LogLoader, tmp_path: Path, seed: int) -> None:
     rng = seeded(seed)
     logs = run_isis(rng, 10)
