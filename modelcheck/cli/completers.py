@@ -85,6 +85,12 @@ def _complete_claims(path: str) -> Iterator[str]:
     yield from ("deadlock", "evaluation")
 
 
+def _complete_actions(path: str) -> Iterable[str]:
+    members = (node for each in _top_level_classes(path) for node in each.body)
+    actions = (each for each in members if "action" in decorator_names(each))
+    return dict.fromkeys(str(getattr(each, "name", "")) for each in actions)
+
+
 def _complete_models(path: str) -> Iterable[str]:
 
     try:
@@ -97,6 +103,7 @@ def _complete_models(path: str) -> Iterable[str]:
 
 COMPLETERS_BY_OPTION: Final[Mapping[str, Completer]] = {
     "-p": _complete_parameters,
+    "--hidden": _complete_actions,
     "--model": _complete_models,
     "--property": _complete_claims,
     "--variant": _complete_variants,

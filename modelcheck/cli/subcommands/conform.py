@@ -13,6 +13,7 @@ from modelcheck.cli.log_options import log_options
 from modelcheck.cli.options import (
     color_option,
     parameter_option,
+    reject_blank,
     report_options,
     resource_limit_options,
     spec_argument,
@@ -48,6 +49,14 @@ claim, 14 no event became a step, 20 inconclusive, 150 invalid spec, 255 interna
 """
 
 
+def _reject_blanks(
+    ctx: click.Context, parameter: click.Parameter, paths: tuple[str, ...]
+) -> tuple[str, ...]:
+    for each in paths:
+        reject_blank(ctx, parameter, each)
+    return paths
+
+
 def _logs_in_folders(ctx: click.Context) -> Iterator[str]:
     """Yield the logs in the given folders, and the report if it would become one of them."""
     report: Path | None = ctx.params.get("path")
@@ -63,7 +72,14 @@ def _logs_in_folders(ctx: click.Context) -> Iterator[str]:
 
 @click.command("conform", cls=ReportCommand, implied_inputs=_logs_in_folders, epilog=_EPILOG)
 @spec_argument
-@click.argument("logs", metavar="LOG...", type=click.Path(readable=False), nargs=-1, required=True)
+@click.argument(
+    "logs",
+    metavar="LOG...",
+    type=click.Path(readable=False),
+    nargs=-1,
+    required=True,
+    callback=_reject_blanks,
+)
 @log_options
 @click.option("--each", is_flag=True, help="Check each file as a log of its own.")
 @click.option("--claims", is_flag=True, help="Also check the invariants along the trace.")

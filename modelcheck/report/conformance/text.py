@@ -81,7 +81,7 @@ def headline(result: Conformance) -> str:
         case ConformanceVerdict.EMPTY:
             text = result.reason or "no event became a step or an observation"
         case ConformanceVerdict.INCONCLUSIVE:
-            text = f"{result.reason}; {progress}"
+            text = f"{result.reason}; {progress}" if result.events else f"{result.reason}"
         case _:
             assert_never(result.verdict)
     return escape_controls(f"{place}  {text}")
@@ -129,7 +129,7 @@ def _scope_rows(result: Conformance, options: RenderOptions) -> Iterator[tuple[s
         keys = _count(result.keys, "value")
         yield "split", f"by `{result.split}`: {keys}, assumed to be independent{about}"
     if result.verdict is not ConformanceVerdict.EMPTY:
-        yield "order", result.order
+        yield "order", "the lines of each file" if result.order == "lines" else result.order
         yield "model", _model_text(result)
     if result.open_calls:
         calls = _count(result.open_calls, "call")
@@ -154,7 +154,8 @@ def _scope_rows(result: Conformance, options: RenderOptions) -> Iterator[tuple[s
 
 
 def _model_text(result: Conformance) -> str:
-    sizes = "  ".join(f"{name}={size}" for name, size in result.sizes)
+    fixed = dict(result.parameters)
+    sizes = "  ".join(f"{name}={size}" for name, size in result.sizes if name not in fixed)
     given = "  ".join(f"{name}={text}" for name, text in result.parameters)
     unmet = (f"assumption {name} is false" for name in result.false_assumptions)
     return "; ".join(filter(None, (sizes and f"{sizes}, from the log", given, *unmet)))
