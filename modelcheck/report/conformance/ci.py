@@ -54,6 +54,6 @@ def _collect_problems(result: Conformance) -> list[Problem]:
     if result.divergence is None:
         return [problem("", message, None, None)]
     blamed = result.divergence.blamed
-    suspect = "" if result.verdict is ConformanceVerdict.DIFFERS else f"suspect {blamed.event}: "
-    because = " ".join(map(str.strip, blamed.because))
-    return [problem("", f"{message}; {suspect}{because}", blamed.path, blamed.line)]
+    suspect = "" if result.verdict is ConformanceVerdict.DIFFERS else "suspect "
+    cause = f"{suspect}{blamed.step or blamed.event}: {' '.join(map(str.strip, blamed.because))}"
+    return [problem("", f"{message}; {cause}", blamed.path, blamed.line)]

@@ -66,7 +66,7 @@ def totals_text(verdicts: Sequence[ConformanceVerdict]) -> str:
 def headline(result: Conformance) -> str:
     """Return the place that the verdict is about, and how much of the log is explained."""
     place, total = result.log, _count(result.events, "event")
-    verb = "is" if result.events == 1 else "are"
+    verb = "is" if 1 in (result.events, result.explained) else "are"
     progress = f"{result.explained:,} of {total} {verb} explained"
     match result.verdict:
         case ConformanceVerdict.CONFORMS | ConformanceVerdict.VIOLATED:

@@ -143,7 +143,7 @@ claims      not checked at these sizes; --claims checks them along this trace
 def test_a_log_that_differs_names_the_line_and_the_guard(mc) -> None:
     code, text = mc("lock.py", events("acquire x", "acquire y", "release y"))
     assert code == 12
-    assert text.startswith("differs    a.jsonl:2  acquire; 1 of 3 events are explained\n")
+    assert text.startswith("differs    a.jsonl:2  acquire; 1 of 3 events is explained\n")
     assert "require(not self.holders)" in text
 
 
