@@ -33,6 +33,7 @@ class LogResult:
     log: str
     verdict: Verdict
     reason: str | None
+    detail: str | None
     exit_code: int
     events: int
     explained: int
@@ -100,7 +101,8 @@ def _to_log_result(result: Conformance) -> LogResult:
     return LogResult(
         log=result.log,
         verdict=result.verdict.value,
-        reason=result.reason,
+        reason=result.reason_code,
+        detail=result.reason,
         exit_code=int(result.exit_code),
         events=result.events,
         explained=result.explained,

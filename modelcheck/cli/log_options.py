@@ -13,7 +13,7 @@ from modelcheck.cli.options import reject_blank
 
 _F = TypeVar("_F", bound=Callable[..., Any])  # click passes arbitrary option values
 _UNITS_S: Final = {"ns": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0}
-_SKEW: Final = re.compile(r"(\d+\.?\d*|\.\d+) ?([a-z]*)")
+_SKEW: Final = re.compile(r"((?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?) ?([a-z]*)")
 
 
 def log_options(function: _F) -> _F:

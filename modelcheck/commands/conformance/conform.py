@@ -14,7 +14,9 @@ from modelcheck.commands.common.exit_status import InconclusiveError
 from modelcheck.commands.conformance.log_loader import LogLoader
 from modelcheck.commands.conformance.verdicts import (
     decisive_failure,
+    has_suspect,
     with_events,
+    with_limit,
     with_replay,
     with_searches,
 )
@@ -122,6 +124,7 @@ class _LogCheck:
         self._pending = [log]
         self._paths = log.paths
         self._start = start
+        self._activity: str | None = None
         self._show_status = show_status
         self._result = Conformance(
             spec=loader.spec,
@@ -139,29 +142,26 @@ class _LogCheck:
         except ObservationError as error:
             raise ConfigError(faulty_observation(error, self._request.options.mapping)) from None
         except STOP_EXCEPTIONS as error:
-            if self._result.verdict is ConformanceVerdict.INCONCLUSIVE and not self._result.reason:
-                self._result = replace(
-                    self._result, reason=inconclusive_reason_text(stop_reason(error))
-                )
+            self._result = with_limit(self._result, stop_reason(error), self._activity)
         return replace(self._result, seconds=time.monotonic() - self._start)
 
     def _decide(self) -> None:
-        self._report("mapping events to steps")
+        self._begin("mapping events to steps")
         loaded = self._monitor().run_with_limits(lambda: self._loader.load(self._pending.pop()))
         self._result = with_events(self._result, loaded)
         if self._result.verdict is ConformanceVerdict.EMPTY:
             return
-        self._report("searching")
+        self._begin("searching")
         searches = search_log(loaded, self._remaining_limits(), self._observe)
         index = decisive_failure(searches)
         self._result = with_searches(self._result, loaded, searches, index)
         if index is None:
-            self._report("replaying the trace")
+            self._begin("replaying the trace")
             self._result = self._monitor().run_with_limits(
                 lambda: with_replay(self._result, loaded, searches, self._request.checks_claims)
             )
         elif searches[index].moves and searches[index].blocked:
-            self._report("explaining")
+            self._begin("explaining")
             monitor = self._monitor().after_limit(_EXPLANATION_S, math.inf)
             monitor.run_with_limits(lambda: self._explain(loaded, index, searches[index]))
 
@@ -174,6 +174,9 @@ class _LogCheck:
         divergence = explain(case)
         if search.status is Status.EXHAUSTED and not self._request.parameters:
             divergence = replace(divergence, hints=divergence.hints + loaded.mapped.size_hints())
+        if not has_suspect(problem, search, divergence):
+            self._result = replace(self._result, divergence=None)
+            return
         command = _debug_command(self._request, self._paths, search)
         self._result = replace(self._result, divergence=divergence, debug_command=command)
         if self._request.has_diagrams:
@@ -188,6 +191,10 @@ class _LogCheck:
 
     def _monitor(self) -> LimitMonitor:
         return LimitMonitor(self._remaining_limits(), None)
+
+    def _begin(self, activity: str) -> None:
+        self._activity = activity
+        self._report(activity)
 
     def _observe(self, progress: Progress) -> None:
         self._report(f"searching, {progress.distinct:,} states")
@@ -209,12 +216,7 @@ def _debug_command(
         *(("--log", each) for each in paths),
         ("--map", options.mapping),
         ("--split", options.split),
-        (
-            "--skew",
-            None
-            if options.skew_s is None
-            else f"{options.skew_s * 1000:f}".rstrip("0").rstrip(".") + "ms",
-        ),
+        ("--skew", None if options.skew_s is None else f"{options.skew_s * 1000:.15g}ms"),
         *(("--hidden", each) for each in options.hidden),
         *(("--ignore", each) for each in options.ignored),
         *(("-p", f"{name}={text}") for name, text in request.parameters),

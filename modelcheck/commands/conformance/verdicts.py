@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.conformance.problem import Status
 from modelcheck.explicit.conformance.sequential_model import SequentialModel
@@ -28,6 +28,8 @@ if TYPE_CHECKING:
     from modelcheck.explicit.conformance.problem import Move, Problem, SearchResult
     from modelcheck.explicit.conformance.trace_claims import TraceClaims
     from modelcheck.report.results.conformance import Conformance
+
+_LIMITS: Final = (Reason.TIME, Reason.STATES, Reason.MEMORY, Reason.INTERRUPTED)
 
 
 def with_events(result: Conformance, loaded: LoadedLog) -> Conformance:
@@ -56,6 +58,23 @@ def with_events(result: Conformance, loaded: LoadedLog) -> Conformance:
     return replace(result, verdict=ConformanceVerdict.EMPTY, reason=reason)
 
 
+def with_limit(result: Conformance, limit: Reason, activity: str | None = None) -> Conformance:
+    """Record that a limit stopped `activity`, unless the result already has a verdict or reason."""
+    if result.verdict is not ConformanceVerdict.INCONCLUSIVE or result.reason is not None:
+        return result
+    reason = inconclusive_reason_text(limit) + (f" while {activity}" if activity else "")
+    return replace(result, reason=reason, reason_code=limit.value)
+
+
+def has_suspect(problem: Problem, search: SearchResult, divergence: Divergence) -> bool:
+    """Return false if a limit stopped a search that could still have taken a logged step."""
+    if search.status is not Status.LIMIT or problem.hidden:
+        return True
+    is_call = divergence.blamed.return_line is not None  # It blocks whatever the others can do.
+    due = (divergence.blamed, *(() if is_call else divergence.waiting))
+    return all(each.cause is not Cause.UNREACHED for each in due)
+
+
 def decisive_failure(searches: Sequence[SearchResult]) -> int | None:
     """Return the index of a rejected key, or else of the hardest undecided one, if there is any."""
     failed = (index for index, each in enumerate(searches) if each.status is not Status.FOUND)
@@ -80,7 +99,7 @@ def with_searches(
         if searches[0].status is Status.EXHAUSTED:
             result = replace(result, verdict=ConformanceVerdict.DIFFERS)
         else:
-            result = replace(result, reason=_undecided_reason(searches[0]))
+            result = _with_undecided_search(result, searches[0])
     moves = [move for each in searches for move in each.moves[1:]]
     names = loaded.action_names
     hidden = Counter(dict.fromkeys(loaded.mapped.hidden, 0))
@@ -102,7 +121,7 @@ def with_replay(
             witness = replay_witness(subject, problem, search.moves, checks_claims=checks_claims)
         if witness.failure is not None:
             reason = f"the class did not replay the trace that was found: {witness.failure}"
-            return replace(result, reason=reason, key=key)
+            return replace(result, reason=reason, reason_code="replay", key=key)
         if witness.claims is not None:
             per_key.append(_claim_results(witness.claims, search.moves))
     claims = _merge_claims(per_key) if checks_claims else None
@@ -110,7 +129,8 @@ def with_replay(
     if claims is not None and claims.violated:
         return replace(result, verdict=ConformanceVerdict.VIOLATED)
     if claims is not None and claims.too_costly:
-        return replace(result, reason="the log conforms, but is too large to check every claim")
+        reason = "the log conforms, but is too large to check every claim"
+        return replace(result, reason=reason, reason_code="claims")
     return replace(result, verdict=ConformanceVerdict.CONFORMS)
 
 
@@ -152,9 +172,11 @@ def _due_events(search: SearchResult) -> Divergence | None:
     return Divergence(due[0], waiting=tuple(due[1:])) if due else None
 
 
-def _undecided_reason(search: SearchResult) -> str:
+def _with_undecided_search(result: Conformance, search: SearchResult) -> Conformance:
     if search.status is Status.BOUND:
-        return f"a step cannot be taken in this model: {search.detail}"
-    reasons = {each.value: each for each in Reason}
-    detail = search.detail or Reason.UNKNOWN.value
-    return inconclusive_reason_text(reasons[detail]) if detail in reasons else detail
+        reason = f"a step cannot be taken in this model: {search.detail}"
+        return replace(result, reason=reason, reason_code="bound")
+    if limit := next((each for each in _LIMITS if each.value == search.detail), None):
+        return with_limit(result, limit)
+    reason = search.detail or "the search could not exclude every trace"
+    return replace(result, reason=reason, reason_code="undecided")

@@ -88,6 +88,8 @@ class Conformance:
     files: tuple[str, ...]
     verdict: ConformanceVerdict
     reason: str | None = None
+    reason_code: str | None = None
+    """A stable name for `reason`."""
     events: int = 0
     explained: int = 0
     open_calls: int = 0

@@ -212,7 +212,8 @@ def test_a_bound_or_a_limit_is_inconclusive(mc) -> None:
     assert (code, text.split()[0]) == (20, "inconclusive")
     assert "suspect       a.jsonl:9" in text
     report = json.loads(mc("lock.py", log, "--max-states", "2", "--json")[1])
-    assert (report["exit_code"], report["reason"]) == (20, "state limit reached")
+    assert (report["exit_code"], report["reason"]) == (20, "max-states")
+    assert report["divergence"] is None  # The search was still advancing.
 
 
 def test_a_trace_that_the_class_does_not_replay_is_inconclusive(mc, monkeypatch) -> None:
