@@ -145,7 +145,7 @@ def _claim_results(claims: TraceClaims, moves: Sequence[Move]) -> ClaimResults:
 
 
 def _merge_claims(per_key: Sequence[ClaimResults]) -> ClaimResults:
-    """Give each claim its worst result over the keys."""
+    """Return the worst result of each claim over the keys."""
     if not per_key:
         return ClaimResults()
     violated: dict[str, BrokenClaim] = {}
