@@ -147,6 +147,10 @@ def test_a_log_that_differs_names_the_line_and_the_guard(mc) -> None:
     assert "require(not self.holders)" in text
 
 
+def test_a_first_event_is_explained_like_any_other(mc) -> None:
+    assert "require(c in self.holders)" in mc("lock.py", events("release x"))[1]
+
+
 def test_files_are_processes_of_one_log_unless_each_is_asked_for(mc) -> None:
     logs = events("release x"), events("acquire x", path="b.jsonl")
     assert mc("lock.py", *logs)[0] == 0
