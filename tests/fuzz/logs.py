@@ -48,7 +48,9 @@ class LogGenerator:
         self.random = random = Random(seed)  # noqa: S311  # test data
         self.actions = range(len(graph.model.signature.actions))
         self.hidden = tuple(random.sample(self.actions, random.choice([0, 0, 0, 0, 0, 1, 1, 2])))
-        self.vagueness = random.choice([0, 0, 0.2, 0.6])
+        # Symmetry reduction needs unnamed elements, and an observation may name any.
+        self.observes = random.random() < 0.7
+        self.vagueness = random.choice([0, 0, 0.2, 0.6]) if self.observes else 0.5
         self.order = random.choice(ORDERS)
         self.visited = [each[3] for each in graph.initial]
 
@@ -82,7 +84,7 @@ class LogGenerator:
             ]
             if len(steps) >= length or not transitions:
                 break
-            if random.random() < 0.25:
+            if self.observes and random.random() < 0.25:
                 steps.append((StepPattern(None, observations=self._observe(state, state)),))
                 continue
             action = random.choice(sorted({each[0] for each in transitions}))
@@ -103,7 +105,7 @@ class LogGenerator:
             action,
             tuple(map(self._forget, arguments)),
             tuple(map(self._forget, choices)) if self.random.random() < 0.4 else None,
-            self._observe(state, after) if self.random.random() < 0.5 else (),
+            self._observe(state, after) if self.observes and self.random.random() < 0.5 else (),
         )
 
     def _forget(self, value: object) -> object:
@@ -139,7 +141,7 @@ class LogGenerator:
         if not steps:
             return
         source, target = random.randrange(len(steps)), random.randrange(len(steps))
-        match random.randrange(7):
+        match random.randrange(7 if self.observes else 4):
             case 0:
                 del steps[source]
             case 1:

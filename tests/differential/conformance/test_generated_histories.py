@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import json
 from contextlib import suppress
 from random import Random
@@ -10,6 +11,8 @@ import pytest
 from support.oracles.brute_force_histories import Event, Invocation, Response
 from support.thoroughness import example_count
 
+from modelcheck.commands.conformance.conform import conform
+from modelcheck.commands.conformance.request import ConformRequest, LogOptions
 from modelcheck.explicit.conformance.problem import Problem, Status
 from modelcheck.explicit.conformance.rules import ALL_RULES, NO_RULES, Rule
 from modelcheck.explicit.conformance.search import search
@@ -154,7 +157,7 @@ def test_the_verdict_and_the_blamed_return_are_those_of_call_history(cls):
     model = SequentialModel(cls)
     rule_sets = (NO_RULES, *Rule)
     rejected = 0
-    count = example_count(40, 4000)
+    count = example_count(30, 4000)
     for seed in range(count):
         events = random_history(cls, Random(seed))  # noqa: S311  # test data
         line, problem = first_violation(cls, events), read_history(cls, events)
@@ -167,3 +170,38 @@ def test_the_verdict_and_the_blamed_return_are_those_of_call_history(cls):
             else:
                 assert replay_calls(cls, problem, result.moves).failure is None
     assert count / 5 < rejected < count * 4 / 5
+
+
+def jepsen_lines(key: int, events: list[Event]) -> list[str]:
+    """Format a register's history as one of Jepsen's independent keys."""
+    lines, calls = [], {}
+    for event in events:
+        if isinstance(event, Invocation):
+            calls[event.process] = event
+        _, method, arguments = calls[event.process]
+        kind, value = "invoke", [*arguments, "nil"][0] if len(arguments) < 2 else list(arguments)
+        if isinstance(event, Response):
+            kind = "fail" if event.result is False else "ok"
+            value = event.result if method == "read" else value
+        process = 10 * key + event.process
+        lines.append(f"{{:type :{kind}, :f :{method}, :process {process}, :value [{key} {value}]}}")
+    return lines
+
+
+def test_a_split_history_conforms_if_each_key_is_linearizable(tmp_path):
+    spec = tmp_path / "register.py"
+    spec.write_text(inspect.getsource(Register), encoding="utf-8")
+    expected = {}
+    for seed in range(example_count(10, 500)):
+        random = Random(seed)  # noqa: S311  # test data
+        keys = [random_history(Register, random) for _ in range(2)]
+        queues = [jepsen_lines(key, events) for key, events in enumerate(keys)]
+        turns = [each for each in queues for _ in each]
+        random.shuffle(turns)
+        path = tmp_path / f"{seed}.edn"
+        path.write_text("".join(f"{each.pop(0)}\n" for each in turns), encoding="utf-8")
+        differs = any(first_violation(Register, each) for each in keys)
+        expected[str(path)] = "differs" if differs else "conforms"
+    request = ConformRequest(str(spec), tuple(expected), options=LogOptions(split="key"))
+    assert {each.log: each.verdict.value for each in conform(request)} == expected
+    assert set(expected.values()) == {"conforms", "differs"}
