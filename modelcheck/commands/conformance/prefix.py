@@ -20,13 +20,13 @@ from modelcheck.semantics.trace import Step, Trace
 from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from modelcheck.explicit.conformance.blame.diagnosis import Diagnosis
     from modelcheck.explicit.conformance.blame.investigation import Investigation
     from modelcheck.explicit.model import ModelState
     from modelcheck.logs.events import LogEvent
-    from modelcheck.report.html.view_model import StepView, TraceView
+    from modelcheck.report.html.view_model import CellPosition, StepView, TraceView
     from modelcheck.report.results.divergence import Divergence
     from modelcheck.source.span import SourceFile
 
@@ -83,8 +83,7 @@ def explained_prefix(
         description = f"The state after {omitted:,} earlier steps."
         shown[0] = replace(shown[0], action="earlier steps", description=description, executed=())
     shown[-1] = replace(shown[-1], error=divergence.blamed.because[0])
-    observed = (divergence.blamed.location or "").partition("[")[0]
-    places = tuple(replace(each, is_read=each.field == observed) for each in view.places)
+    places = tuple(_positions(view, divergence.blamed.location))
     return replace(view, steps=tuple(shown), places=places, first=omitted)
 
 
@@ -98,6 +97,15 @@ def _last_rows(case: Investigation, blamed: Diagnosis, omitted: int, count: int)
     outcome = next((each for each in blamed.attempts[:1] if each.state is not None), None)
     choices, state = ((), blamed.state) if outcome is None else (outcome.choices, outcome.state)
     return [*rows, _Row(blamed.event, blamed.pattern.action, blamed.arguments, choices, state)]
+
+
+def _positions(view: TraceView, observed: str | None) -> Iterator[CellPosition]:
+    """Give each collection a row, since names from logs are long, and mark the observed one."""
+    for number, each in enumerate(view.places):
+        name = f"{each.row}[{each.column}]" if each.column else each.row
+        is_wide = any(isinstance(step.cells[number], tuple) for step in view.steps)
+        place = replace(each, row=name, column="", sort="") if is_wide else each
+        yield replace(place, is_read=name == observed)
 
 
 def _read(instance: object, field: str) -> object:

@@ -13,10 +13,9 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from modelcheck.explicit.conformance.blame.source import parse_file
+from modelcheck.explicit.conformance.blame.source import parse_file, source_text
 from modelcheck.lang.intrinsics import require
 from modelcheck.lang.order import in_order
-from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -92,7 +91,7 @@ def explain_disabled(error: Disabled, show: ObjectFormatter) -> FalseGuard | Non
         if _evaluate(call.func, scope) is require and not _evaluate(call.args[0], scope):
             explainer = _ClauseExplainer(show, path)
             clauses += islice(explainer.deciding_clauses(call.args[0], scope), _MAX_CLAUSES)
-    return FalseGuard(path, call.lineno, _text(call), tuple(clauses))
+    return FalseGuard(path, call.lineno, source_text(call, path), tuple(clauses))
 
 
 class _ClauseExplainer:
@@ -117,23 +116,23 @@ class _ClauseExplainer:
                 )
             case ast.Compare():
                 limits = self._limits(node, scope, is_true=is_true)
-                yield Clause(_text(node), is_true, self._comparison(node, scope), limits)
+                yield Clause(source_text(node, self._path), is_true, self._comparison(node, scope), limits)
             case ast.Call(ast.Name("all" | "any" as name), [ast.GeneratorExp() as generator]) if (
                 is_true == (name == "any")
             ):
                 witness = _witness(generator, scope, is_true=is_true)
                 values = ", ".join(f"{key} = {self._show(each)}" for key, each in witness.items())
-                yield Clause(_text(node), is_true, f"for {values}")
+                yield Clause(source_text(node, self._path), is_true, f"for {values}")
                 yield from self.deciding_clauses(generator.elt, {**scope, **witness})
             case ast.Call():
-                yield Clause(_text(node), is_true, self._operands(node, scope))
+                yield Clause(source_text(node, self._path), is_true, self._operands(node, scope))
                 yield from self._helper_clauses(node, scope)
             case ast.Constant():
                 pass
             case _:
                 value = _evaluate(node, scope)
                 values = self._operands(node, scope) if type(value) is bool else self._show(value)
-                yield Clause(_text(node), is_true, values)
+                yield Clause(source_text(node, self._path), is_true, values)
 
     def _comparison(self, node: ast.Compare, scope: _Scope) -> str:
         """Return a comparison with values in place of its operands."""
@@ -154,7 +153,7 @@ class _ClauseExplainer:
                 with suppress(Exception):  # it may have a variable of a comprehension
                     value = _evaluate(each, scope)
                     if not callable(value) and value is not scope.get("self", scope):
-                        values[_text(each)] = self._show(value)
+                        values[source_text(each, self._path)] = self._show(value)
                         continue
             pending += ast.iter_child_nodes(each)
         return ", ".join(f"{name} = {value}" for name, value in values.items())
@@ -239,7 +238,3 @@ def _in_order(iterable: ast.expr, scope: _Scope) -> ast.expr:
 def _evaluate(node: ast.expr, scope: _Scope) -> PyObject:
     code = compile(ast.fix_missing_locations(ast.Expression(node)), "<guard>", "eval")
     return eval(code, scope)  # noqa: S307  # the spec's own code, which has just run
-
-
-def _text(node: ast.AST) -> str:
-    return escape_controls(ast.unparse(node))

@@ -11,6 +11,8 @@ from copy import deepcopy
 from functools import lru_cache
 from typing import TYPE_CHECKING, NoReturn
 
+from modelcheck.source.quoting import escape_controls
+
 if TYPE_CHECKING:
     from collections.abc import Callable
 
@@ -28,6 +30,14 @@ def _parse(text: str) -> ast.Module:
     with suppress(SyntaxError, ValueError), warnings.catch_warnings(action="ignore"):
         return ast.parse(text)
     return ast.Module([], [])
+
+
+def source_text(node: ast.expr, path: str) -> str:
+    """Return an expression of a file on one line, as it is written if it has only one."""
+    if node.lineno != node.end_lineno:
+        return escape_controls(ast.unparse(node))
+    line = linecache.getline(path, node.lineno).encode()
+    return escape_controls(line[node.col_offset : node.end_col_offset].decode(errors="replace"))
 
 
 def describe_location(location: Callable[[PyObject], object], show: ObjectFormatter) -> str:
