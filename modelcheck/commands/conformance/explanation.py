@@ -196,12 +196,14 @@ def _hints(case: Investigation) -> Iterator[str]:
 
 def _limit_hints(case: Investigation, guard: FalseGuard) -> Iterator[str]:
     parameters = {} if case.module is None else dict(case.module.parameters)
-    for name in dict.fromkeys(name for each in guard.clauses for name in each.limits):
-        if type(value := parameters.get(name)) is int:
-            yield (
-                f"The guard depends on the parameter {name} = {format_value(value)}. If that only "
-                f"limits the model, pass a larger value, such as -p {name}={case.ample(value)}."
-            )
+    nearest = (next((e for e in each.limits if e in parameters), None) for each in guard.clauses)
+    for name in dict.fromkeys(filter(None, nearest)):
+        value = parameters[name]
+        option = f", such as -p {name}={case.ample(value)}" if type(value) is int else " with -p"
+        yield (
+            f"The guard depends on the parameter {name} = {format_value(value)}. "
+            f"If that only limits the model, pass a larger value{option}."
+        )
 
 
 def _listed(names: Sequence[str]) -> str:

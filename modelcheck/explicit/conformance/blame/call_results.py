@@ -81,7 +81,8 @@ def possible_results(prober: Prober, problem: Problem, call: Diagnosis) -> CallR
 def _until_return(problem: Problem, call: LogEvent, substitute: LogEvent) -> Problem | None:
     """Return the history up to the return of `call`, in which the calls still open are optional.
 
-    The result is `None` for a history in several files, whose lines do not order its calls.
+    If those take effect, it is with their logged results.  The result is `None` for a history in
+    several files, whose lines do not order its calls.
     """
     end = call.returned
     events = (each for chain in problem.chains for each in chain)
