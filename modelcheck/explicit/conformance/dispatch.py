@@ -66,8 +66,7 @@ def _stopped(results: Sequence[SearchResult], limit: str) -> list[SearchResult]:
 def _combined(first: SearchResult, second: SearchResult) -> SearchResult:
     """Return `second`; if it is unfinished, with the farther of both traces."""
     second = replace(second, visited=first.visited + second.visited)
-    if second.status is Status.LIMIT and explained_count(first.moves) > explained_count(
-        second.moves
-    ):
-        return replace(second, moves=first.moves, blocked=first.blocked)
-    return second
+    if second.status is not Status.LIMIT:
+        return second
+    farther = max(second, first, key=lambda each: (explained_count(each.moves), bool(each.moves)))
+    return replace(second, moves=farther.moves, blocked=farther.blocked)

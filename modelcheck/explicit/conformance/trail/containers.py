@@ -93,10 +93,14 @@ class TrackedSet(Tracked):
                 self.discard(member)
 
     def __ior__(self, other: Iterable[object]) -> Self:
+        if not isinstance(other, (set, frozenset)):
+            return NotImplemented
         self.update(other)
         return self
 
     def __isub__(self, other: Iterable[object]) -> Self:
+        if not isinstance(other, (set, frozenset)):
+            return NotImplemented
         self.difference_update(other)
         return self
 

@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.conformance.problem import SearchResult, Status
-from modelcheck.explicit.conformance.trail.backtracking import Backtracker
+from modelcheck.explicit.conformance.trail.backtracker import Backtracker
 from modelcheck.explicit.conformance.trail.hidden_steps import HiddenSteps
 from modelcheck.explicit.conformance.trail.schedule import Schedule
 from modelcheck.explicit.conformance.trail.stepper import Stepper

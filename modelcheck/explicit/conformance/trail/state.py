@@ -164,9 +164,9 @@ class TrackedState:
         """Prepare for `load`."""
         self._program = program
         self.journal = Journal()
-        self.adopters = Adopters(program.classes, self.journal)
+        adopters = Adopters(program.classes, self.journal)
         self._fields = _Fields(
-            {each.name: self.adopters.for_type(each.type) for each in program.module.fields},
+            {each.name: adopters.for_type(each.type) for each in program.module.fields},
             self.journal,
         )
         self.instance: PyObject = None

@@ -6,7 +6,6 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from copy import deepcopy
 from dataclasses import replace
 from functools import partial
-from operator import call, is_
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.explicit.conformance.matching import ObservationError
@@ -54,10 +53,6 @@ class Stepper:
         self._on_attempt = on_attempt
         actions = program.module.actions
         self._bodies = [program.method(each.name) for each in actions]
-        self._parameter_checks = [
-            [self.state.adopters.for_type(each.type) for each in action.function.parameters]
-            for action in actions
-        ]
         self._binder = ArgumentBinder(replace(program, guards=self._narrowed_guards))
         self._wanted: tuple[object, ...] = ()
         self.errors = 0
@@ -141,21 +136,25 @@ class Stepper:
                 writes = list[Write]() if action is None else self._run(action, binding)
                 if writes is not None:
                     chosen = context.choices
-                    if (choices is None or action is None or matches(choices, chosen)) and (
-                        not observations
-                        or self._observe(event, pattern, self._have_values, before, writes)
-                    ):
+                    try:
+                        is_match = (
+                            choices is None or action is None or matches(choices, chosen)
+                        ) and (
+                            not observations
+                            or self._observe(event, pattern, self._have_values, before, writes)
+                        )
+                    except ObservationError:
+                        undo(writes)
+                        raise
+                    if is_match:
                         yield Move(event, action, binding, chosen, index), writes
                     undo(writes)
                 if not context.advance():
                     break
 
     def _bindings(self, action: int, arguments: tuple[object, ...]) -> list[tuple[object, ...]]:
-        try:
-            if all(map(is_, map(call, self._parameter_checks[action], arguments), arguments)):
-                return [arguments]
-        except TypeMismatch:
-            pass  # `ANY`, or a value that the parameter cannot have
+        if self._binder.recognises(action, arguments):
+            return [arguments]
         self._wanted = arguments
         found: list[tuple[object, ...]] = []
         for each in self._binder.bindings(action, arguments, self.state.instance):

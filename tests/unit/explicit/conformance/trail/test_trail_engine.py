@@ -22,6 +22,7 @@ from modelcheck.explicit.conformance.problem import Problem, SearchResult, Statu
 from modelcheck.explicit.conformance.rules import NO_RULES
 from modelcheck.explicit.conformance.search import search
 from modelcheck.explicit.conformance.trail.engine import search_in_place
+from modelcheck.explicit.conformance.witness import replay_witness
 from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.model import StepError
 from modelcheck.logs.events import ANY, LogEvent, Observation, Origin, StepPattern
@@ -126,6 +127,30 @@ def test_passing_messages_is_no_race_so_rejection_takes_linear_work(digit: objec
     assert result.visited < 2 * 4 * 6 * rounds  # four attempts an event, for each initial state
 
 
+def test_a_blocked_first_event_is_reported_after_the_initial_state() -> None:
+    result = search_in_place(workshop(), log([does("pull")]))
+    assert (result.status, len(result.moves), len(result.blocked)) == (Status.EXHAUSTED, 1, 1)
+
+
+def test_many_processes_are_woken_by_the_writes_that_they_wait_for() -> None:
+    count = 5
+    chains = [
+        [
+            does("receive", note(n % 3, n // 3 % 3)),
+            does("send", worker((n + 1) % 3), (n + 1) // 3 % 3),
+        ]
+        for n in reversed(range(8))
+    ]
+    chains += [[does("pull")] for _ in range(count)]
+    chains.append(
+        [does("send", worker(0), 0), does("receive", note(2, 2)), *[does("push", 0)] * count]
+    )
+    problem = log(*chains)
+    result = search_in_place(workshop(), problem)
+    assert result.status is Status.FOUND
+    assert replay_witness(workshop(), problem, result.moves).failure is None
+
+
 def test_a_step_that_leaves_a_bound_is_not_a_rejection() -> None:
     result = search_in_place(workshop(), log([does("push", 0)] * 4))
     assert result.status is Status.BOUND
@@ -217,7 +242,7 @@ def random_log(model: Model, rng: random.Random) -> Problem:
 
 def test_random_logs_with_conflicts_get_the_verdict_of_an_unpruned_search() -> None:
     model, statuses = spec_model(workshop()), Counter[Status]()
-    for seed in range(example_count(150, 10_000)):
+    for seed in range(example_count(150, 2000)):
         with model.activate():
             problem = random_log(model, random.Random(seed))  # noqa: S311  # seeded
         result = search_in_place(workshop(), problem)

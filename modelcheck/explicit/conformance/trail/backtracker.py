@@ -10,6 +10,7 @@ from collections import defaultdict
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from modelcheck.explicit.conformance.matching import ObservationError
 from modelcheck.explicit.conformance.trail.journal import undo
 from modelcheck.explicit.conformance.trail.races import RaceDetector
 from modelcheck.explicit.conformance.trail.schedule import Schedule
@@ -124,9 +125,12 @@ class Backtracker:
         def is_blocked() -> bool:
             # The state is a mixture that may be unreachable, so its errors are not reported.
             errors, error = stepper.errors, stepper.error
-            outcomes = self._outcomes(event)
-            stepper.error = error
-            return not outcomes and stepper.errors == errors
+            try:
+                return not self._outcomes(event) and stepper.errors == errors
+            except ObservationError:
+                return False
+            finally:
+                stepper.error = error
 
         self._races.begin(chain, (*event.after, *self._edges.get(event, ())))
         self._assume(self._races.order_reads(is_blocked), event, chain)
