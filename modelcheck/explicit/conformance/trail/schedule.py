@@ -76,7 +76,8 @@ class Schedule:
         if not self.blocked:
             self._watchers.clear()
         elif writes:
-            woken, self._polling = self._polling, []
+            woken = self._polling
+            self._polling = []
             for node, key, _, _ in writes if self._watchers else ():
                 woken += (*self._watchers.pop((node.id, key), ()), *self._watchers.pop(node.id, ()))
             for each in woken:
