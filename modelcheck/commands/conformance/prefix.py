@@ -84,7 +84,9 @@ def explained_prefix(
         shown[0] = replace(shown[0], action="earlier steps", description=description, executed=())
     shown[-1] = replace(shown[-1], error=divergence.blamed.because[0])
     places = tuple(_positions(view, divergence.blamed.location))
-    return replace(view, steps=tuple(shown), places=places, first=omitted)
+    # Only some of the messages in flight were sent by the steps that are shown.
+    messages = tuple(each for each in view.messages if each.taken is not None or not omitted)
+    return replace(view, steps=tuple(shown), messages=messages, places=places, first=omitted)
 
 
 def _last_rows(case: Investigation, blamed: Diagnosis, omitted: int, count: int) -> list[_Row]:

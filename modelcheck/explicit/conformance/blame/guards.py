@@ -116,7 +116,9 @@ class _ClauseExplainer:
                 )
             case ast.Compare():
                 limits = self._limits(node, scope, is_true=is_true)
-                yield Clause(source_text(node, self._path), is_true, self._comparison(node, scope), limits)
+                yield Clause(
+                    source_text(node, self._path), is_true, self._comparison(node, scope), limits
+                )
             case ast.Call(ast.Name("all" | "any" as name), [ast.GeneratorExp() as generator]) if (
                 is_true == (name == "any")
             ):
