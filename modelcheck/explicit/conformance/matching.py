@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator, Mapping
+from collections.abc import Hashable, Mapping
 from dataclasses import dataclass, fields, is_dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias, cast
 
@@ -45,17 +45,21 @@ def _holds(observation: Observation, before: object, after: object) -> bool:
     return matches((*items, *logged), tuple(actual))
 
 
-def leaves(value: Any) -> Iterator[Hashable]:  # noqa: ANN401  # an object of the user's program
-    """Yield the scalars in nested collections and records, without `ANY`."""
-    if isinstance(value, Mapping):
-        value = tuple(value.items())
-    elif is_dataclass(value):
-        value = [getattr(value, each.name) for each in fields(value)]
-    if isinstance(value, (tuple, list, set, frozenset)):
-        for each in cast("Iterable[object]", value):
-            yield from leaves(each)
-    elif value is not ANY and isinstance(value, Hashable):
-        yield value
+def leaves(values: Iterable[object]) -> list[Hashable]:
+    """Return the scalars in nested collections and records, in order and without `ANY`."""
+    found: list[Hashable] = []
+    for each in values:
+        if each is None or isinstance(each, (int, str)):
+            found.append(each)
+        elif isinstance(each, (tuple, list, set, frozenset)):
+            found += leaves(cast("Iterable[object]", each))
+        elif isinstance(each, Mapping):
+            found += leaves(cast("Mapping[object, object]", each).items())
+        elif is_dataclass(each):
+            found += leaves([getattr(each, field.name) for field in fields(each)])
+        elif each is not ANY and isinstance(each, Hashable):
+            found.append(each)
+    return found
 
 
 def exact_key(value: object) -> Hashable:

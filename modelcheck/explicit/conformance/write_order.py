@@ -31,6 +31,8 @@ def prioritise_writes(calls: Sequence[Vertex]) -> None:
     """
     written = {each: _written_values(each) for each in calls}
     frequency = Counter(value for values in written.values() for value in values)
+    if 1 not in frequency.values():
+        return
     results = {each: _result_values(each) for each in calls if each.deadline}
     readers = sorted((each for each in results if results[each]), key=attrgetter("deadline"))
     deadlines = [each.deadline for each in readers]
