@@ -16,6 +16,7 @@ from collections import deque
 from dataclasses import dataclass
 from enum import Enum, auto
 from heapq import heappop, heappush
+from itertools import count
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
@@ -97,6 +98,11 @@ class DepthFirstSearch:
         self._orbits = VisitedOrbits(model, self._lattice)
         self._merged: list[tuple[_Node | None, Cut, Vertex | None, Match]] = []
         """The steps into orbits that are only provisionally visited."""
+        self._postponed: list[tuple[int, int, _Node]] = []
+        """A heap of the nodes whose optional calls were put off while the search was stalled."""
+        self._serials = count()
+        self._stalls_at = 0
+        """The search is stalled once it has doubled its nodes since it last got farther."""
         self._stacks: list[_Stack] = []
         self._queue: deque[_Stack] = deque()
         self._farthest: _Node | None = None
@@ -153,7 +159,7 @@ class DepthFirstSearch:
     def _take_turns(self) -> Iterator[None]:
         """Run the oldest stack, the farthest one and the next in a queue, in rotation."""
         stacks, queue = self._stacks, self._queue
-        for each in (stacks, queue, self._merged, self._orbits):
+        for each in (stacks, queue, self._merged, self._postponed, self._orbits):
             each.clear()
         self._add_stack(self._initial_nodes(), 0)
         turn = 0
@@ -198,11 +204,11 @@ class DepthFirstSearch:
         """Match each event that was taken as a read wherever it could have been taken instead."""
         cuts = self._lattice.cuts.values()
         pairs = ((each, state) for cut in cuts for each in cut.floating for state in cut.visited)
-        for count, (vertex, state) in enumerate(pairs, 1):
+        for checked, (vertex, state) in enumerate(pairs, 1):
             if self._matcher.is_refuted:
                 return
             self._matcher.matches(vertex.query, state)
-            if count % _SLICE == 0:
+            if checked % _SLICE == 0:
                 yield
 
     def _initial_nodes(self) -> _Frame:
@@ -212,8 +218,26 @@ class DepthFirstSearch:
 
     def _expand(self, node: _Node) -> _Frame:
         is_committed = yield from self._event_steps(node)
-        if not is_committed and (node.cut.optional or self._hidden.are_possible(node.cut)):
+        if is_committed:
+            return
+        if self._hidden.are_possible(node.cut):
             yield from self._search_unlogged(node)
+        elif node.cut.optional:
+            if self._uses_dominance and self.visited > self._stalls_at:
+                if not self._postponed:
+                    self._add_stack(self._resume_postponed(), 0)
+                heappush(self._postponed, (node.used.bit_count(), next(self._serials), node))
+            else:
+                yield from self._search_unlogged(node)
+
+    def _resume_postponed(self) -> _Frame:
+        """Try optional calls where the fewest are used, so that few nodes are dominated later."""
+        while self._postponed:
+            *_, node = heappop(self._postponed)
+            sets = node.cut.visited[node.state]
+            if not any(each & node.used == each != node.used for each in sets):
+                yield from self._unlogged_steps(node, has_hidden=False)
+            yield _Signal.TICK
 
     def _event_steps(self, node: _Node) -> Generator[_Node, None, bool]:
         """Yield the new nodes after one event; return whether that was a read taken at once."""
@@ -327,6 +351,7 @@ class DepthFirstSearch:
         progress = self._lattice.progress(node.cut)
         if progress > self._farthest_progress:
             self._farthest, self._farthest_progress, self._farthest_enabled = node, progress, -1
+            self._stalls_at = 2 * self.visited
         if node.vertex is not None and self._orbits.pass_event(node.vertex):
             merged = tuple(self._merged)
             self._merged.clear()

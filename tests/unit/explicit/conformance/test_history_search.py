@@ -133,6 +133,14 @@ def test_equal_calls_without_a_return_are_used_in_order() -> None:
     assert check(*calls, rules=~Rule.DOMINANCE).visited == 2**8
 
 
+def test_calls_without_a_return_that_a_write_erases_are_not_combined() -> None:
+    lost = [Call(i, None, "append", (str(i),)) for i in range(1, 4)]
+    writes = [Call(2 * i, 2 * i + 1, "write", ("",)) for i in range(5, 15)]
+    result = check(*lost, *writes, Call(40, 41, "read", (), "b"))
+    # At each of the 11 cuts, the states are the 16 sequences of distinct lost appends.
+    assert (result.status, result.visited) == (Status.EXHAUSTED, 11 * 16)
+
+
 def test_a_result_reveals_the_order_of_concurrent_appends() -> None:
     order = random.Random(1).sample(range(12), 12)  # noqa: S311  # seeded
     read = Call(30, 31, "read", (), "".join(f"<{each}>" for each in order))
