@@ -133,12 +133,20 @@ def test_equal_calls_without_a_return_are_used_in_order() -> None:
     assert check(*calls, rules=~Rule.DOMINANCE).visited == 2**8
 
 
-def test_calls_without_a_return_that_a_write_erases_are_not_combined() -> None:
-    lost = [Call(i, None, "append", (str(i),)) for i in range(1, 4)]
-    writes = [Call(2 * i, 2 * i + 1, "write", ("",)) for i in range(5, 15)]
-    result = check(*lost, *writes, Call(40, 41, "read", (), "b"))
-    # At each of the 11 cuts, the states are the 16 sequences of distinct lost appends.
-    assert (result.status, result.visited) == (Status.EXHAUSTED, 11 * 16)
+def test_a_stalled_search_does_not_try_every_subset_of_the_calls_without_a_return() -> None:
+    # Each read is explained by a lost write, or else by the order of two writes that is tried last.
+    calls = [Call(900, 901, "read", (), "wrong")]
+    for line in range(10, 90, 10):
+        calls += [
+            Call(line, None, "cas", (f"b{line}", "a")),
+            Call(line + 1, line + 3, "write", ("a",)),
+            Call(line + 2, line + 4, "write", (f"b{line}",)),
+            Call(line + 5, line + 6, "read", (), "a"),
+            Call(line + 7, line + 8, "write", (f"b{line}",)),
+        ]
+    result = check(*calls)
+    assert result.status is Status.EXHAUSTED
+    assert result.visited < 2 * 2**8
 
 
 def test_a_result_reveals_the_order_of_concurrent_appends() -> None:
