@@ -18,6 +18,8 @@ from typing import Any, TextIO
 BUGS = ("stale-counter", "no-tie-break", "single-delivery")
 WINDOW = 2
 """The number of its own messages that a member has in flight."""
+LATE_FRACTION = 0.05
+"""The share of requests that arrive late, as if they had been retransmitted."""
 
 Priority = tuple[int, str]
 """A sequence number and the member that proposed it."""
@@ -93,7 +95,8 @@ class Member:
         reader, writer = await asyncio.open_connection(sock=connection)
         async for line in reader:
             kind, *contents = json.loads(line)
-            delay_s = self.random.uniform(0, 0.002)
+            is_late = kind == "request" and self.random.random() < LATE_FRACTION
+            delay_s = 0.03 if is_late else self.random.uniform(0, 0.002)
             asyncio.get_running_loop().call_later(delay_s, handlers[kind], *contents)
         writer.close()
 
