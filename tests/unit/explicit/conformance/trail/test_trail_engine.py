@@ -101,6 +101,38 @@ def test_a_guard_with_two_reasons_to_hold_waits_for_either() -> None:
     assert order(result).startswith("211")
 
 
+def test_a_write_is_not_necessary_if_only_a_racing_write_makes_it_so() -> None:
+    problem = log(
+        [does(None, register=1), does("write", 0)],
+        [does("push", 1), does("lock", worker(0), 1)],
+        [does("audit", 1), does("push", 2, queue=[2])],
+    )
+    assert search_in_place(workshop(), problem).status is Status.FOUND
+
+
+def test_a_new_member_races_with_an_earlier_search_for_an_argument() -> None:
+    to = worker(0)
+    problem = log(
+        [does("send", to, 0), does("receive", note(0, ANY), notes={note(0, 0)})],
+        [does("send", to, 1)],
+    )
+    late = Observation(lambda state: state.desks[to].seen, {1})
+    blind = log(
+        [does("send", to, 0), does("receive", note(0, ANY)), StepPattern(None, (), None, (late,))],
+        [does("send", to, 1)],
+    )
+    for each in problem, blind:
+        assert search_in_place(workshop(), each).moves[3].arguments == (note(0, 1),)
+
+
+def test_a_look_at_a_whole_set_races_with_an_earlier_removal() -> None:
+    problem = log(
+        [does("send", worker(0), 0), does("receive", note(0, 0))], [does(None, notes={note(0, 0)})]
+    )
+    result = search_in_place(workshop(), problem)
+    assert (result.status, order(result)) == (Status.FOUND, "010")
+
+
 def test_a_choice_is_revised_for_a_later_event() -> None:
     problem = log([does("write", 0), does("shuffle"), does("swap", 2, 0)])
     assert search_in_place(workshop(), problem).moves[2].choices == (2,)
