@@ -140,7 +140,7 @@ class TransitionSystem:
         """
         if self.program.module.actions[index].timeout and not self.allows_timeouts(state):
             return
-        for _, arguments, choices, outcome in self._run_matching(index, patterns, state):
+        for _, arguments, choices, outcome in self.run_matching(index, patterns, state):
             if not isinstance(outcome, StepError) and (
                 violation := self.binder.bound_violation(index, arguments)
             ):
@@ -152,16 +152,16 @@ class TransitionSystem:
     def allows_timeouts(self, state: InternedState) -> bool:
         """Return whether no ordinary action changes the state or raises."""
         return all(
-            not isinstance(outcome, StepError) and self._is_same_state(outcome, state)
+            not isinstance(outcome, StepError) and self.is_same_state(outcome, state)
             for index, each in enumerate(self.program.module.actions)
             if each.is_ordinary
-            for *_, outcome in self._run_matching(index, (), state)
+            for *_, outcome in self.run_matching(index, (), state)
         )
 
-    def _is_same_state(self, first: InternedState, second: InternedState) -> bool:
+    def is_same_state(self, first: InternedState, second: InternedState) -> bool:
         return first == second
 
-    def _run_matching(
+    def run_matching(
         self, index: int, patterns: Arguments, state: InternedState
     ) -> Iterable[Transition]:
         self.context.reset()

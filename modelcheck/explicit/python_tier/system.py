@@ -195,11 +195,11 @@ class GenericTransitionSystem(TransitionSystem):
     def action_successors(self, index: int, state: InternedState) -> Iterator[Transition]:
         return (each for each in self._runner.transitions(state) if each[0] == index)
 
-    def _is_same_state(self, first: InternedState, second: InternedState) -> bool:
+    def is_same_state(self, first: InternedState, second: InternedState) -> bool:
         split = self._runner.instances.split_mirror
         return split(first)[0] == split(second)[0]
 
-    def _run_matching(
+    def run_matching(
         self, index: int, patterns: Arguments, state: InternedState
     ) -> list[Transition]:
         def select(callee: Callee, instance: PyObject) -> list[Binding]:
