@@ -12,7 +12,7 @@ from modelcheck.logs.reading.jepsen import (
     completion_outcome,
     unpack_independent_keys,
 )
-from modelcheck.logs.reading.scanning import Objects
+from modelcheck.logs.reading.scanner import Objects
 from modelcheck.source.diagnostic import ConfigError
 
 

@@ -15,7 +15,7 @@ from modelcheck.logs.entries import LineParser, LogFile, Skip
 from modelcheck.logs.errors import UnreadableLog
 from modelcheck.logs.reading.assembly import assemble_entries
 from modelcheck.logs.reading.jepsen import TEXT_OPERATION, scan_jepsen_text
-from modelcheck.logs.reading.scanning import (
+from modelcheck.logs.reading.scanner import (
     EDN,
     JSON,
     Objects,

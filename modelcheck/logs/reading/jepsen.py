@@ -7,7 +7,7 @@ from typing import Any, Final, TypeGuard
 
 from modelcheck.logs.entries import Entry, LogFile, Outcome, Skip
 from modelcheck.logs.reading.edn import decode_edn
-from modelcheck.logs.reading.scanning import Objects, damaged, is_last, skip_blank
+from modelcheck.logs.reading.scanner import Objects, damaged, is_last, skip_blank
 
 OPERATION_TYPES: Final = ("invoke", "ok", "fail", "info")
 TEXT_OPERATION: Final = re.compile(

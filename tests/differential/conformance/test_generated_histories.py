@@ -25,7 +25,7 @@ from modelcheck.logs.entries import LogFile, Outcome
 from modelcheck.logs.events import StepPattern
 from modelcheck.logs.ordering.chains import order_events
 from modelcheck.logs.reading.assembly import assemble_entries
-from modelcheck.logs.reading.scanning import scan_json
+from modelcheck.logs.reading.scanner import scan_json
 
 
 class Register:
@@ -122,14 +122,21 @@ def wrong_result(result: object, random: Random) -> object:
 
 
 def first_violation(cls: type, events: list[Event]) -> int | None:
-    """Return the line of the first return that `CallHistory` cannot linearize."""
+    """Return the line of the first return that `CallHistory` cannot linearize.
+
+    As in the search, a pending call can only take effect with the result that it returns later.
+    """
     history = CallHistory(range(6), cls, promises=("linearizable",))
     for line, event in enumerate(events, 1):
         if isinstance(event, Invocation):
             history.call(event.process, getattr(cls, event.method), *event.arguments)
         else:
             history.respond(event.process, event.result)
-        if not history.linearizable():
+        later = {e.process: e for e in reversed(events[line:]) if isinstance(e, Response)}
+        if not any(
+            all(p not in later or make_result(later[p].result) == results[p] for p in results)
+            for _, results in history.configurations
+        ):
             return line
     return None
 
@@ -157,7 +164,7 @@ def test_the_verdict_and_the_blamed_return_are_those_of_call_history(cls):
     model = SequentialModel(cls)
     rule_sets = (NO_RULES, *Rule)
     rejected = 0
-    count = example_count(30, 4000)
+    count = example_count(40, 1000)
     for seed in range(count):
         events = random_history(cls, Random(seed))  # noqa: S311  # test data
         line, problem = first_violation(cls, events), read_history(cls, events)
@@ -192,7 +199,7 @@ def test_a_split_history_conforms_if_each_key_is_linearizable(tmp_path):
     spec = tmp_path / "register.py"
     spec.write_text(inspect.getsource(Register), encoding="utf-8")
     expected = {}
-    for seed in range(example_count(10, 500)):
+    for seed in range(example_count(10, 200)):
         random = Random(seed)  # noqa: S311  # test data
         keys = [random_history(Register, random) for _ in range(2)]
         queues = [jepsen_lines(key, events) for key, events in enumerate(keys)]

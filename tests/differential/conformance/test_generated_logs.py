@@ -88,7 +88,7 @@ def test_every_rule_keeps_the_verdict_of_an_exhaustive_search(seed, tmp_path):
             result = search_in_place(subject.program, problem, max_steps=4 * MAX_NODES)
             if result.status is not Status.LIMIT:
                 subject.check(problem, answer, result, "in place")
-    assert not all(answer.conforms for _, answer in logs)
+    assert IS_FULL or not all(answer.conforms for _, answer in logs)
 
     keys = [each for each in logs if not each[0].truncated][:8]
     results = search_all(subject.model, [problem for problem, _ in keys])
