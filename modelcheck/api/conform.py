@@ -42,6 +42,7 @@ def conform(
     ignore: Iterable[str] = (),
     each: bool = False,
     claims: bool = False,
+    properties: Iterable[str] = (),
     max_states: int | None = None,
     time: float | None = None,
     memory: int | None = None,
@@ -90,6 +91,7 @@ def conform(
         is_each_file_a_log=bool(each),
         checks_claims=bool(claims),
         has_diagrams=True,
+        properties=normalise_names("properties", properties),
     )
     response = conform_in_child(request, text)
     if isinstance(response, CheckError):

@@ -111,7 +111,7 @@ def _to_log_result(result: Conformance) -> LogResult:
         because=None if divergence is None else "\n".join(divergence.blamed.because),
         allowed=() if divergence is None else divergence.allowed,
         violated=tuple(each.name for each in result.broken_claims),
-        sizes=Map(result.sizes),
+        sizes=Map(result.sizes + result.kept),
         skipped=Map((each.kind, each.count) for each in result.skipped),
         ignored=Map(result.ignored),
         unchecked=Map(result.unchecked),

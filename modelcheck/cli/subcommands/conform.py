@@ -42,7 +42,8 @@ Examples:
   mc conform specs/isis.py b.jsonl --hidden multicast
   mc conform specs/isis.py a.jsonl b.jsonl --claims --json
 
-Limits apply to each log.
+Limits apply to each log.  Without --time or --max-states, a search with hidden steps stops once it
+has made no progress for about ten seconds.
 
 Exit codes: 0 conforms, 2 usage error, unreadable log or faulty mapping, 12 differs or violates a
 claim, 14 no event became a step, 20 inconclusive, 150 invalid spec, 255 internal error.
@@ -83,6 +84,13 @@ def _logs_in_folders(ctx: click.Context) -> Iterator[str]:
 @log_options
 @click.option("--each", is_flag=True, help="Check each file as a log of its own.")
 @click.option("--claims", is_flag=True, help="Also check the invariants along the trace.")
+@click.option(
+    "--property",
+    "properties",
+    multiple=True,
+    metavar="NAME",
+    help="Check only this claim along the trace, however long that takes.  Repeatable.",
+)
 @parameter_option
 @click.option(
     "--max-states",
@@ -105,6 +113,7 @@ def command(
     ignored: tuple[str, ...],
     each: bool,
     claims: bool,
+    properties: tuple[str, ...],
     parameters: RawParameters,
     max_states: int | None,
     seconds: float | None,
@@ -128,6 +137,7 @@ def command(
         each,
         claims,
         writer.has_diagrams,
+        properties,
     )
     progress = ProgressLine(sys.stderr)
     try:

@@ -12,13 +12,19 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.commands.common.exit_status import InconclusiveError
 from modelcheck.commands.conformance.log_loader import LogLoader
+from modelcheck.commands.conformance.stall_timer import StallTimer
 from modelcheck.commands.conformance.verdicts import (
+    advice,
     decisive_failure,
+    explained_events,
     has_suspect,
     with_events,
+    with_larger_sizes,
     with_limit,
     with_replay,
     with_searches,
+    with_size_doubts,
+    with_stall,
 )
 from modelcheck.explicit.conformance.matching import ObservationError
 from modelcheck.explicit.conformance.problem import Status
@@ -31,7 +37,7 @@ from modelcheck.logs.entries import Skip
 from modelcheck.report.phrases import inconclusive_reason_text
 from modelcheck.report.results.conformance import Conformance, ConformanceVerdict, Skipped
 from modelcheck.report.saved_traces.errors import NoResult
-from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.quoting import shell_quote
 
 if TYPE_CHECKING:
@@ -41,6 +47,7 @@ if TYPE_CHECKING:
     from modelcheck.commands.conformance.request import ConformRequest
     from modelcheck.explicit.conformance.problem import SearchResult
     from modelcheck.explicit.limits import Progress, ProgressObserver
+    from modelcheck.report.results.conformance import Counts
     from modelcheck.semantics.results.verdict import Limits
     from modelcheck.source.diagnostic import Diagnostic
 
@@ -65,6 +72,7 @@ def conform(
     """
     start = time.monotonic()
     loader = LogLoader(request.spec, request.parameters, request.options)
+    loader.check_claim_names(request.properties)
     try:
         logs = LimitMonitor(request.limits, None).run_with_limits(
             lambda: loader.read(request.logs, is_each_file_a_log=request.is_each_file_a_log)
@@ -90,6 +98,23 @@ def search_log(
     from modelcheck.explicit.conformance.dispatch import decide  # slow to load
 
     return decide(loaded.subject, problems, limits, observer)
+
+
+def search_until_stalled(
+    loaded: LoadedLog, limits: Limits, observer: ProgressObserver | None = None
+) -> tuple[list[SearchResult], bool]:
+    """Return what `search_log` does, and whether the default limit on unlogged steps stopped it."""
+    is_limited = limits.seconds is not None or limits.states is not None
+    if is_limited or not any(each.hidden or each.truncated for _, each in loaded.mapped.problems):
+        return search_log(loaded, limits, observer), False
+    timer = StallTimer()
+
+    def observe(progress: Progress) -> None:
+        timer.observe(progress.depth)
+        if observer is not None:
+            observer(progress)
+
+    return timer.run(lambda: search_log(loaded, limits, observe)), timer.has_expired
 
 
 def faulty_observation(error: ObservationError, mapping: str | None) -> Diagnostic:
@@ -147,23 +172,62 @@ class _LogCheck:
 
     def _decide(self) -> None:
         self._begin("mapping events to steps")
-        loaded = self._monitor().run_with_limits(lambda: self._loader.load(self._pending.pop()))
+        loaded = self._load()
         self._result = with_events(self._result, loaded)
         if self._result.verdict is ConformanceVerdict.EMPTY:
             return
         self._begin("searching")
-        searches = search_log(loaded, self._remaining_limits(), self._observe)
+        undecided = self._result
+        searches, is_stalled = self._search(loaded)
         index = decisive_failure(searches)
-        self._result = with_searches(self._result, loaded, searches, index)
+        self._result = with_searches(undecided, loaded, searches, index)
+        if is_stalled:
+            self._result = with_stall(self._result)
+        if index is not None and self._result.verdict is ConformanceVerdict.DIFFERS:
+            self._result = with_size_doubts(self._result, loaded)
+            if (retry := self._retry_larger(loaded, index, searches[index])) is not None:
+                undecided = replace(with_events(undecided, retry[0]), kept=loaded.larger_sizes)
+                (loaded, searches), index = retry, None
+                self._result = with_searches(undecided, loaded, searches, None)
         if index is None:
             self._begin("replaying the trace")
             self._result = self._monitor().run_with_limits(
-                lambda: with_replay(self._result, loaded, searches, self._request.checks_claims)
+                lambda: with_replay(self._result, loaded, searches, self._request)
             )
         elif searches[index].moves and searches[index].blocked:
             self._begin("explaining")
             monitor = self._monitor().after_limit(_EXPLANATION_S, math.inf)
             monitor.run_with_limits(lambda: self._explain(loaded, index, searches[index]))
+
+    def _load(self, sizes: Counts = ()) -> LoadedLog:
+        loaded = self._monitor().run_with_limits(lambda: self._loader.load(self._pending[0], sizes))
+        if not loaded.larger_sizes:
+            self._pending.clear()
+        return loaded
+
+    def _search(self, loaded: LoadedLog) -> tuple[list[SearchResult], bool]:
+        return search_until_stalled(loaded, self._remaining_limits(), self._observe)
+
+    def _retry_larger(
+        self, loaded: LoadedLog, index: int, rejection: SearchResult
+    ) -> tuple[LoadedLog, list[SearchResult]] | None:
+        """Search again with elements that the log does not name, if there may be any.
+
+        Return the outcome if the spec's own sizes explain the log.  If the elements help in any
+        other way, the verdict depends on a guess, and becomes inconclusive.
+        """
+        if not loaded.larger_sizes:
+            return None
+        try:
+            larger = self._load(loaded.larger_sizes)
+        except (ConfigError, SpecError):  # The spec or the mapping does not fit these sizes.
+            return None
+        searches, _ = self._search(larger)
+        if decisive_failure(searches) is None and {*loaded.larger_sizes} <= {*loaded.spec_sizes}:
+            return larger, searches
+        if explained_events(searches[index]) > explained_events(rejection):
+            self._result = with_larger_sizes(self._result, loaded.larger_sizes)
+        return None
 
     def _explain(self, loaded: LoadedLog, index: int, search: SearchResult) -> None:
         from modelcheck.commands.conformance.explanation import explain
@@ -172,8 +236,8 @@ class _LogCheck:
         _, problem = loaded.mapped.problems[index]
         case = Investigation(loaded.subject, problem, search, loaded.mapped.names)
         divergence = explain(case)
-        if search.status is Status.EXHAUSTED and not self._request.parameters:
-            divergence = replace(divergence, hints=divergence.hints + loaded.mapped.size_hints())
+        hints = advice(self._result, loaded)
+        divergence = replace(divergence, hints=divergence.hints + hints)
         if not has_suspect(problem, search, divergence):
             self._result = replace(self._result, divergence=None)
             return

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.commands.common.errors import NothingToDebug
-from modelcheck.commands.conformance.conform import faulty_observation, search_log
+from modelcheck.commands.conformance.conform import faulty_observation, search_until_stalled
 from modelcheck.commands.conformance.explanation import explain
 from modelcheck.commands.conformance.log_loader import LogLoader
 from modelcheck.commands.conformance.verdicts import decisive_failure
@@ -44,7 +44,7 @@ def prepare_log_breakpoint(request: ConformRequest) -> LogBreakpoint:
     for log in loader.read(request.logs):
         loaded = loader.load(log)
         try:
-            searches = search_log(loaded, request.limits)
+            searches, _ = search_until_stalled(loaded, request.limits)
         except ObservationError as error:
             raise ConfigError(faulty_observation(error, request.options.mapping)) from None
         index = decisive_failure(searches)

@@ -22,8 +22,9 @@ from modelcheck.frontend.loader.growth import (
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.loader.plain_class import find_plain_class
 from modelcheck.frontend.tiers import select_tier
+from modelcheck.lang.sorts import Sort
 from modelcheck.manifests.parameters import RawParameters
-from modelcheck.source.diagnostic import SpecError
+from modelcheck.source.diagnostic import ConfigError, SpecError
 
 
 @dataclass(frozen=True)
@@ -43,6 +44,20 @@ class GrowableSpec:
         self.initial = initial
         self._target = target
         self._loads: dict[RawParameters, PreparedSpec] = {(): initial}
+
+    def own_size(self, sort: str) -> int:
+        """Return the size that a sort has if no log changes it."""
+        cls = self.initial.loaded.classes[sort]
+        return len(cls) if issubclass(cls, Sort) else 0
+
+    def is_resizable(self, sort: str) -> bool:
+        """Return whether a parameter that the user has not set gives the size of a sort."""
+        loaded = self.initial.loaded
+        try:
+            size_parameters(loaded.file, loaded.classes, {sort: self.own_size(sort) + 1})
+        except ConfigError:
+            return False
+        return True
 
     def grow(self, sizes: Mapping[str, int]) -> PreparedSpec:
         """Return the spec with at least these sizes, by the name of the sort; 0 keeps a size.

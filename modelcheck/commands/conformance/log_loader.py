@@ -2,22 +2,28 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from modelcheck.commands.common.errors import UnknownProperty
 from modelcheck.commands.conformance.growth import SequentialClass, load_subject
 from modelcheck.commands.conformance.problems import build_problems
 from modelcheck.explicit.conformance.sequential_model import SequentialModel
 from modelcheck.frontend.loader.companion import execute_companion
 from modelcheck.frontend.log_mapping.interface import sequential_interface, spec_interface
 from modelcheck.frontend.log_mapping.mapper import Mapper, find_mapping
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.lang import Ordered
 from modelcheck.logs.reading.files import find_logs, read_logs
+from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.spelling import did_you_mean
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from modelcheck.commands.common.loader import PreparedSpec
+    from modelcheck.commands.conformance.growth import GrowableSpec
     from modelcheck.commands.conformance.problems import MappedLog
     from modelcheck.commands.conformance.request import LogOptions
     from modelcheck.explicit.cpython.loaded_spec import Program
@@ -50,6 +56,12 @@ class LoadedLog:
     """The number of identifiers of each sort whose elements the log names."""
     action_names: tuple[str, ...]
     sources: Mapping[str, SourceFile]
+    spec_sizes: tuple[tuple[str, int], ...] = ()
+    """The sizes that the spec declares, where the log has made them smaller."""
+    open_sorts: tuple[str, ...] = ()
+    """The sorts that could have further elements, which events omit."""
+    larger_sizes: tuple[tuple[str, int], ...] = ()
+    """Other sizes that fit the log as well, and under which it might not differ."""
 
 
 class LogLoader:
@@ -66,6 +78,23 @@ class LogLoader:
         else:
             self.spec = source.initial.spec
             _, self._mapper = self._load_spec(source.initial)
+
+    def check_claim_names(self, names: Sequence[str]) -> None:
+        """Raise `ConfigError` unless each name is a claim that one trace can violate."""
+        known: list[str] = []
+        if not isinstance(self._source, SequentialClass):
+            module = self._source.initial.loaded.module
+            kinds = ClaimKind.INVARIANT, ClaimKind.STEP_INVARIANT
+            known += [each.name for each in module.claims if each.kind in kinds]
+            known += [each.name for each in module.refinements]
+        for name in names:
+            if name not in known:
+                present = ", ".join(f"`{each}`" for each in known) or "none"
+                fix = (
+                    did_you_mean(name, known)
+                    or "only invariants and refinements apply to one trace"
+                )
+                raise ConfigError(UnknownProperty(self.spec, name, present, fix))
 
     def read(self, paths: Sequence[str], *, is_each_file_a_log: bool = False) -> list[RawLog]:
         """Return at least one log: each history, and the other files together.
@@ -85,8 +114,11 @@ class LogLoader:
             for index, group in enumerate(groups)
         ]
 
-    def load(self, log: RawLog) -> LoadedLog:
-        """Map the entries of `log`.  Raises: `ConfigError` for a faulty entry or mapping."""
+    def load(self, log: RawLog, sizes: Sequence[tuple[str, int]] = ()) -> LoadedLog:
+        """Map the entries of `log`; `sizes` replace those that it implies.
+
+        Raises: `ConfigError` for a faulty entry or mapping.
+        """
         source, mapper = self._source, self._mapper
         identifiers = mapper.count(log.files)
         subject: Program | SequentialModel
@@ -94,11 +126,12 @@ class LogLoader:
         if isinstance(source, SequentialClass):
             subject = SequentialModel(source.cls)
         else:
-            grown = source.grow(identifiers.sizes)
+            grown = source.grow(identifiers.sizes | dict(sizes))
             (subject, mapper), sources = self._load_spec(grown), grown.loaded.sources
         mapped = build_problems(mapper, log.files, identifiers, skew_s=self._options.skew_s)
         names = tuple(each.name for each in mapper.interface.operations)
-        return LoadedLog(subject, mapped, tuple(identifiers.sizes.items()), names, sources)
+        loaded = LoadedLog(subject, mapped, tuple(identifiers.sizes.items()), names, sources)
+        return loaded if isinstance(source, SequentialClass) else _with_other_sizes(loaded, source)
 
     def _load_spec(self, spec: PreparedSpec) -> tuple[Program, Mapper]:
         if spec.parameters not in self._loads:
@@ -114,3 +147,28 @@ class LogLoader:
         return Mapper(
             interface, mapping, hidden=options.hidden, ignore=options.ignored, split=options.split
         )
+
+
+def _with_other_sizes(loaded: LoadedLog, spec: GrowableSpec) -> LoadedLog:
+    """Add the sizes that the log leaves in doubt, since it need not name every element."""
+    mapped, named = loaded.mapped, dict(loaded.sizes)
+    shrunk = {
+        sort: spec.own_size(sort)
+        for sort, size in named.items()
+        if size < spec.own_size(sort) and sort not in mapped.listed_sorts
+        if spec.is_resizable(sort)
+    }
+    omitted = [*filter(spec.is_resizable, (*mapped.partly_named, *mapped.hidden_sorts))]
+    larger = {sort: named.get(sort, spec.own_size(sort)) + 1 for sort in omitted} | shrunk
+    classes = spec.initial.loaded.classes
+    return replace(
+        loaded,
+        spec_sizes=tuple(shrunk.items()),
+        open_sorts=tuple(each for each in mapped.partly_named if each in omitted),
+        # The log does not say where further elements of an ordered sort would lie.
+        larger_sizes=tuple(
+            (sort, size)
+            for sort, size in larger.items()
+            if sort not in named or not issubclass(classes[sort], Ordered)
+        ),
+    )

@@ -6,15 +6,17 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.explicit.conformance.problem import Problem
+from modelcheck.lang.sorts import Sort
 from modelcheck.logs.events import ANY
 from modelcheck.logs.ordering.chains import order_events
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
     from modelcheck.frontend.log_mapping.identifiers import Identifiers
     from modelcheck.frontend.log_mapping.mapper import Mapper
     from modelcheck.logs.entries import LogFile
+    from modelcheck.runtime.description import TypeHint
 
 
 @dataclass(frozen=True)
@@ -37,15 +39,10 @@ class MappedLog:
     unused_keys: Mapping[str, int]
     """The keys of events that are mapped by name, and that name no parameter or field."""
     partly_named: tuple[str, ...]
-    """The sorts whose size is counted, although some event leaves an argument of them unnamed."""
-
-    def size_hints(self) -> tuple[str, ...]:
-        """Return the advice for a log that differs, perhaps only for lack of an element."""
-        return tuple(
-            f"some events omit their {sort}; if there are more than the log names, "
-            f"set the size with -p {sort}=N"
-            for sort in self.partly_named
-        )
+    """The sorts of the arguments that some event omits, unless the mapping lists their elements."""
+    hidden_sorts: tuple[str, ...]
+    """Likewise, the sorts of the arguments of hidden actions."""
+    listed_sorts: frozenset[str]
 
 
 def build_problems(
@@ -69,15 +66,18 @@ def build_problems(
     patterns = [each for chain in chains for event in chain for each in event.patterns]
     seen = {*mapper.hidden, *(each.action for each in patterns)}
     operations = mapper.interface.operations
-    unnamed = {
-        parameter.hint.cls.__name__
+    omitted = {
+        (each.action, index)
         for each in patterns
         if each.action is not None and ANY in each.arguments
-        for parameter, argument in zip(
-            operations[each.action].parameters, each.arguments, strict=True
-        )
+        for index, argument in enumerate(each.arguments)
         if argument is ANY
     }
+
+    def sorts(hints: Iterable[TypeHint]) -> tuple[str, ...]:
+        names = {each.cls.__name__ for each in hints if issubclass(each.cls, Sort)}
+        return tuple(sorted(names - mapper.listed_sorts))
+
     return MappedLog(
         problems=tuple(
             (key, Problem(order.chains, mapper.hidden, order.truncated))
@@ -91,5 +91,7 @@ def build_problems(
         unseen=tuple(each.name for each in operations if each.index not in seen),
         split=mapper.split,
         unused_keys=dict(translation.unused_keys),
-        partly_named=tuple(each for each in translation.counted if each in unnamed),
+        partly_named=sorts(operations[action].parameters[index].hint for action, index in omitted),
+        hidden_sorts=sorts(it.hint for each in mapper.hidden for it in operations[each].parameters),
+        listed_sorts=mapper.listed_sorts,
     )

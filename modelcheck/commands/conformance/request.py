@@ -35,3 +35,5 @@ class ConformRequest:
     checks_claims: bool = False
     has_diagrams: bool = False
     """Whether a report will show the explained steps."""
+    properties: tuple[str, ...] = ()
+    """If any, the only claims to check, whatever that costs."""

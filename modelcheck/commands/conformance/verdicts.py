@@ -25,9 +25,10 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from modelcheck.commands.conformance.log_loader import LoadedLog
+    from modelcheck.commands.conformance.request import ConformRequest
     from modelcheck.explicit.conformance.problem import Move, Problem, SearchResult
     from modelcheck.explicit.conformance.trace_claims import TraceClaims
-    from modelcheck.report.results.conformance import Conformance
+    from modelcheck.report.results.conformance import Conformance, Counts
 
 _LIMITS: Final = (Reason.TIME, Reason.STATES, Reason.MEMORY, Reason.INTERRUPTED)
 
@@ -39,6 +40,7 @@ def with_events(result: Conformance, loaded: LoadedLog) -> Conformance:
         _with_counts(result, (problem for _, problem in mapped.problems)),
         order=mapped.order,
         sizes=loaded.sizes,
+        spec_sizes=loaded.spec_sizes,
         split=mapped.split,
         keys=0 if mapped.split is None else len(mapped.problems),
         ignored=tuple(mapped.ignored.items()),
@@ -64,6 +66,50 @@ def with_limit(result: Conformance, limit: Reason, activity: str | None = None) 
         return result
     reason = inconclusive_reason_text(limit) + (f" while {activity}" if activity else "")
     return replace(result, reason=reason, reason_code=limit.value)
+
+
+def with_stall(result: Conformance) -> Conformance:
+    """Record that the time limit that was reached is the default one."""
+    if result.reason_code != Reason.TIME.value:
+        return result
+    return replace(result, reason="the search stopped making progress", reason_code="stalled")
+
+
+def with_size_doubts(result: Conformance, loaded: LoadedLog) -> Conformance:
+    """Withdraw `differs` if the log has shrunk the spec to sizes that its assumptions exclude."""
+    if not (loaded.spec_sizes and result.false_assumptions):
+        return result
+    reason = "the log differs, but at sizes that the spec's assumptions exclude"
+    verdict = ConformanceVerdict.INCONCLUSIVE
+    return replace(result, verdict=verdict, reason=reason, reason_code="sizes")
+
+
+def with_larger_sizes(result: Conformance, sizes: Counts) -> Conformance:
+    """Withdraw `differs`, since more events are explained at these sizes."""
+    options = " ".join(f"{sort}={size}" for sort, size in sizes)
+    reason = f"the verdict depends on elements that no line names: {options} explains more"
+    verdict = ConformanceVerdict.INCONCLUSIVE
+    return replace(result, verdict=verdict, reason=reason, reason_code="sizes")
+
+
+def advice(result: Conformance, loaded: LoadedLog) -> tuple[str, ...]:
+    """Return the hints about the sizes and the limit on which a verdict rests."""
+    if result.reason_code == "stalled":
+        return ("To search for longer, give a limit, such as --time 10m.",)
+    if result.reason_code == "sizes":
+        sorts = dict(loaded.spec_sizes + loaded.larger_sizes)
+        return (f"Give the system's real number of {' and '.join(sorts)} with -p.",)
+    if result.verdict is not ConformanceVerdict.DIFFERS:
+        return ()
+    return tuple(
+        f"Some events omit their {sort}. If the system has more of them, give the size with -p."
+        for sort in loaded.open_sorts
+    )
+
+
+def explained_events(search: SearchResult) -> int:
+    """Return the number of events on a search's trace, without optional calls."""
+    return sum(each.event is not None and not each.event.is_optional for each in search.moves)
 
 
 def has_suspect(problem: Problem, search: SearchResult, divergence: Divergence) -> bool:
@@ -104,21 +150,27 @@ def with_searches(
     names = loaded.action_names
     hidden = Counter(dict.fromkeys(loaded.mapped.hidden, 0))
     hidden.update(names[m.action] for m in moves if m.event is None and m.action is not None)
-    explained = sum(move.event is not None and not move.event.is_optional for move in moves)
+    explained = sum(map(explained_events, searches))
     return replace(result, explained=explained, hidden=tuple(hidden.items()))
 
 
 def with_replay(
-    result: Conformance, loaded: LoadedLog, searches: Sequence[SearchResult], checks_claims: bool
+    result: Conformance,
+    loaded: LoadedLog,
+    searches: Sequence[SearchResult],
+    request: ConformRequest,
 ) -> Conformance:
     """Replay the trace of every key on the user's class.  Requires: every search found one."""
-    subject = loaded.subject
+    subject, named = loaded.subject, request.properties
+    checks_claims = request.checks_claims or bool(named)
     per_key: list[ClaimResults] = []
     for (key, problem), search in zip(loaded.mapped.problems, searches, strict=True):
         if isinstance(subject, SequentialModel):
             witness = replay_calls(subject.cls, problem, search.moves)
         else:
-            witness = replay_witness(subject, problem, search.moves, checks_claims=checks_claims)
+            witness = replay_witness(
+                subject, problem, search.moves, checks_claims=checks_claims, properties=named
+            )
         if witness.failure is not None:
             reason = f"the class did not replay the trace that was found: {witness.failure}"
             return replace(result, reason=reason, reason_code="replay", key=key)
@@ -141,7 +193,9 @@ def _claim_results(claims: TraceClaims, moves: Sequence[Move]) -> ClaimResults:
         step = sum(move.action is not None for move in taken)
         origin = next((move.event.origin for move in reversed(taken) if move.event), (None, None))
         violated.append(BrokenClaim(each.claim, step, origin[0], origin[1], each.error))
-    return ClaimResults(claims.holding, tuple(violated), claims.too_costly, claims.not_safety)
+    return ClaimResults(
+        claims.holding, tuple(violated), claims.too_costly, claims.not_safety, claims.unselected
+    )
 
 
 def _merge_claims(per_key: Sequence[ClaimResults]) -> ClaimResults:
@@ -153,7 +207,9 @@ def _merge_claims(per_key: Sequence[ClaimResults]) -> ClaimResults:
         violated.setdefault(claim.name, claim)
     costly = dict.fromkeys(n for each in per_key for n in each.too_costly if n not in violated)
     holding = tuple(n for n in per_key[0].holding if n not in violated and n not in costly)
-    return ClaimResults(holding, tuple(violated.values()), tuple(costly), per_key[0].not_safety)
+    return replace(
+        per_key[0], holding=holding, violated=(*violated.values(),), too_costly=(*costly,)
+    )
 
 
 def _with_counts(result: Conformance, problems: Iterable[Problem]) -> Conformance:

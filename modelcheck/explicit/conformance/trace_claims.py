@@ -7,7 +7,7 @@ is evaluated in the last state only, where it may be seen to fail but cannot be 
 from __future__ import annotations
 
 from dataclasses import dataclass
-from math import prod
+from math import inf, prod
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.cpython.choice_enumeration import use_context
@@ -17,6 +17,8 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.types import SortType
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from modelcheck.explicit.conformance.plain_instances import PlainSpec
     from modelcheck.explicit.cpython.choice_enumeration import InternedState
     from modelcheck.explicit.cpython.loaded_spec import Program
@@ -49,13 +51,17 @@ class TraceClaims:
     violations: tuple[ClaimViolation, ...]
     too_costly: tuple[str, ...]
     not_safety: tuple[str, ...]
+    unselected: tuple[str, ...] = ()
 
 
 class ClaimMonitor:
     """Evaluates invariants, step invariants and refinements after each step of a `PlainSpec`."""
 
-    def __init__(self, spec: PlainSpec, total_steps: int) -> None:
-        """Select the claims that are affordable on a trace of `total_steps`, `@init` included."""
+    def __init__(self, spec: PlainSpec, total_steps: int, named: Sequence[str] = ()) -> None:
+        """Select the claims that are affordable on a trace of `total_steps`, `@init` included.
+
+        If any are `named`, select just those, at any cost.  Otherwise lemmas are left out.
+        """
         program = spec.system.program
         module = program.module
         kinds = ClaimKind.INVARIANT, ClaimKind.STEP_INVARIANT
@@ -67,13 +73,18 @@ class ClaimMonitor:
             costs[each.name] = sum(
                 _binding_count(e.function, abstract) for e in abstract.module.actions
             )
+        lemmas = {each.name for each in module.claims if each.lemma}
+        self._unselected = tuple(e for e in costs if (e not in named if named else e in lemmas))
+        costs = {name: n for name, n in costs.items() if name not in self._unselected}
         state_size = sum(each.size for each in module.named if isinstance(each, SortType))
         self._spec, self._total_steps, self._names = spec, total_steps, (*costs,)
         self._throughout = frozenset(
-            name for name, n in costs.items() if (n + state_size) * total_steps <= MAX_EVALUATIONS
+            name
+            for name, n in costs.items()
+            if named or (n + state_size) * total_steps <= MAX_EVALUATIONS
         )
         invariants = (each.name for each in module.claims_of_kind(ClaimKind.INVARIANT))
-        self._finally = frozenset(each for each in invariants if costs[each] <= MAX_EVALUATIONS)
+        self._finally = frozenset(e for e in invariants if costs.get(e, inf) <= MAX_EVALUATIONS)
         self._evaluator = ClaimEvaluator(spec.system, self._throughout)
         self._previous: InternedState | None = None
         self._violations: dict[str, ClaimViolation] = {}
@@ -109,6 +120,7 @@ class ClaimMonitor:
             tuple(self._violations.values()),
             tuple(each for each in unviolated if each not in self._throughout),
             tuple(each.name for each in (*module.temporal, *module.recoverable_claims(None))),
+            self._unselected,
         )
 
 

@@ -58,12 +58,14 @@ def replay_witness(
     is_complete: bool = True,
     keep_last: int | None = None,
     checks_claims: bool = False,
+    properties: Sequence[str] = (),
 ) -> Witness:
     """Run `moves` on an instance of a spec, and check that they explain the events of `problem`.
 
     Without `is_complete` they are a prefix: events may remain, and bounds are not checked.
     Cost: linear in the moves, plus the size of a state for each of the `keep_last` steps and for
-    each timeout.  Claims cost at most `trace_claims.MAX_EVALUATIONS`.
+    each timeout.  Claims cost at most `trace_claims.MAX_EVALUATIONS`, unless `properties`
+    names them.
     """
     step_count = sum(each.action is not None for each in moves)
     spec = PlainSpec(program, step_count if is_complete else None)
@@ -73,7 +75,7 @@ def replay_witness(
     if checks_claims:
         from modelcheck.explicit.conformance.trace_claims import ClaimMonitor
 
-        monitor = ClaimMonitor(spec, step_count)
+        monitor = ClaimMonitor(spec, step_count, properties)
 
     def after_step(index: int, move: Move) -> None:
         if monitor is not None:

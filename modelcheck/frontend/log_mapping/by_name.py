@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from enum import Enum
 from operator import attrgetter
 from types import NoneType
 from typing import TYPE_CHECKING, Final
@@ -39,6 +40,14 @@ if TYPE_CHECKING:
     from modelcheck.runtime.structure import PyObject
 
 _ADVICE: Final = "log a value of that type, or convert it in a mapping file (`--map`)"
+
+
+class _AmbiguousValueError(Exception):
+    """A logged value fits both a dict and one of its entries."""
+
+
+class _Absent(Enum):
+    NO_ENTRY = "no entry"
 
 
 class RuleByName:
@@ -108,6 +117,11 @@ class RuleByName:
             choices = self._choices(entry) if self._interface.is_sequential else None
         except MismatchError as error:
             raise wrong_value(entry, key, error, _ADVICE) from None
+        except _AmbiguousValueError:
+            problem = f"its `{key}` could be the whole field or the actor's entry"
+            advice = f"say which in a mapping file, as in `.gives(lambda s: s.{key}[who], {key})`"
+            diagnostic = UncheckedValue(entry.name, problem, advice, span=entry_span(entry))
+            raise ConfigError(diagnostic) from None
         index = self._operation.index
         return [(StepPattern(index, tuple(arguments), choices, tuple(observations)),)]
 
@@ -178,16 +192,25 @@ class RuleByName:
         if not (key and items and actor_hint and key.cls is actor_hint.cls):
             return lambda value, _: Observation(whole, convert(value))
         try_item, try_whole = map(converters.trial().converter, (items[0], hint))
+        try_objects = converters.trial(admits_pairs=False).converter(hint)
         convert_item = converters.converter(items[0])
 
         def observe(value: object, actor: object) -> Observation:
-            if actor is ANY or (not fits(try_item, value) and fits(try_whole, value)):
+            is_item = fits(try_item, value)
+            if actor is ANY or (not is_item and fits(try_whole, value)):
                 return Observation(whole, convert(value))
+            may_be_whole = is_item and fits(try_objects, value)
+            if may_be_whole and value:
+                raise _AmbiguousValueError
+            item = convert_item(value)
 
             def location(state: object) -> object:
-                return whole(state)[actor]
+                try:
+                    return whole(state)[actor]
+                except KeyError:  # Then `{}` can only stand for the whole dict.
+                    return item if may_be_whole and not whole(state) else _Absent.NO_ENTRY
 
-            return Observation(location, convert_item(value))
+            return Observation(location, item)
 
         return observe
 

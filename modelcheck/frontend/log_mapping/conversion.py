@@ -52,7 +52,8 @@ class Converters:
 
     `elements` gives the function from identifiers, as text, to a sort's elements.  Unless
     `constructs`, records are checked but not built.  Unless `admits_untyped`, only numbers,
-    Booleans and null may have no declared type, since only they have one meaning.
+    Booleans and null may have no declared type, since only they have one meaning.  Unless
+    `admits_pairs`, a dict must be an object.
     """
 
     def __init__(
@@ -61,10 +62,12 @@ class Converters:
         *,
         constructs: bool = True,
         admits_untyped: bool = True,
+        admits_pairs: bool = True,
     ) -> None:
         self._elements = elements
         self._constructs = constructs
         self._admits_untyped = admits_untyped
+        self._admits_pairs = admits_pairs
 
     def converter(self, hint: TypeHint, *, is_partial: bool = False) -> Converter:
         """Return the converter to a type.  With `is_partial`, a record's missing keys are `ANY`."""
@@ -81,9 +84,14 @@ class Converters:
             return self._record(hint, is_partial=is_partial)
         return self._untyped() if cls is object else self._collection(hint)
 
-    def trial(self) -> Converters:
+    def trial(self, *, admits_pairs: bool = True) -> Converters:
         """Return converters that only check, and neither count nor look up identifiers."""
-        return Converters(lambda _: str, constructs=False, admits_untyped=self._admits_untyped)
+        return Converters(
+            lambda _: str,
+            constructs=False,
+            admits_untyped=self._admits_untyped,
+            admits_pairs=admits_pairs and self._admits_pairs,
+        )
 
     def without_untyped(self) -> Converters:
         """Return converters for values that are compared with the spec's own."""
@@ -138,7 +146,7 @@ class Converters:
             if hint.cls is Counter and type(value) in _ARRAYS:
                 return Counter(map(key, value))
             is_pairs = _is_array(value) and all(_is_array(each, 2) for each in value)
-            if not (is_pairs or is_object(value)):
+            if not ((is_pairs and self._admits_pairs) or is_object(value)):
                 raise MismatchError(value, f"an object, for {describe(hint)}")
             pairs = value if is_pairs else value.items()
             return build({convert_key(k): _part(item, v, f"[{k}]") for k, v in pairs})

@@ -103,7 +103,7 @@ class UnplacedIdentifiers(Diagnostic):
 
 
 class UncheckedValue(Diagnostic):
-    """Mapping a call would lose its result or its key."""
+    """Mapping an entry would lose a result or a key, or would guess what a value means."""
 
     code: ClassVar[str] = "MC827"
     message_template: ClassVar[str] = "cannot check `{event}`: {problem}"

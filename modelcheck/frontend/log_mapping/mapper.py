@@ -76,8 +76,6 @@ class Translation:
     entries: dict[str | None, list[MappedEntry]] = field(default_factory=dict)
     names: dict[object, str] = field(default_factory=dict)
     """The log's name of each element that it names."""
-    counted: list[str] = field(default_factory=list)
-    """The sorts that have no elements but those that entries name."""
     ignored: Counter[str] = field(default_factory=Counter)
     unused_keys: Counter[str] = field(default_factory=Counter)
 
@@ -107,6 +105,8 @@ class Mapper:
         declared = [self._index(each, "`hidden=`", self._span) for each in self._log.hidden]
         given = [self._index(each, "`--hidden`", NO_SPAN) for each in hidden]
         self.hidden = tuple(sorted({*declared, *given}))
+        orders = self._log.order.items()
+        self.listed_sorts = frozenset(sort.__name__ for sort, each in orders if not callable(each))
 
     def count(self, files: Sequence[LogFile]) -> Identifiers:
         """Return the identifiers that the files name.  The sizes of the sorts do not matter."""
@@ -130,8 +130,6 @@ class Mapper:
             if sort not in tables:
                 order = self._log.order.get(sort)
                 tables[sort] = table = identifiers.assign(sort, order, self._span)
-                if len(table) == len(sort) and (order is None or callable(order)):
-                    result.counted.append(sort.__name__)
                 result.names.update(zip(table.values(), table, strict=True))
             return tables[sort].__getitem__
 

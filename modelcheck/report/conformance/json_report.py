@@ -31,7 +31,8 @@ def conformance_json(result: Conformance) -> str:
             "open_calls": result.open_calls,
             "divergence": _divergence_json(result.divergence),
             "order": result.order,
-            "sizes": dict(result.sizes),
+            "sizes": dict(result.sizes + result.kept),
+            "spec_sizes": dict(result.spec_sizes),
             "parameters": dict(result.parameters),
             "false_assumptions": list(result.false_assumptions),
             "split": None if result.split is None else split,
@@ -81,6 +82,7 @@ def _claims_json(result: Conformance) -> Json:
         "holding": list(result.claims.holding),
         "too_costly": list(result.claims.too_costly),
         "not_safety": list(result.claims.not_safety),
+        "unselected": list(result.claims.unselected),
         "violated": [
             {
                 "name": each.name,

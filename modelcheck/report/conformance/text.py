@@ -81,7 +81,8 @@ def headline(result: Conformance) -> str:
         case ConformanceVerdict.EMPTY:
             text = result.reason or "no event became a step or an observation"
         case ConformanceVerdict.INCONCLUSIVE:
-            text = f"{result.reason}; {progress}" if result.events else f"{result.reason}"
+            is_partial = result.events and result.reason_code != "claims"
+            text = f"{result.reason}; {progress}" if is_partial else f"{result.reason}"
         case _:
             assert_never(result.verdict)
     return escape_controls(f"{place}  {text}")
@@ -146,19 +147,33 @@ def _scope_rows(result: Conformance, options: RenderOptions) -> Iterator[tuple[s
             "true along this trace only": result.claims.holding,
             "too costly to check at every step": result.claims.too_costly,
             "not decided by a finite trace": result.claims.not_safety,
+            "not checked unless --property names them": result.claims.unselected,
         }
         texts = [f"{title}: {_list(names, options)}" for title, names in groups.items() if names]
-        yield from zip(("claims", "", ""), texts, strict=False)
+        yield from zip(("claims", "", "", ""), texts, strict=False)
+        if result.reason_code == "claims":
+            example = f"--property {(result.claims.holding or result.claims.too_costly)[0]}"
+            yield "help", f"{example} checks only that claim, at any cost"
     elif result.has_claims and result.verdict is ConformanceVerdict.CONFORMS:
         yield "claims", "not checked at these sizes; --claims checks them along this trace"
 
 
 def _model_text(result: Conformance) -> str:
     fixed = dict(result.parameters)
-    sizes = "  ".join(f"{name}={size}" for name, size in result.sizes if name not in fixed)
+    fixed_or_kept = fixed.keys() | dict(result.kept).keys()
+    sizes = _sizes_text(each for each in result.sizes if each[0] not in fixed_or_kept)
+    own = _sizes_text(result.kept or result.spec_sizes)
+    if result.kept:
+        own = f"{own}, from the spec: the log needs elements that it does not name"
+    elif own:
+        own = f"the spec has {own}"
     given = "  ".join(f"{name}={text}" for name, text in result.parameters)
     unmet = (f"assumption {name} is false" for name in result.false_assumptions)
-    return "; ".join(filter(None, (sizes and f"{sizes}, from the log", given, *unmet)))
+    return "; ".join(filter(None, (sizes and f"{sizes}, from the log", own, given, *unmet)))
+
+
+def _sizes_text(sizes: Iterable[tuple[str, int]]) -> str:
+    return "  ".join(f"{name}={size}" for name, size in sizes)
 
 
 def _empty_log_help(result: Conformance) -> str:

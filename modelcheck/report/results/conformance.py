@@ -72,6 +72,8 @@ class ClaimResults:
     violated: tuple[BrokenClaim, ...] = ()
     too_costly: tuple[str, ...] = ()
     not_safety: tuple[str, ...] = ()
+    unselected: tuple[str, ...] = ()
+    """The lemmas, or else the claims that `--property` does not name."""
 
 
 @dataclass(frozen=True)
@@ -99,6 +101,10 @@ class Conformance:
     """The order of events that was assumed."""
     sizes: Counts = ()
     """The sorts whose size comes from the log."""
+    spec_sizes: Counts = ()
+    """The spec's own sizes, where they exceed those of the log."""
+    kept: Counts = ()
+    """Those of `spec_sizes` that were used, because only they explain the log."""
     parameters: tuple[tuple[str, str], ...] = ()
     split: str | None = None
     keys: int = 0

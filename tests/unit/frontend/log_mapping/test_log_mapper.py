@@ -191,9 +191,9 @@ def test_the_only_file_is_not_an_actor_but_a_logged_process_is(folder: Folder) -
 
 def test_a_counted_sort_that_an_event_leaves_unnamed_may_be_too_small(folder: Folder) -> None:
     named = {"event": "post_text", "args": ["x", "y", "t"]}
-    assert folder.map("chat", [named]).log.size_hints() == ()
+    assert folder.map("chat", [named]).log.partly_named == ()
     log = folder.map("chat", [named, {"event": "post_text", "n": "x", "target": "y"}]).log
-    assert ["-p Text=N" in each for each in log.size_hints()] == [True]
+    assert log.partly_named == ("Text",)
 
 
 def test_a_logged_field_is_observed_whole_or_for_the_actor(folder: Folder) -> None:
