@@ -14,17 +14,18 @@ from modelcheck.commands.common.loader import (
 )
 from modelcheck.frontend.histories import with_histories
 from modelcheck.frontend.loader.growth import (
+    SortShape,
     check_sizes,
     large_sorts,
     load_grown_file,
     size_parameters,
+    sort_shape,
 )
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.loader.plain_class import find_plain_class
 from modelcheck.frontend.tiers import select_tier
-from modelcheck.lang.sorts import Sort
 from modelcheck.manifests.parameters import RawParameters
-from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.diagnostic import SpecError
 
 
 @dataclass(frozen=True)
@@ -45,19 +46,10 @@ class GrowableSpec:
         self._target = target
         self._loads: dict[RawParameters, PreparedSpec] = {(): initial}
 
-    def own_size(self, sort: str) -> int:
-        """Return the size that a sort has if no log changes it."""
-        cls = self.initial.loaded.classes[sort]
-        return len(cls) if issubclass(cls, Sort) else 0
-
-    def is_resizable(self, sort: str) -> bool:
-        """Return whether a parameter that the user has not set gives the size of a sort."""
+    def sort_shape(self, name: str) -> SortShape:
+        """Return how a sort is declared, before any log changes its size."""
         loaded = self.initial.loaded
-        try:
-            size_parameters(loaded.file, loaded.classes, {sort: self.own_size(sort) + 1})
-        except ConfigError:
-            return False
-        return True
+        return sort_shape(loaded.file, loaded.classes[name])
 
     def grow(self, sizes: Mapping[str, int]) -> PreparedSpec:
         """Return the spec with at least these sizes, by the name of the sort; 0 keeps a size.

@@ -14,7 +14,6 @@ from modelcheck.frontend.loader.companion import execute_companion
 from modelcheck.frontend.log_mapping.interface import sequential_interface, spec_interface
 from modelcheck.frontend.log_mapping.mapper import Mapper, find_mapping
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.lang import Ordered
 from modelcheck.logs.reading.files import find_logs, read_logs
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.spelling import did_you_mean
@@ -152,23 +151,19 @@ class LogLoader:
 def _with_other_sizes(loaded: LoadedLog, spec: GrowableSpec) -> LoadedLog:
     """Add the sizes that the log leaves in doubt, since it need not name every element."""
     mapped, named = loaded.mapped, dict(loaded.sizes)
-    shrunk = {
-        sort: spec.own_size(sort)
-        for sort, size in named.items()
-        if size < spec.own_size(sort) and sort not in mapped.listed_sorts
-        if spec.is_resizable(sort)
-    }
-    omitted = [*filter(spec.is_resizable, (*mapped.partly_named, *mapped.hidden_sorts))]
-    larger = {sort: named.get(sort, spec.own_size(sort)) + 1 for sort in omitted} | shrunk
-    classes = spec.initial.loaded.classes
+    omitted = (*mapped.partly_named, *mapped.hidden_sorts)
+    shapes = {e: spec.sort_shape(e) for e in (*named, *omitted) if e not in mapped.listed_sorts}
+    own = {sort: each.size for sort, each in shapes.items() if each.is_resizable}
+    shrunk = {sort: size for sort, size in own.items() if named.get(sort, size) < size}
+    larger = {sort: named.get(sort, own[sort]) + 1 for sort in omitted if sort in own} | shrunk
     return replace(
         loaded,
         spec_sizes=tuple(shrunk.items()),
-        open_sorts=tuple(each for each in mapped.partly_named if each in omitted),
+        open_sorts=tuple(each for each in mapped.partly_named if each in own),
         # The log does not say where further elements of an ordered sort would lie.
         larger_sizes=tuple(
             (sort, size)
             for sort, size in larger.items()
-            if sort not in named or not issubclass(classes[sort], Ordered)
+            if sort not in named or not shapes[sort].is_ordered
         ),
     )

@@ -6,17 +6,15 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.explicit.conformance.problem import Problem
-from modelcheck.lang.sorts import Sort
 from modelcheck.logs.events import ANY
 from modelcheck.logs.ordering.chains import order_events
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
     from modelcheck.frontend.log_mapping.identifiers import Identifiers
     from modelcheck.frontend.log_mapping.mapper import Mapper
     from modelcheck.logs.entries import LogFile
-    from modelcheck.runtime.description import TypeHint
 
 
 @dataclass(frozen=True)
@@ -73,11 +71,6 @@ def build_problems(
         for index, argument in enumerate(each.arguments)
         if argument is ANY
     }
-
-    def sorts(hints: Iterable[TypeHint]) -> tuple[str, ...]:
-        names = {each.cls.__name__ for each in hints if issubclass(each.cls, Sort)}
-        return tuple(sorted(names - mapper.listed_sorts))
-
     return MappedLog(
         problems=tuple(
             (key, Problem(order.chains, mapper.hidden, order.truncated))
@@ -91,7 +84,11 @@ def build_problems(
         unseen=tuple(each.name for each in operations if each.index not in seen),
         split=mapper.split,
         unused_keys=dict(translation.unused_keys),
-        partly_named=sorts(operations[action].parameters[index].hint for action, index in omitted),
-        hidden_sorts=sorts(it.hint for each in mapper.hidden for it in operations[each].parameters),
+        partly_named=mapper.unlisted_sorts(
+            operations[action].parameters[index].hint for action, index in omitted
+        ),
+        hidden_sorts=mapper.unlisted_sorts(
+            it.hint for each in mapper.hidden for it in operations[each].parameters
+        ),
         listed_sorts=mapper.listed_sorts,
     )

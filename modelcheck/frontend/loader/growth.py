@@ -15,6 +15,7 @@ from modelcheck.frontend.errors.loading import EachLengthMismatch
 from modelcheck.frontend.loader.definition_graph import DefinitionGraph
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.syntax.parameters import Declarations, find_parameters
+from modelcheck.lang import Ordered
 from modelcheck.lang.sorts import Sort, size_limit
 from modelcheck.source.diagnostic import ConfigError
 
@@ -81,6 +82,24 @@ def size_parameters(
             parameter, value = solution
             values[parameter] = max(value, values.get(parameter, value))
     return {name: value for name, value in values.items() if value != solver.current[name]}
+
+
+class SortShape(NamedTuple):
+    """A sort as it is loaded.  It `is_resizable` through a parameter that the user has not set."""
+
+    size: int
+    is_ordered: bool
+    is_resizable: bool
+
+
+def sort_shape(file: LoadedFile, sort: type) -> SortShape:
+    """Return the shape of a sort of `file`."""
+    size = len(sort) if issubclass(sort, Sort) else 0
+    try:
+        is_resizable = bool(size_parameters(file, {sort.__name__: sort}, {sort.__name__: size + 1}))
+    except ConfigError:
+        is_resizable = False
+    return SortShape(size, issubclass(sort, Ordered), is_resizable)
 
 
 def check_sizes(file: LoadedFile, classes: Mapping[str, type], sizes: Mapping[str, int]) -> None:

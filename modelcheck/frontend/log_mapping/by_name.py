@@ -78,7 +78,8 @@ class RuleByName:
         self._result = converters.converter(operation.result)
         self._result_hint = operation.result if interface.is_sequential else self._hints.get(RESULT)
         self._actor, *self._actor_path = (operation.actor or "").split(".")
-        self._known = {*RESERVED_KEYS, *self._names, split}
+        # A key of the format is never compared with a field of its name, so it is reported.
+        self._known = {*RESERVED_KEYS.difference(interface.fields), *self._names, split}
         self._observers: dict[str, Callable[[object, object], Observation]] = {}
 
     def reads(self, key: str) -> bool:
@@ -108,11 +109,13 @@ class RuleByName:
             for key in () if self._known.issuperset(values) else values:
                 if key in self._known:
                     continue
-                if key in self._interface.fields:
+                if key in self._interface.fields and key not in RESERVED_KEYS:
                     actor = arguments[self._names.index(self._actor)] if self._actor else ANY
                     observations.append(self._observation(key, values[key], actor))
                 else:
                     self._unused[key] += 1
+            if entry.call is None and self._result_hint is None and RESULT in values:
+                self._unused[RESULT] += RESULT in self._known
             key = RESULT
             choices = self._choices(entry) if self._interface.is_sequential else None
         except MismatchError as error:

@@ -29,11 +29,12 @@ from modelcheck.source.span import NO_SPAN, Span
 from modelcheck.source.spelling import did_you_mean
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
     from modelcheck.frontend.log_mapping.interface import Interface
     from modelcheck.logs.entries import Entry, LogFile
     from modelcheck.logs.events import StepPattern
+    from modelcheck.runtime.description import TypeHint
     from modelcheck.runtime.structure import PyObject
 
 _Rule: TypeAlias = RuleByName | RuleByFunction
@@ -107,6 +108,11 @@ class Mapper:
         self.hidden = tuple(sorted({*declared, *given}))
         orders = self._log.order.items()
         self.listed_sorts = frozenset(sort.__name__ for sort, each in orders if not callable(each))
+
+    def unlisted_sorts(self, hints: Iterable[TypeHint]) -> tuple[str, ...]:
+        """Return the sorts among these types whose elements the mapping does not list."""
+        names = {each.cls.__name__ for each in hints if issubclass(each.cls, Sort)}
+        return tuple(sorted(names - self.listed_sorts))
 
     def count(self, files: Sequence[LogFile]) -> Identifiers:
         """Return the identifiers that the files name.  The sizes of the sorts do not matter."""

@@ -1,4 +1,4 @@
-"""`mc conform` does not guess sizes or meanings, and its searches end.  Expectations are by hand."""
+"""`mc conform` does not guess sizes or meanings, and its searches end."""
 
 from __future__ import annotations
 
@@ -20,11 +20,13 @@ class Node(Symmetric, size=3): ...
 
 class Club(Spec):
     view: dict[Node, dict[Node, dict[Node, bool]]]
+    ticks: int
     clock: int
 
     @init
     def start(self) -> None:
         self.view = {}
+        self.ticks = 0
         self.clock = 0
 
     @action
@@ -38,15 +40,15 @@ class Club(Spec):
 
     @action
     def tick(self) -> None:
-        self.clock += 2
+        self.ticks += 2
 
     @invariant
     def is_even(self) -> bool:
-        return self.clock % 2 == 0
+        return self.ticks % 2 == 0
 
     @invariant(lemma=True)
     def is_stopped(self) -> bool:
-        return self.clock == 0
+        return self.ticks == 0
 
 
 class Quorum(Club):
@@ -92,7 +94,7 @@ def test_a_log_does_not_differ_at_sizes_that_the_spec_excludes(conform) -> None:
 
 def test_infinitely_many_hidden_steps_end_with_the_suspect_line(conform, monkeypatch) -> None:
     monkeypatch.setattr(stall_timer, "PATIENCE_S", 0.0)
-    entries = [JOIN_A | {"clock": 4}, {"event": "idle", "n": "a", "clock": 7}]
+    entries = [JOIN_A | {"ticks": 4}, {"event": "idle", "n": "a", "ticks": 7}]
     report = conform(entries, "--hidden", "tick")
     assert (report["exit_code"], report["reason"]) == (20, "stalled")
     assert report["divergence"]["blamed"]["line"] == 2
@@ -136,3 +138,8 @@ def test_lemmas_are_checked_only_by_name_and_then_at_any_cost(conform, monkeypat
     monkeypatch.setattr("modelcheck.explicit.conformance.trace_claims.MAX_EVALUATIONS", 0)
     assert conform([{"event": "tick"}], "--property", "is_stopped")["verdict"] == "violated"
     assert conform([{"event": "tick"}], "--property", "is_odd")["exit_code"] == 2
+
+
+def test_a_key_of_the_format_that_looks_like_a_checked_value_is_reported(conform) -> None:
+    report = conform([JOIN_A | {"clock": 7, "time": 1, "result": "ok"}])
+    assert report["unchecked"] == {"clock": 1, "result": 1}
