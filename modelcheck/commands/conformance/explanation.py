@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from enum import Enum
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -174,6 +175,11 @@ def _hints(case: Investigation) -> Iterator[str]:
     blame, actions = case.blame, case.prober.model.signature.actions
     if blame.blamed.guard is not None:
         yield from _limit_hints(case, blame.blamed.guard)
+    for each in (it for attempt in blame.blamed.attempts[:1] for it in attempt.differences):
+        is_constant = isinstance(each.expected, Enum) or case.show.is_element(each.expected)
+        if type(each.logged) is str and is_constant:
+            name = type(each.expected).__name__
+            yield f"The logged value is text. To convert it, annotate it as {name} in the mapping."
     if blame.unlogged:
         names = list(
             dict.fromkeys(actions[each.pattern.action or 0].name for each in blame.unlogged)

@@ -93,7 +93,7 @@ def with_larger_sizes(result: Conformance, sizes: Counts) -> Conformance:
 
 
 def advice(result: Conformance, loaded: LoadedLog) -> tuple[str, ...]:
-    """Return the hints about the sizes and the limit on which a verdict rests."""
+    """Return the hints about the sizes, the order and the limit on which a verdict rests."""
     if result.reason_code == "stalled":
         return ("To search for longer, give a limit, such as --time 10m.",)
     if result.reason_code == "sizes":
@@ -101,7 +101,8 @@ def advice(result: Conformance, loaded: LoadedLog) -> tuple[str, ...]:
         return (f"Give the system's real number of {' and '.join(sorts)} with -p.",)
     if result.verdict is not ConformanceVerdict.DIFFERS:
         return ()
-    return tuple(
+    skew = ("If the clocks can be farther apart, raise --skew.",) if result.order == "time" else ()
+    return skew + tuple(
         f"Some events omit their {sort}. If the system has more of them, give the size with -p."
         for sort in loaded.open_sorts
     )

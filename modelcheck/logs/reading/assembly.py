@@ -55,7 +55,7 @@ class _Assembler:
             self.pending[self._caller(fields)] = entry
         elif "return" in fields:
             entry = self._take_pending(fields, "return")
-            entry.call = self._returned(fields.get("result", NO_RESULT), fields.get("time"))
+            entry.call = self._returned(fields, fields.get("time"))
         elif "f" in fields and "type" in fields:
             self._add_jepsen_operation(fields)
         else:
@@ -65,7 +65,7 @@ class _Assembler:
         call = None
         if "call" in fields and "return" in fields:  # Alone, either may be an argument.
             end = fields.get("return")
-            call = Call() if end is None else self._returned(fields.get("result", NO_RESULT), end)
+            call = Call() if end is None else self._returned(fields, end)
         self._add_entry(self._name(fields, "event"), fields, fields, call)
 
     def _add_jepsen_operation(self, fields: dict[str, Any]) -> None:
@@ -103,7 +103,10 @@ class _Assembler:
         self.file.entries.append(entry)
         return entry
 
-    def _returned(self, result: object, time: object) -> Call:
+    def _returned(self, fields: dict[str, Any], time: object) -> Call:
+        result = fields.get("result", NO_RESULT)
+        if fields.get("error") and result in (None, NO_RESULT):
+            return Call()  # A write that timed out may still happen.
         origin = Origin(self.file.path, self.line)
         return Call(Outcome.RETURNED, result, origin, time, self.position)
 

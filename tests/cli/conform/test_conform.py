@@ -166,6 +166,7 @@ def test_times_order_events_only_with_a_skew_that_separates_them(mc) -> None:
     )
     codes = [mc("lock.py", *logs, "--skew", each)[0] for each in ("1s", "50ms", "0", "soon")]
     assert codes == [0, 12, 12, 2]
+    assert "raise --skew" in mc("lock.py", *logs, "--skew", "0")[1]
 
 
 @pytest.mark.parametrize(
@@ -208,6 +209,20 @@ def test_a_faulty_entry_or_mapping_gives_the_file_and_line(mc, entry, result, ca
     assert code == 2
     assert "a.jsonl:2" in text
     assert cause in text
+
+
+def test_a_call_that_returns_an_error_may_or_may_not_take_effect(mc) -> None:
+    write = '{"call": "write", "value": 1}\n{"return": "write", "error": "timeout"}\n'
+    for result, code in (("null", 0), ("1", 0), ("2", 12)):
+        read = f'{{"call": "read"}}\n{{"return": "read", "result": {result}}}\n'
+        Path("a.jsonl").write_text(write + read)
+        assert mc("register.py", "a.jsonl")[0] == code
+
+
+def test_text_that_the_mapping_leaves_unconverted_is_pointed_out(mc) -> None:
+    observed = "step(Lock.acquire, c).gives(lambda s: [*s.holders][0], 'x')"
+    Path("map.py").write_text(MAPPING.format(observed))
+    assert "annotate it as Client" in mc("lock.py", events("acquire x"), "--map", "map.py")[1]
 
 
 def test_a_bound_or_a_limit_is_inconclusive(mc) -> None:

@@ -54,6 +54,10 @@ class ObjectFormatter:
             return _elide(repr(obj))
         return "..." if depth > _MAX_DEPTH else self._format_container(obj, depth + 1)
 
+    def is_element(self, obj: PyObject) -> bool:
+        """Return whether `obj` is of a sort, and so looks like the text that names it."""
+        return isinstance(obj, Sort)
+
     def contrast(self, one: PyObject, other: PyObject) -> tuple[str, str]:
         """Format two unequal objects, leaving out common parts if elision hides the difference."""
         texts = self(one), self(other)
