@@ -5,13 +5,14 @@ from __future__ import annotations
 import inspect
 from abc import ABC, abstractmethod
 from collections import deque
-from collections.abc import Generator, Mapping, Sequence
+from collections.abc import Callable, Generator, Mapping, Sequence
 from contextlib import contextmanager
 from copy import deepcopy
 from heapq import heapreplace
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final, NoReturn
 
+from modelcheck.explicit.conformance.implicit_entries import ImplicitEntries
 from modelcheck.explicit.cpython.choice_enumeration import OutOfBounds, use_context
 from modelcheck.explicit.cpython.error_messages import format_exception
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
@@ -55,6 +56,10 @@ class PlainInstance(ABC):
     ) -> tuple[Arguments, Arguments]:
         """Run a step, and return the arguments and choices that it had.  Raises: `FailedMove`."""
 
+    def read(self, location: Callable[[PyObject], object]) -> PyObject:
+        """Return the value of a location."""
+        return location(self.instance)
+
 
 def _failure(error: BaseException) -> FailedMove:
     if isinstance(error, Disabled):
@@ -95,10 +100,11 @@ class PlainObject(PlainInstance):
 class PlainSpec(PlainInstance):
     """An instance of a spec, on either tier.  Steps run inside `activate()`."""
 
-    def __init__(self, program: Program, total_steps: int | None) -> None:
+    def __init__(self, program: Program, total_steps: int | None, *, is_thorough: bool) -> None:
         """Prepare for a trace of `total_steps`, `@init` included; `None` ignores bounds."""
         module, runtime = program.module, program.runtime
         self.system = TransitionSystem(program)
+        self.implicit = ImplicitEntries(program, is_thorough=is_thorough)
         self.step_count = 0
         self._total_steps = total_steps
         self._runtime, self._actions = runtime, module.actions
@@ -138,10 +144,15 @@ class PlainSpec(PlainInstance):
         if len(chooser.chosen) != len(choices):
             message = "the step makes fewer choices than its move"
             raise FailedMove(message)
+        self.implicit.drop_zeros(self.instance)
         self.step_count += 1
         if self._total_steps is not None:
             self._check_bounds(self._total_steps)
         return arguments, tuple(chooser.chosen)
+
+    def read(self, location: Callable[[PyObject], object]) -> PyObject:
+        """Return the value of a location, leaving the state as it is."""
+        return self.implicit.read(location, self.instance)
 
     def state(self) -> InternedState:
         """Return the current state, at a cost of its size.  Raises: `FailedMove` out of bounds."""

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import inspect
+from collections import deque
+from copy import deepcopy
 from typing import TYPE_CHECKING, Any, cast
 
 from modelcheck.explicit.cpython.error_messages import describe_exception
@@ -38,6 +40,14 @@ class SequentialModel(Model):
     def __init__(self, cls: type) -> None:
         """Create one instance of `cls`.  An exception becomes the outcome of the initial step."""
         self.cls = cls
+        self._shared = [
+            (owner, name, deepcopy(value))
+            for owner in cls.__mro__
+            for name, value in vars(owner).items()
+            if not name.startswith("__") and isinstance(value, (int, list, set, dict, deque))
+            if deepcopy(value) == value
+        ]
+        """The class attributes, which are in no state and so must not change."""
         self._ids: dict[sequential.State[Any], int] = {}
         self._states: list[sequential.State[Any]] = []
         self._initial: int | StepError
@@ -85,8 +95,20 @@ class SequentialModel(Model):
             message = describe_exception(error, getattr(self.cls, name))
             yield action, arguments, (), StepError(message, None)
             return
-        if outcome is not None:
+        if self._shared and (changed := self._restore_shared()):
+            message = f"`{name}` changes the class attribute `{changed}`: set it in `__init__`"
+            yield action, arguments, (), StepError(message, None)
+        elif outcome is not None:
             yield action, arguments, (outcome[1],), self._intern(outcome[0])
+
+    def _restore_shared(self) -> str | None:
+        """Undo any change of class attributes; return the name of one that has changed."""
+        changed = None
+        for owner, name, value in self._shared:
+            if vars(owner).get(name) != value:
+                setattr(owner, name, deepcopy(value))
+                changed = name
+        return changed
 
     def view(self, state: int, /) -> object:
         """Return a new instance of the class in this state."""

@@ -4,7 +4,8 @@ This is the evidence for `conforms`, and shares no code with the searches' treat
 Guards, arguments, choices, observed values and the order of events are checked at every move.
 To stay linear, two checks are thinned out where a state is large: a field's bounds are checked at
 intervals proportional to its size, and at the end; of a long list that a step appends to, only the
-last `_COMPARED_PREFIX` earlier items are compared.
+last `_COMPARED_PREFIX` earlier items are compared.  Large collections keep their implicit entries
+(`implicit_entries.py`), unless the replay then fails.
 """
 
 from __future__ import annotations
@@ -59,6 +60,7 @@ def replay_witness(
     keep_last: int | None = None,
     checks_claims: bool = False,
     properties: Sequence[str] = (),
+    is_thorough: bool = False,
 ) -> Witness:
     """Run `moves` on an instance of a spec, and check that they explain the events of `problem`.
 
@@ -68,7 +70,7 @@ def replay_witness(
     names them.
     """
     step_count = sum(each.action is not None for each in moves)
-    spec = PlainSpec(program, step_count if is_complete else None)
+    spec = PlainSpec(program, step_count if is_complete else None, is_thorough=is_thorough)
     omitted = 0 if keep_last is None else max(0, step_count - 1 - keep_last)
     steps: list[Step] = []
     monitor = None
@@ -86,6 +88,17 @@ def replay_witness(
 
     with spec.activate():
         failure = _replay(spec, problem, moves, after_step, is_complete=is_complete)
+    if failure is not None and spec.implicit.has_skipped:
+        return replay_witness(
+            program,
+            problem,
+            moves,
+            is_complete=is_complete,
+            keep_last=keep_last,
+            checks_claims=checks_claims,
+            properties=properties,
+            is_thorough=True,
+        )
     if failure is not None:
         return Witness(failure)
     if omitted:
@@ -148,7 +161,8 @@ class _Cut:
             message = "the trace starts a second time"
             raise FailedMove(message)
         if event is None:
-            has_lost_tail = any(counts[n] == len(problem.chains[n]) for n in problem.truncated)
+            rests = (problem.chains[n][counts[n] : counts[n] + 1] for n in problem.truncated)
+            has_lost_tail = any(not rest or rest[0].is_optional for rest in rests)
             if move.action is None or not (move.action in problem.hidden or has_lost_tail):
                 message = "the step has no event, and its action is not hidden"
                 raise FailedMove(message)
@@ -178,7 +192,7 @@ def _run(plain: PlainInstance, move: Move) -> None:
         message = "the step is of another action than the event"
         raise FailedMove(message)
     _, arguments, choices, observations = patterns[move.pattern]
-    tails = [_tail(each, plain.instance) if each.is_suffix else None for each in observations]
+    tails = [_tail(each, plain) if each.is_suffix else None for each in observations]
     if move.action is not None:
         used, chosen = plain.run(move.action, move.arguments, move.choices)
         if not all(map(matches, arguments, used)):
@@ -188,15 +202,15 @@ def _run(plain: PlainInstance, move: Move) -> None:
             message = "the step has other choices, or another result, than the event"
             raise FailedMove(message)
     for observation, tail in zip(observations, tails, strict=True):
-        if not _holds(observation, tail, plain.instance):
+        if not _holds(observation, tail, plain):
             message = "a logged value differs"
             raise FailedMove(message)
 
 
 def _holds(
-    observation: Observation, before: tuple[int, list[object]] | None, instance: object
+    observation: Observation, before: tuple[int, list[object]] | None, plain: PlainInstance
 ) -> bool:
-    value = _read(observation, instance)
+    value = _read(observation, plain)
     if before is None:
         return matches(observation.value, value)
     length, earlier = before
@@ -207,9 +221,9 @@ def _holds(
     return logged is ANY or _all_match(logged, items[len(earlier) :])
 
 
-def _tail(observation: Observation, instance: object) -> tuple[int, list[object]]:
+def _tail(observation: Observation, plain: PlainInstance) -> tuple[int, list[object]]:
     """Return the length and the last items of a list."""
-    items = _read(observation, instance)
+    items = _read(observation, plain)
     return len(items), _last(items, _COMPARED_PREFIX)
 
 
@@ -219,9 +233,9 @@ def _last(items: PyObject, count: int) -> list[object]:
     return [*islice(reversed(items), count)][::-1]
 
 
-def _read(observation: Observation, instance: object) -> PyObject:
+def _read(observation: Observation, plain: PlainInstance) -> PyObject:
     try:
-        return observation.location(instance)
+        return plain.read(observation.location)
     except MemoryError:
         raise
     except Exception as error:  # The location is user code.

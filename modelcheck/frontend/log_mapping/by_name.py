@@ -78,8 +78,9 @@ class RuleByName:
         self._result = converters.converter(operation.result)
         self._result_hint = operation.result if interface.is_sequential else self._hints.get(RESULT)
         self._actor, *self._actor_path = (operation.actor or "").split(".")
-        # A key of the format is never compared with a field of its name, so it is reported.
-        self._known = {*RESERVED_KEYS.difference(interface.fields), *self._names, split}
+        # These keys look as if they were checked, so they must be reported as unchecked.
+        misleading = {*interface.fields, *(() if interface.is_sequential else (RESULT,))}
+        self._known = {"event", *(RESERVED_KEYS - misleading), *self._names, split}
         self._observers: dict[str, Callable[[object, object], Observation]] = {}
 
     def reads(self, key: str) -> bool:
@@ -157,6 +158,10 @@ class RuleByName:
         if hint.cls is NoneType and result is not None:
             self._unused[RESULT] += 1
             return None
+        if is_untyped(hint) and (type(result) is list or is_object(result)):
+            problem = f"its result {show(result)} could stand for values of several types"
+            advice = f"annotate the result of `{self._operation.name}`, as in `-> set[int]`"
+            raise ConfigError(UncheckedValue(entry.name, problem, advice, span=entry_span(entry)))
         return (make_result(self._result(result)),)
 
     def _check_call(self, entry: Entry, call: Call) -> None:

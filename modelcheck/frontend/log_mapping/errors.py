@@ -93,12 +93,10 @@ class UnplacedIdentifiers(Diagnostic):
     """The log's identifiers cannot be assigned to the elements of a sort."""
 
     code: ClassVar[str] = "MC826"
-    message_template: ClassVar[str] = "`{sort}` has size {size}, but the log names {count}"
+    message_template: ClassVar[str] = "{problem}"
     help_template: ClassVar[str] = "{advice}"
 
-    sort: str
-    count: int
-    size: int
+    problem: str
     advice: str
 
 

@@ -3,19 +3,22 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass, field
+from collections.abc import Hashable, Mapping
+from dataclasses import dataclass, field, fields, is_dataclass
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.frontend.log_mapping.conversion import MismatchError, show
 from modelcheck.frontend.log_mapping.errors import InvalidMapping, UnplacedIdentifiers
 from modelcheck.lang import Ordered
+from modelcheck.lang.order import is_a
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Iterable
 
     from modelcheck.lang.sorts import Sort
     from modelcheck.logs.mapping import Order
+    from modelcheck.runtime.structure import PyObject
     from modelcheck.source.span import Span
 
 _DIGITS: Final = re.compile(r"(^-[0-9]{1,100}$|[0-9]{1,100})")
@@ -48,27 +51,43 @@ class Identifiers:
 
         return check if is_listed else names.setdefault
 
-    def assign(self, sort: type[Sort], order: Order | None, span: Span) -> dict[str, Sort]:
+    def assign(
+        self,
+        sort: type[Sort],
+        order: Order | None,
+        span: Span,
+        constants: Iterable[tuple[str, object]] = (),
+    ) -> dict[str, Sort]:
         """Return the element of each identifier.  `span` is that of the mapping, if there is one.
 
         Raises: `ConfigError` if the sort is too small, or the log does not determine the positions.
         """
         title, elements = sort.__name__, [*sort]
         names = [*self.by_sort.get(title, ())]
+        problem = f"`{title}` has size {len(elements)}, but the log names {len(names)}"
         if len(names) > len(elements):
             advice = f"declare `{title}` in the spec's file, where its size can be set"
-            raise ConfigError(UnplacedIdentifiers(title, len(names), len(elements), advice))
+            raise ConfigError(UnplacedIdentifiers(problem, advice))
         is_ordered = issubclass(sort, Ordered)
-        if order is None and 0 < len(names) < len(elements):
+        if order is None and names and names[0].startswith(title):
             own = {repr(each): each for each in elements}
             if own.keys() >= set(names):
                 return {name: own[name] for name in names}
-        if is_ordered and 0 < len(names) < len(elements):
+        is_partial = 0 < len(names) < len(elements)
+        may_be_guess = not is_ordered and names and (order is None or is_partial)
+        if may_be_guess and (constant := _asymmetric_constant(elements, constants)):
+            problem = f"`{constant}` tells the elements of `{title}` apart, and the log does not say which is which"
+            advice = (
+                f"list them all in the mapping, from `{title}1` on, as in "
+                f"`Log(..., order={{{title}: [{show(names[0])}, ...]}})`"
+            )
+            raise ConfigError(UnplacedIdentifiers(problem, advice))
+        if is_ordered and is_partial:
             advice = (
                 "the positions of the others matter, so list them all in the mapping, as in "
                 f"`Log(..., order={{{title}: [{show(names[0])}, ...]}})`"
             )
-            raise ConfigError(UnplacedIdentifiers(title, len(names), len(elements), advice))
+            raise ConfigError(UnplacedIdentifiers(problem, advice))
         if callable(order):
             try:
                 names.sort(key=order)
@@ -79,6 +98,32 @@ class Identifiers:
         elif order is None and is_ordered:
             names.sort(key=natural_key)
         return dict(zip(names, elements, strict=False))
+
+
+def _asymmetric_constant(
+    elements: list[Sort], constants: Iterable[tuple[str, object]]
+) -> str | None:
+    """Return a constant that some permutation changes.  A swap and a rotation generate them all."""
+    swap = dict(zip(elements[:2], elements[1::-1], strict=True))
+    rotation = dict(zip(elements, elements[1:] + elements[:1], strict=True))
+    for name, value in constants:
+        if not name.startswith("__"):
+            original = _permuted(value, {})
+            if any(_permuted(value, each) != original for each in (swap, rotation)):
+                return name
+    return None
+
+
+def _permuted(value: PyObject, images: Mapping[Sort, Sort]) -> Hashable:
+    """Return a hashable form of a constant, with each element replaced by its image."""
+    if is_a(value, (set, frozenset, Mapping)):
+        items = value.items() if is_a(value, Mapping) else value
+        return frozenset(_permuted(each, images) for each in items)
+    if is_a(value, (tuple, list)):
+        return tuple(_permuted(each, images) for each in value)
+    if is_dataclass(type(value)):
+        return tuple(_permuted(getattr(value, each.name, None), images) for each in fields(value))
+    return images.get(value, value) if is_a(value, Hashable) else id(value)
 
 
 def natural_key(name: str) -> tuple[list[str | int], str]:

@@ -116,6 +116,13 @@ class Interface:
     fields: Mapping[str, TypeHint]
     is_sequential: bool
 
+    def constants(self) -> list[tuple[str, object]]:
+        """Return the globals of the spec's modules and the attributes of its class."""
+        namespaces = [each.namespace for each in self.file.local_modules()]
+        return [
+            item for each in (*namespaces, *map(vars, self.cls.__mro__)) for item in each.items()
+        ]
+
 
 def spec_interface(loaded: LoadedSpec) -> Interface:
     """Return the interface of a spec on either tier."""

@@ -131,11 +131,12 @@ class Mapper:
         """Return the steps of the files, given what `count` returned for them."""
         result = Translation()
         tables: dict[type[Sort], dict[str, Sort]] = {}
+        constants = self.interface.constants()
 
         def elements(sort: type[Sort]) -> Callable[[str], object]:
             if sort not in tables:
                 order = self._log.order.get(sort)
-                tables[sort] = table = identifiers.assign(sort, order, self._span)
+                tables[sort] = table = identifiers.assign(sort, order, self._span, constants)
                 result.names.update(zip(table.values(), table, strict=True))
             return tables[sort].__getitem__
 

@@ -52,15 +52,24 @@ def order_events(
     )
     if not truncated or is_prefix:
         return Order(chains, frozenset(), basis)
-    cut = {
-        number
-        for number, chain in enumerate(placement.chains)
-        if any(entries[index].path in truncated for index in chain)
-    }
+    ends = {index for path in truncated for index in _entries_before_loss(entries, path)}
+    cut = {number for number, chain in enumerate(placement.chains) if not ends.isdisjoint(chain)}
     if not paths.issuperset(truncated):
         cut.add(len(chains))
         chains = (*chains, ())
     return Order(chains, frozenset(cut), basis)
+
+
+def _entries_before_loss(entries: Sequence[Entry], path: str) -> list[int]:
+    """Return the entries of a truncated file whose chains the lost events could continue."""
+    own = [index for index, each in enumerate(entries) if each.path == path]
+    returns = [
+        (call.return_position, index)
+        for index in own
+        if (call := entries[index].call) and call.returned and "event" not in entries[index].fields
+    ]
+    # A call on a lost line starts after the last return of the file, whatever its process.
+    return [max(returns)[1]] if returns else own
 
 
 def _place_by_lines(entries: Sequence[Entry]) -> Placement:
