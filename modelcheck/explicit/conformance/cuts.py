@@ -88,11 +88,9 @@ class Lattice:
                 each.bit, bit = bit, bit << 1
                 each.kind = kinds.setdefault(exact_key(each.event.patterns), len(kinds))
         self.is_history = all(each.event.returned or each.bit for each in self.vertices)
+        deadlines = return_positions(chains) if self.is_history else {}
         for each in self.vertices:
-            if self.is_history and each.event.returned is not None:
-                # A return lies just before the first call that must follow it.
-                first_call = min((later.event.rank for later in each.successors), default=inf)
-                each.deadline = first_call, each.event.returned.line
+            each.deadline = deadlines.get(each.event, ())
             each.priority = (*each.deadline, each.event.rank) if is_ordered else (each.chain,)
         self._heads = [row[0] for row in rows if row]
         self.cuts: dict[tuple[int, ...], Cut] = {}
@@ -127,6 +125,19 @@ class Lattice:
 
     def _edges(self, event: LogEvent) -> tuple[tuple[int, int], ...]:
         return tuple((chain, min(count, self.lengths[chain])) for chain, count in event.after)
+
+
+def return_positions(chains: Chains) -> dict[LogEvent, tuple[float, int]]:
+    """Return the position of each call's return: the rank of the first later call, and its line."""
+    first_calls: dict[LogEvent, float] = {}
+    for number, chain in enumerate(chains):
+        for index, event in enumerate(chain):
+            for other, count in (*event.after, (number, index)):
+                if count:
+                    earlier = chains[other][count - 1]
+                    first_calls[earlier] = min(event.rank, first_calls.get(earlier, inf))
+    calls = (each for chain in chains for each in chain)
+    return {e: (first_calls.get(e, inf), e.returned.line) for e in calls if e.returned is not None}
 
 
 def _add_ready(cut: Cut, candidates: Iterable[Vertex]) -> None:

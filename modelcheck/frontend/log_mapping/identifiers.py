@@ -76,7 +76,7 @@ class Identifiers:
         is_partial = 0 < len(names) < len(elements)
         may_be_guess = not is_ordered and names and (order is None or is_partial)
         if may_be_guess and (constant := _asymmetric_constant(elements, constants)):
-            problem = f"`{constant}` tells the elements of `{title}` apart, and the log does not say which is which"
+            problem = f"`{constant}` distinguishes the elements of `{title}`, but the log does not"
             advice = (
                 f"list them all in the mapping, from `{title}1` on, as in "
                 f"`Log(..., order={{{title}: [{show(names[0])}, ...]}})`"

@@ -13,6 +13,7 @@ from support.thoroughness import example_count
 
 from modelcheck.commands.conformance.conform import conform
 from modelcheck.commands.conformance.request import ConformRequest, LogOptions
+from modelcheck.explicit.conformance.blame.investigation import Investigation
 from modelcheck.explicit.conformance.problem import Problem, Status
 from modelcheck.explicit.conformance.rules import ALL_RULES, NO_RULES, Rule
 from modelcheck.explicit.conformance.search import search
@@ -26,6 +27,7 @@ from modelcheck.logs.events import StepPattern
 from modelcheck.logs.ordering.chains import order_events
 from modelcheck.logs.reading.assembly import assemble_entries
 from modelcheck.logs.reading.scanner import scan_json
+from modelcheck.semantics.results.blocked_event import Cause
 
 
 class Register:
@@ -122,21 +124,14 @@ def wrong_result(result: object, random: Random) -> object:
 
 
 def first_violation(cls: type, events: list[Event]) -> int | None:
-    """Return the line of the first return that `CallHistory` cannot linearize.
-
-    As in the search, a pending call can only take effect with the result that it returns later.
-    """
+    """Return the line of the first return that `CallHistory` cannot linearize."""
     history = CallHistory(range(6), cls, promises=("linearizable",))
     for line, event in enumerate(events, 1):
         if isinstance(event, Invocation):
             history.call(event.process, getattr(cls, event.method), *event.arguments)
         else:
             history.respond(event.process, event.result)
-        later = {e.process: e for e in reversed(events[line:]) if isinstance(e, Response)}
-        if not any(
-            all(p not in later or make_result(later[p].result) == results[p] for p in results)
-            for _, results in history.configurations
-        ):
+        if not history.configurations:
             return line
     return None
 
@@ -173,7 +168,9 @@ def test_the_verdict_and_the_blamed_return_are_those_of_call_history(cls):
             result = search(model, problem, rules=rules)
             assert result.status is (Status.EXHAUSTED if line else Status.FOUND), (seed, rules)
             if line:
-                assert result.blocked[0].returned.line == line, (seed, rules)
+                blamed = Investigation(model, problem, result, {}).blame.blamed
+                assert blamed.event.returned.line == line, (seed, rules)
+                assert blamed.cause is not Cause.UNREACHED, (seed, rules)
             else:
                 assert replay_calls(cls, problem, result.moves).failure is None
     assert count / 5 < rejected < count * 4 / 5

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from modelcheck.explicit.conformance.blame.history_prefixes import HistoryPrefixes
 from modelcheck.explicit.conformance.problem import Status
 from modelcheck.explicit.conformance.search import search
 from modelcheck.semantics.results.verdict import Limits
@@ -15,7 +16,6 @@ if TYPE_CHECKING:
     from modelcheck.explicit.conformance.blame.diagnosis import Diagnosis
     from modelcheck.explicit.conformance.blame.prober import Attempt, Prober
     from modelcheck.explicit.conformance.problem import Problem
-    from modelcheck.logs.events import LogEvent
 
 _MAX_RESULTS: Final = 6
 _MAX_STATES: Final = 3000
@@ -50,6 +50,7 @@ def possible_results(prober: Prober, problem: Problem, call: Diagnosis) -> CallR
     ):
         return None
     values: list[object] = []
+    prefixes = HistoryPrefixes(prober.model, problem)
     attempts: Iterable[Attempt] = call.attempts
     while len(values) < _MAX_RESULTS:
         for difference in (each for attempt in attempts for each in attempt.differences):
@@ -61,7 +62,7 @@ def possible_results(prober: Prober, problem: Problem, call: Diagnosis) -> CallR
             observations=tuple(each._replace(value=other) for each in pattern.observations),
         )
         event = replace(call.event, patterns=(relaxed,))
-        shortened = _until_return(problem, call.event, event)
+        shortened = prefixes.until(call.event, event)
         if shortened is None:
             break
         result = search(prober.model, shortened, Limits(_MAX_STATES))
@@ -76,31 +77,3 @@ def possible_results(prober: Prober, problem: Problem, call: Diagnosis) -> CallR
         ):
             break
     return CallResults(values[:_MAX_RESULTS], is_complete=False)
-
-
-def _until_return(problem: Problem, call: LogEvent, substitute: LogEvent) -> Problem | None:
-    """Return the history up to the return of `call`, in which the calls still open are optional.
-
-    If those take effect, it is with their logged results.  The result is `None` for a history in
-    several files, whose lines do not order its calls.
-    """
-    end = call.returned
-    events = (each for chain in problem.chains for each in chain)
-    if end is None or any(each.origin.path != end.path for each in events):
-        return None
-
-    def shorten(event: LogEvent) -> LogEvent:
-        is_open = event.returned is not None and event.returned > end
-        return replace(event, is_optional=True, returned=None) if is_open else event
-
-    chains = tuple(
-        tuple(substitute if each is call else shorten(each) for each in chain if each.origin <= end)
-        for chain in problem.chains
-    )
-    is_closed = all(
-        count <= len(chains[other]) and not (count and chains[other][count - 1].is_optional)
-        for chain in chains
-        for each in chain
-        for other, count in each.after
-    )
-    return replace(problem, chains=chains, truncated=frozenset[int]()) if is_closed else None

@@ -9,8 +9,10 @@ from typing import TYPE_CHECKING, Final
 from modelcheck.explicit.conformance.blame.call_results import possible_results
 from modelcheck.explicit.conformance.blame.diagnosis import assign_blame, diagnose
 from modelcheck.explicit.conformance.blame.formatter import ObjectFormatter
+from modelcheck.explicit.conformance.blame.history_prefixes import HistoryPrefixes
 from modelcheck.explicit.conformance.blame.prober import Prober, elements_of, event_elements
 from modelcheck.explicit.conformance.blame.window import MAX_ITEMS
+from modelcheck.explicit.conformance.problem import Status
 from modelcheck.explicit.conformance.witness import replay_witness
 from modelcheck.explicit.cpython.argument_binding import ArgumentBinder
 from modelcheck.explicit.cpython.loaded_spec import Program
@@ -53,6 +55,9 @@ class Investigation:
         else:
             self._program, self.module = None, None
             self.prober = Prober(subject, None)
+        if result.status is Status.EXHAUSTED and result.blocked[0].returned is not None:
+            earliest = HistoryPrefixes(self.prober.model, problem).first_violation(result)
+            self.problem, self.result = earliest or (problem, result)
 
     @cached_property
     def blame(self) -> Blame:
