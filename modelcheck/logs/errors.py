@@ -42,11 +42,12 @@ class DamagedLine(Diagnostic):
 
     code = "MC802"
     message_template = "this line looks like a damaged event: `{text}`"
-    help_template = (
+    help_template = "{fix}"
+    text: str
+    fix: str = (
         "repair the line, or delete it if it is not an event; write each event with one call, "
         "to a file that nothing else writes"
     )
-    text: str
 
 
 class BadReservedKey(Diagnostic):

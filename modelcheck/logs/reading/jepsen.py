@@ -6,8 +6,10 @@ import re
 from typing import Any, Final, TypeGuard
 
 from modelcheck.logs.entries import Entry, LogFile, Outcome, Skip
+from modelcheck.logs.errors import DamagedLine, excerpt, line_span
 from modelcheck.logs.reading.edn import decode_edn
 from modelcheck.logs.reading.scanner import Objects, damaged, is_last, skip_blank
+from modelcheck.source.diagnostic import ConfigError
 
 OPERATION_TYPES: Final = ("invoke", "ok", "fail", "info")
 TEXT_OPERATION: Final = re.compile(
@@ -26,6 +28,10 @@ def scan_jepsen_text(lines: list[str], file: LogFile) -> Objects:
         if match and match[1] == ":nemesis":
             file.skip(Skip.NEMESIS, number)
         elif match and (operation := _decode_operation(match)):
+            if number == len(lines) and _may_continue(operation, line):
+                fix = "it has no line ending: add one if the line is complete, or else delete it"
+                text, span = excerpt(line.strip()), line_span(file.path, number)
+                raise ConfigError(DamagedLine(text, fix, span=span))
             yield number, operation
         elif not line.strip():
             skip_blank(lines, number, file)
@@ -48,6 +54,13 @@ def _decode_operation(match: re.Match[str]) -> dict[str, Any] | None:
         return None
     operation = {"process": int(process), "type": kind, "f": function, "value": value}
     return operation | {"error": error} if error else operation
+
+
+def _may_continue(operation: dict[str, Any], line: str) -> bool:
+    """Return whether the line could be the start of one that means something else."""
+    if "error" in operation:
+        return False
+    return operation["type"] == "fail" or (operation["type"] == "ok" and line[-1] not in ']})" \t')
 
 
 def completion_outcome(invocation: Entry, completion: dict[str, Any]) -> Outcome | None:

@@ -258,6 +258,11 @@ def test_all_formats_of_jepsen_give_the_same_calls(content):
     ]
 
 
+@pytest.mark.parametrize("last", ["0 :ok :read 1", "0 :ok :read ni", "0 :fail :read nil"])
+def test_an_unterminated_operation_that_may_have_lost_its_end_is_an_error(last):
+    assert rejection(f"0 :invoke :read nil\n{last}") == ("MC802", 2)
+
+
 def test_independent_keys_are_split_from_their_values():
     file = read("0 :invoke :cas [7 [1 2]]\n1 :invoke :read [8 nil]\n1 :ok :read [8 3]\n")
     assert [(each.fields, each.call.result) for each in file.entries] == [
