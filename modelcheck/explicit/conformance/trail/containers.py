@@ -66,13 +66,13 @@ class TrackedSet(Tracked):
     def add(self, member: object) -> None:
         self.read((self.id, member))
         if member not in self.data:
-            self._save(member, ABSENT)
+            self.save(member, ABSENT)
             self.data.add(member)
             self.order = None
 
     def discard(self, member: object) -> None:
         if member in self:
-            self._save(member, member)
+            self.save(member, member)
             self.data.remove(member)
             self.order = None
 
@@ -172,7 +172,7 @@ class TrackedDict(Tracked):
         if item is ABSENT:
             return self.missing(key)
         if type(item) is Box:
-            self._save(key, item)
+            self.save(key, item)
             item = self.data[key] = item.codec.thaw(item.frozen)
         return item
 
@@ -180,14 +180,14 @@ class TrackedDict(Tracked):
         self.read((self.id, key))
         old = self.data.get(key, ABSENT)
         if item is not old:
-            self._save(key, old)
+            self.save(key, old)
             self.data[key] = item
             if old is ABSENT:
                 self.order = None
 
     def __delitem__(self, key: object) -> None:
         self.read((self.id, key))
-        self._save(key, self.data.pop(key))
+        self.save(key, self.data.pop(key))
         self.order = None
 
     def __contains__(self, key: object) -> bool:
@@ -309,7 +309,7 @@ class TrackedList(Tracked):
     def _change_from(self, index: int) -> list[object]:
         """Return `data`, having saved its items from a non-negative index."""
         data = self.contents()
-        self._save(None, (len(data), []))
+        self.save(None, (len(data), []))
         start, rest = self.saved[None]
         if index < start:
             self.saved[None] = index, data[index:start] + rest

@@ -134,7 +134,8 @@ class Tracked:
         self.journal.scans.append((self.id, ANY))
         return self.data
 
-    def _save(self, key: object, old: object) -> None:
+    def save(self, key: object, old: object) -> None:
+        """Record the value of a location before its first uncommitted change."""
         if self.saved is None:
             self.saved = {key: old}
             self.journal.dirty.append(self)
