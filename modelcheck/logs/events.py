@@ -2,10 +2,17 @@
 
 from __future__ import annotations
 
+from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable
 from dataclasses import dataclass, fields, is_dataclass
 from enum import Enum
 from typing import Any, Final, NamedTuple, TypeAlias
+
+_KINDS: Final[dict[object, str]] = {
+    **{each: each.__name__ for each in (list, tuple, deque)},
+    **dict.fromkeys((set, frozenset), "set"),
+    **dict.fromkeys((dict, defaultdict, Counter, OrderedDict), "dict"),
+}
 
 
 class _Wildcard(Enum):
@@ -55,6 +62,31 @@ class Observation(NamedTuple):
     location: Callable[[Any], object]
     value: object
     is_suffix: bool = False
+
+    def read(self, instance: object) -> Any:  # noqa: ANN401  # any value of the spec
+        """Return the value of the location.  For `is_suffix`, a list that does not exist is empty.
+
+        Raises: what the location raises; `TypeError` if no value of its class could match.
+        """
+        try:
+            actual = self.location(instance)
+        except LookupError:
+            if self.is_suffix:
+                return ()
+            raise
+        if self.is_suffix:
+            if not isinstance(actual, (list, tuple, deque, str)):
+                message = f"`appends` needs a list, not a `{actual.__class__.__name__}`"
+                raise TypeError(message)
+        elif (logged := _kind(self.value)) and (kind := _kind(actual)) and logged != kind:
+            message = f"it is a {kind}, but the logged value is a {logged}"
+            raise TypeError(message)
+        return actual
+
+
+def _kind(value: object) -> str | None:
+    """Return the kind of a collection; collections of different kinds are never equal."""
+    return _KINDS.get(value.__class__)
 
 
 class StepPattern(NamedTuple):

@@ -128,7 +128,7 @@ def faulty_observation(error: ObservationError, mapping: str | None) -> Diagnost
         error.event.name,
         f"{mapping}:{lines[-1]}" if lines else mapping or "mapped by name",
         f"observes a location that raised {type(cause).__name__}: {cause}",
-        "make the location read the spec's fields, as in `lambda s: s.FIELD`",
+        "make the location read a field, as in `lambda s: s.FIELD`, of the logged value's type",
         span=entry_span(error.event.origin),
     )
 

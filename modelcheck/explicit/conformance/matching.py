@@ -38,11 +38,10 @@ def observations_hold(pattern: StepPattern, before: object, after: object) -> bo
 
 def _holds(observation: Observation, before: object, after: object) -> bool:
     logged: Any = observation.value
-    actual: Any = observation.location(after)
+    actual: Any = observation.read(after)
     if not observation.is_suffix:
         return matches(logged, actual)
-    items: Any = observation.location(before)
-    return matches((*items, *logged), tuple(actual))
+    return matches((*observation.read(before), *logged), tuple(actual))
 
 
 def leaves(values: Iterable[object]) -> list[Hashable]:

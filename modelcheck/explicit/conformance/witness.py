@@ -235,7 +235,7 @@ def _last(items: PyObject, count: int) -> list[object]:
 
 def _read(observation: Observation, plain: PlainInstance) -> PyObject:
     try:
-        return plain.read(observation.location)
+        return plain.read(observation.read)
     except MemoryError:
         raise
     except Exception as error:  # The location is user code.

@@ -128,17 +128,24 @@ def _steps(graph: StateGraph, pattern: StepPattern, state: ModelState) -> Iterat
 
 def _is_observed(model: Model, pattern: StepPattern, before: ModelState, after: ModelState) -> bool:
     for location, logged, is_suffix in pattern.observations:
-        try:
-            actual = location(model.view(after))
-            if is_suffix:
-                actual, expected = tuple(actual), (*location(model.view(before)), *logged)
-            else:
-                expected = logged
-        except LookupError:
+        old, new = (_value(location, model.view(each)) for each in (before, after))
+        if is_suffix:
+            actual, expected = tuple(*new), (*tuple(*old), *logged)
+        elif new:
+            actual, expected = new[0], logged
+        else:
             return False
         if not _fits(expected, actual):
             return False
     return True
+
+
+def _value(location, view: object) -> list[object]:
+    """Return the value of a location in a list, which is empty if the location does not exist."""
+    try:
+        return [location(view)]
+    except LookupError:
+        return []
 
 
 def _fits(logged: object, actual: object) -> bool:

@@ -154,16 +154,15 @@ class Prober:
     ) -> Iterator[Difference]:
         logged: PyObject = observation.value
         try:
-            value: PyObject = observation.location(self.model.view(after))
+            value: PyObject = observation.read(self.model.view(after))
         except LookupError:
-            yield Difference(observation, logged, Missing.VALUE, observation.is_suffix)
+            yield Difference(observation, logged, Missing.VALUE)
             return
         if not observation.is_suffix:
             if not matches(logged, value):
                 yield Difference(observation, logged, value)
             return
-        earlier: PyObject = observation.location(self.model.view(before))
-        old, new = list(earlier), list(value)
+        old, new = list(observation.read(self.model.view(before))), list(value)
         if new[: len(old)] != old:
             yield Difference(observation, logged, new, is_rewritten=True)
         elif logged is not ANY and not _all_match(logged, new[len(old) :]):

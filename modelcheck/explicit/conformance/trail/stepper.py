@@ -231,7 +231,7 @@ class Stepper:
         lists: list[tuple[PyObject, int]] = []
         for each in pattern.observations:
             if each.is_suffix:
-                items: PyObject = each.location(self.state.instance)
+                items: PyObject = each.read(self.state.instance)
                 items = items if type(items) is TrackedList else deepcopy(tuple(items))
                 lists.append((items, len(items)))
         return lists
@@ -242,11 +242,11 @@ class Stepper:
         if before is None:
             return False
         lists = iter(before)
-        for location, logged, is_suffix in pattern.observations:
-            actual: PyObject = location(self.state.instance)
+        for each in pattern.observations:
+            actual, logged = each.read(self.state.instance), each.value
             if not (
                 _grows_by(*next(lists), actual, logged, writes)
-                if is_suffix
+                if each.is_suffix
                 else _matches(logged, actual)
             ):
                 return False

@@ -51,6 +51,32 @@ log = Log(Bag)
 def peek(j: Job):
     return sees(lambda s: s.notes[j], [])
 """
+NOTES = """
+from modelcheck.lang import Spec, action, init
+
+class Notes(Spec):
+    pages: dict[bool, list[int]]
+    seen: set[int]
+
+    @init
+    def start(self) -> None:
+        self.pages, self.seen = {}, set()
+
+    @action
+    def note(self) -> None:
+        self.pages.setdefault(True, []).append(1)
+        self.seen.add(1)
+"""
+NOTES_MAPPING = """
+from spec import Notes
+from modelcheck.logs import Log, step
+
+log = Log(Notes)
+
+@log.event
+def note(items: list[int]):
+    return step(Notes.note).{}, items)
+"""
 LEADER = """
 from modelcheck.lang import Spec, Symmetric, action, each, init, one, require
 
@@ -130,6 +156,20 @@ def test_zero_counts_and_observed_defaults_are_no_part_of_the_state(tier, monkey
     assert check(BAG + tier, log, mapping=BAG_MAPPING).verdict.value == "conforms"
     result = check(BAG + tier, events("put a, get a, idle, get a", "j"))
     assert (result.verdict.value, result.divergence.blamed.line) == ("differs", 4)
+
+
+@pytest.mark.parametrize(("items", "verdict"), [([1], "conforms"), ([], "differs")])
+def test_a_step_may_create_the_list_to_which_it_appends(items, verdict):
+    mapping = NOTES_MAPPING.format("appends(lambda s: s.pages[True]")
+    result = check(NOTES, [{"event": "note", "items": items}], mapping=mapping)
+    assert result.verdict.value == verdict
+
+
+@pytest.mark.parametrize("method", ["gives", "appends"])
+def test_a_list_that_is_compared_with_a_set_is_a_fault_of_the_mapping(method):
+    mapping = NOTES_MAPPING.format(f"{method}(lambda s: s.seen")
+    with pytest.raises(ConfigError, match="list"):
+        check(NOTES, [{"event": "note", "items": [1]}], mapping=mapping)
 
 
 def test_a_result_that_nothing_checks_is_reported():
