@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Hashable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field, fields, is_dataclass
 from typing import TYPE_CHECKING, Final
 
@@ -11,12 +11,12 @@ from modelcheck.frontend.log_mapping.conversion import MismatchError, show
 from modelcheck.frontend.log_mapping.errors import InvalidMapping, UnplacedIdentifiers
 from modelcheck.lang import Ordered
 from modelcheck.lang.order import is_a
+from modelcheck.lang.sorts import Sort
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable, Hashable, Iterable
 
-    from modelcheck.lang.sorts import Sort
     from modelcheck.logs.mapping import Order
     from modelcheck.runtime.structure import PyObject
     from modelcheck.source.span import Span
@@ -123,7 +123,7 @@ def _permuted(value: PyObject, images: Mapping[Sort, Sort]) -> Hashable:
         return tuple(_permuted(each, images) for each in value)
     if is_dataclass(type(value)):
         return tuple(_permuted(getattr(value, each.name, None), images) for each in fields(value))
-    return images.get(value, value) if is_a(value, Hashable) else id(value)
+    return images.get(value, value) if is_a(value, (Sort, int, str, range)) else id(value)
 
 
 def natural_key(name: str) -> tuple[list[str | int], str]:
