@@ -1,6 +1,6 @@
 """The report as one self-contained HTML page.
 
 `spec_view` converts an `Outcome` to the frozen, HTML-free data of `view_model`. `render` fills the
-templates, escaping all text, and inlines `page.css` and `page.js`. The page is readable without the
-script, which only selects a step and shows its state.
+templates, escaping all text, and inlines the style and the scripts. The page is readable without
+them: they only select a step and show its state. `trace.html` and `trace.js` draw any trace.
 """

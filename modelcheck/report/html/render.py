@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 from base64 import b64encode
+from functools import cache
 from hashlib import sha256
 from importlib.resources import files
 from typing import TYPE_CHECKING, Any, Final
@@ -38,46 +39,38 @@ _WORD_BREAK: Final = re.compile(r"(?<=[a-z])(?=[A-Z]|\d+\b)|(?<=[._])(?=\w)")
 
 def spec_section(spec: SpecView) -> str:
     """Return the HTML section of a spec."""
-    return _render_with_traces("spec.html", spec=spec)
+    return render_template("spec.html", spec=spec)
 
 
 def conformance_section(result: Conformance, text: str) -> str:
     """Return the HTML section of a checked log; `text` is its text report."""
     prefix = Markup(result.divergence.prefix_html if result.divergence else "")  # noqa: S704  # ours
-    return _load_template("conformance.html").render(result=result, text=text, prefix=prefix)
+    return render_template("conformance.html", result=result, text=text, prefix=prefix)
 
 
 def prefix_panel(trace: TraceView) -> str:
     """Return the diagram of steps that explain a log, the last of which is the blamed event."""
-    return _render_with_traces("prefix.html", trace=trace)
+    return render_template("prefix.html", trace=trace)
 
 
-def _render_with_traces(name: str, **values: object) -> str:
-    return _load_template(name).render(
-        **values,
-        layout_diagram=layout_diagram,
-        step_y=step_y,
-        arguments_label=step_arguments_label,
-        change_labels=step_change_labels,
-        footer_rows=footer_rows,
-        max_lanes=MAX_UNFILTERED_LANES,
-        trace_json=_trace_json,
-        split_words=_split_at_word_breaks,
-        actor_name=_actor_name,
-    )
+def trace_section(trace: TraceView, name: str = "trace") -> str:
+    """Return a section with only a trace; `name` identifies it in the URL."""
+    return render_template("trace_section.html", trace=trace, name=name)
 
 
 def sweep_section(sweep: Sweep, text: str) -> str:
     """Return the HTML section of a sweep; `text` is its text report."""
     # The grid spells out what the text report marks with symbols.
     lines = [each.removeprefix("* ") for each in legend_lines(sweep) if not each.startswith("-")]
-    template = _load_template("sweep.html")
-    return template.render(spec=sweep.spec, grids=sweep_grids(sweep), lines=lines, text=text)
+    return render_template(
+        "sweep.html", spec=sweep.spec, grids=sweep_grids(sweep), lines=lines, text=text
+    )
 
 
 def classification_section(result: Classification) -> str:
     """Return the HTML section of a classification."""
-    return _load_template("classify.html").render(
+    return render_template(
+        "classify.html",
         specs=result.specs,
         matrices=matrix.matrices(result),
         rows=matrix.labeled_rows(result),
@@ -90,8 +83,8 @@ def classification_section(result: Classification) -> str:
 
 def summary_document(specs: Sequence[SpecSummary]) -> str:
     """Return the HTML page that summarizes the verified specs of a folder."""
-    template = _load_template("verified.html")
-    return template.render(
+    return render_template(
+        "verified.html",
         title=TITLE,
         about=INTRODUCTION,
         counted=totals_text(specs),
@@ -102,7 +95,7 @@ def summary_document(specs: Sequence[SpecSummary]) -> str:
 
 def text_section(title: str, text: str) -> str:
     """Return a section with a title and preformatted text."""
-    return _load_template("text.html").render(title=title, text=text)
+    return render_template("text.html", title=title, text=text)
 
 
 def html_document(title: str, sections: Sequence[str]) -> str:
@@ -110,26 +103,46 @@ def html_document(title: str, sections: Sequence[str]) -> str:
 
     Requires: `sections` come from this module, since they are not escaped again.
     """
-    script = _read_resource("page.js")
-    return _load_template("page.html").render(
+    script = "\n\n".join(map(read_resource, ("trace.js", "page.js")))
+    return render_template(
+        "page.html",
         title=title,
         sections=[Markup(each) for each in sections],  # noqa: S704  # already escaped
-        style=Markup(_read_resource("page.css")),  # noqa: S704  # trusted
+        style=Markup(read_resource("page.css")),  # noqa: S704  # trusted
         script=Markup(script),  # noqa: S704  # trusted
         digest=b64encode(sha256(script.encode()).digest()).decode(),
     )
 
 
-def _load_template(name: str) -> Any:  # noqa: ANN401  # untyped in Jinja
+def render_template(template: str, /, **values: object) -> str:
+    """Render a file of the `templates` folder, escaping all text."""
+    return _environment().get_template(template).render(values)
+
+
+@cache
+def _environment() -> Environment:
+    """Return the environment, which keeps the compiled templates."""
     environment = Environment(
         autoescape=True,
         finalize=_escape_invisible,
-        loader=FunctionLoader(_read_resource),
+        loader=FunctionLoader(read_resource),
         trim_blocks=True,
         lstrip_blocks=True,
         undefined=StrictUndefined,
     )
-    return environment.get_template(name)
+    helpers: dict[str, Any] = {
+        "layout_diagram": layout_diagram,
+        "step_y": step_y,
+        "arguments_label": step_arguments_label,
+        "change_labels": step_change_labels,
+        "footer_rows": footer_rows,
+        "max_lanes": MAX_UNFILTERED_LANES,
+        "trace_json": _trace_json,
+        "split_words": _split_at_word_breaks,
+        "actor_name": _actor_name,
+    }
+    environment.globals.update(helpers)
+    return environment
 
 
 def _split_at_word_breaks(name: str) -> list[str]:
@@ -137,7 +150,8 @@ def _split_at_word_breaks(name: str) -> list[str]:
     return _WORD_BREAK.split(name)
 
 
-def _read_resource(name: str) -> str:
+def read_resource(name: str) -> str:
+    """Return a file of the `templates` folder, such as `page.css` or `trace.js`."""
     resource = files("modelcheck.report.html") / "templates" / name
     return resource.read_text(encoding="utf-8").rstrip("\n")
 
@@ -148,7 +162,7 @@ def _escape_invisible(value: object) -> object:
 
 
 def _trace_json(view: TraceView) -> Markup:
-    """Return the trace data for `page.js`, as JSON that is safe inside a `<script>` element."""
+    """Return the trace data for `trace.js`, as JSON that is safe inside a `<script>` element."""
     states = [each.cells for each in view.steps]
     steps: list[Json] = [
         {

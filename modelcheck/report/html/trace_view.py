@@ -10,6 +10,7 @@ from modelcheck.ir.traversal import walk
 from modelcheck.ir.values import format_value
 from modelcheck.report.docstring_summaries import first_paragraph
 from modelcheck.report.explanations.method_source import mentioned_fields
+from modelcheck.report.html.claim_timeline import claim_timelines
 from modelcheck.report.html.diagram_footer import format_cell
 from modelcheck.report.html.idle_lanes import drop_idle_lanes
 from modelcheck.report.html.source_snippets import SnippetTable
@@ -62,6 +63,29 @@ class TraceContext:
     cycling: frozenset[str] = frozenset()
     actors: tuple[Atom | None, ...] | None = None
     """The process of each step, if a log says so."""
+
+
+def plain_trace_view(
+    module: Typed,
+    sources: Mapping[str, SourceFile],
+    trace: Trace,
+    timelines: tuple[ClaimTimeline, ...] | None = None,
+    lost: int | None = None,
+) -> TraceView:
+    """Return the view model of a trace that is not shown for any one claim.
+
+    `timelines` defaults to those of the invariants.  `lost` is as in `TraceView`.
+    """
+    if timelines is None:
+        timelines = claim_timelines(module, sources, trace, None)
+    violating_steps = tuple(
+        number
+        for number, step in enumerate(trace.steps)
+        if step.error is not None
+        or any(each.held[number] is False for each in timelines if not each.is_condition)
+    )
+    context = TraceContext((), (), timelines, violating_steps, lost=lost)
+    return build_trace_view(module, sources, trace, context)
 
 
 def build_trace_view(

@@ -1,0 +1,161 @@
+"use strict";
+// Text from a spec is only ever appended as text nodes, never parsed as HTML.
+const element = (tag, name, ...children) => {
+  const node = document.createElement(tag);
+  if (name) node.className = name;
+  node.append(...children);
+  return node;
+};
+
+// Allow line breaks between the words of an identifier, as in the lane headings.
+const breakable = name =>
+  name.split(/(?<=[a-z])(?=[A-Z]|\d+\b)|(?<=[._])(?=\w)/).flatMap((part, i) => i ? [element("wbr"), part] : [part]);
+
+// The diff of a cell: its removed, unchanged and added items, or its old and new value.
+function diffCell(was, now, empty) {
+  const td = element("td");
+  if (!Array.isArray(now) || !Array.isArray(was)) {
+    const write = value => Array.isArray(value) ? empty[0] + value.join(", ") + empty[1] : value || "–";
+    if (write(was) === write(now)) td.append(write(now));
+    else {
+      td.className = "new";
+      td.append(element("del", "", write(was)), " → ", element("ins", "", write(now)));
+    }
+    return td;
+  }
+  const left = [...was], rows = [];
+  for (const item of now) {
+    const at = left.indexOf(item);
+    if (at >= 0) left.splice(at, 1);
+    rows.push(at >= 0 ? element("div", "", item) : element("div", "new", "+ ", element("ins", "", item)));
+  }
+  td.append(...left.map(item => element("div", "new", "− ", element("del", "", item))), ...rows);
+  if (td.querySelector(".new")) td.className = "some";
+  if (!td.childNodes.length) td.append(element("span", "none", empty));
+  return td;
+}
+
+// A table per sort with a row per field; the fields that the claim reads come first.
+function stateTables(trace, was, now) {
+  const groups = new Map();
+  trace.places.forEach(([, row, column, sort, empty, isRead], number) => {
+    if (!trace.filled.has(row)) return;
+    if (!groups.has(sort)) groups.set(sort, {columns: new Set(), rows: new Map(), isRead: false});
+    const group = groups.get(sort);
+    group.columns.add(column);
+    group.isRead ||= isRead;
+    if (!group.rows.has(row)) group.rows.set(row, {isRead, cells: new Map()});
+    group.rows.get(row).cells.set(column, diffCell(was[number], now[number], empty));
+  });
+  return [...groups].sort((a, b) => b[1].isRead - a[1].isRead).map(([sort, {columns, rows}]) => {
+    const table = element("table", "state"), body = element("tbody");
+    if (sort) table.append(element("thead", "", element("tr", "", element("th"), ...[...columns].map(name => {
+      const head = element("th", "", ...breakable(name));
+      head.scope = "col";
+      return head;
+    }))));
+    for (const [name, {cells}] of [...rows].sort((a, b) => b[1].isRead - a[1].isRead)) {
+      const head = element("th", "", ...breakable(name));
+      head.scope = "row";
+      body.append(element("tr", "", head, ...[...columns].map(column => cells.get(column) || element("td"))));
+    }
+    table.append(body);
+    return table;
+  });
+}
+
+function sourceSnippets(trace, step) {
+  return step.ran.map(([number, lit]) => {
+    const [place, lines] = trace.extracts[number], pre = element("pre", "source", element("span", "place", place));
+    for (const [n, text] of lines) {
+      const line = element("span", lit.includes(n) ? "lit" : "", String(n).padStart(4) + " " + text);
+      pre.append(line);
+    }
+    return pre;
+  });
+}
+
+// A mark per claim and step, and the current value as text for screen readers.
+function claimTimelines(trace, i) {
+  if (!trace.truths.length) return [];
+  const body = element("tbody");
+  for (const [name, held, isCondition] of trace.truths) {
+    const marks = element("td", isCondition ? "along condition" : "along");
+    held.forEach((is, step) => {
+      const mark = element("i", is === null ? "none" : is ? "true" : "false");
+      if (step === i) mark.classList.add("on");
+      mark.dataset.step = step;
+      marks.append(mark);
+    });
+    marks.ariaHidden = "true";
+    const here = held[i] === null ? "–" : String(held[i]);
+    const head = element("th", "", ...breakable(name));
+    head.scope = "row";
+    body.append(element("tr", "", head, element("td", held[i] === false && !isCondition ? "false" : "", here), marks));
+  }
+  return [element("h3", "", "claims after this step and along the trace"), element("table", "truths", body)];
+}
+
+// Make a `trace_frame` interactive.  `onSelect` is called when the user selects a step.
+function mountTrace(panel, {selected, onSelect} = {}) {
+  const trace = JSON.parse(panel.querySelector(":scope > script").textContent);
+  const slider = panel.querySelector(".chart input"), side = panel.querySelector(".side"), bar = panel.querySelector(".bar");
+  const last = trace.steps.length - 1, states = [];
+  for (const step of trace.steps) states.push({...states.at(-1), ...step.set});
+  const isFilled = value => Array.isArray(value) ? value.length : value;
+  const rows = trace.places.map(([, row]) => row);
+  trace.filled = new Set(trace.steps.flatMap(step => Object.keys(step.set).filter(n => isFilled(step.set[n])).map(n => rows[n])));
+  const never = [...new Set(rows.filter(row => !trace.filled.has(row)))];
+  const loops = trace.loop !== null && trace.loop < last;
+  // Stepping past the end of a lasso wraps around to the start of its loop.
+  const adjacentStep = (i, by) => loops && i + by > last ? trace.loop + 1 : i + by;
+  const showHeading = (i, step) => {
+    const heading = bar.querySelector("h2");
+    heading.ariaLive = document.activeElement === slider ? "off" : "polite";  // the slider announces its own value
+    heading.replaceChildren(`Step ${i + (trace.first || 0)}: ${step.actor ? step.actor + " " : ""}${step.action} `, element("code", "", step.arguments));
+    for (const button of bar.querySelectorAll("button")) {
+      const to = adjacentStep(i, +button.dataset.by);
+      button.disabled = to < 0 || to > last;
+    }
+  };
+  const show = i => {
+    i = Math.max(0, Math.min(last, i));
+    const step = trace.steps[i], isViolated = trace.broken.includes(i) && !loops;
+    slider.value = i;
+    slider.setAttribute("aria-valuetext", `${i} of ${last}: ${step.actor} ${step.action} ${step.arguments}${isViolated ? "; " + panel.dataset.failure : ""}`);
+    if (bar) showHeading(i, step);
+    for (const each of panel.querySelectorAll(".chart li, .event")) {
+      each.classList.toggle("on", +each.dataset.step === i);
+      each.classList.toggle("later", +each.dataset.step > i);
+    }
+    for (const each of panel.querySelectorAll(".message")) {
+      each.classList.toggle("on", +each.dataset.from === i || +each.dataset.to === i);
+      each.classList.toggle("later", +each.dataset.from > i);
+    }
+    side.replaceChildren(
+      element("p", "says", step.description),
+      ...(step.events.length ? [element("h3", "", "events"), ...step.events.map(each => element("p", "", element("code", "", each)))] : []),
+      ...(step.error ? [element("p", "false", step.error)] : []),
+      element("h3", "", i ? "state and changes" : trace.first ? "state" : "initial state"),
+      ...stateTables(trace, states[Math.max(0, i - 1)], states[i]),
+      ...(never.length ? [element("p", "never", "always empty: " + never.join(", "))] : []),
+      ...claimTimelines(trace, i),
+      ...(step.ran.length ? [element("h3", "", step.ran.some(([, lines]) => lines.length) ? "executed lines" : "source"), ...sourceSnippets(trace, step)] : []));
+  };
+  const select = i => {
+    show(i);
+    panel.querySelector(".chart li.on").scrollIntoView({block: "nearest"});
+    onSelect?.(+slider.value);
+  };
+  const step = by => select(adjacentStep(+slider.value, by));
+  slider.addEventListener("input", () => select(+slider.value));
+  bar?.addEventListener("click", e => e.target.dataset.by && step(+e.target.dataset.by));
+  panel.addEventListener("click", e => {
+    const row = e.target.closest(".chart li, .along i");
+    if (row) select(+row.dataset.step);
+  });
+  slider.hidden = false;
+  if (bar) bar.hidden = false;
+  show(selected ?? last);
+  return {show, step, get selected() { return +slider.value; }};
+}
