@@ -15,6 +15,7 @@ import sys
 import time
 from collections.abc import Callable, Generator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, redirect_stderr, redirect_stdout, suppress
+from contextvars import ContextVar
 from functools import lru_cache
 from importlib.abc import Loader, MetaPathFinder
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
@@ -24,6 +25,7 @@ from types import CodeType, ModuleType
 from typing import Final, TypeAlias
 
 import modelcheck
+from modelcheck.frontend.loader.input_files import module_files
 from modelcheck.frontend.loader.user_modules import (
     COMPONENT_PACKAGES,
     is_component_module,
@@ -48,6 +50,18 @@ _Rewrite: TypeAlias = Callable[[ast.Module], ast.Module]
 
 _FIRST_IMPORTS: Final[dict[str, tuple[ParameterOverrides, _Modules]]] = {}
 """The overrides and imports of each spec file's first load: per process, like `sys.modules`."""
+
+_IMPORT_OBSERVER: Final = ContextVar[Callable[[Path], None] | None]("observer", default=None)
+
+
+@contextmanager
+def observe_imports(observer: Callable[[Path], None]) -> Generator[None]:
+    """Pass `observer` each user file that a spec is about to import, or looks for in vain."""
+    token = _IMPORT_OBSERVER.set(observer)
+    try:
+        yield
+    finally:
+        _IMPORT_OBSERVER.reset(token)
 
 
 class ModuleTimeout(BaseException):
@@ -244,6 +258,7 @@ class _UserModuleFinder(MetaPathFinder):
     ) -> ModuleSpec | None:
         """Return the module's spec, or `None` to leave it to the other finders."""
         spec = PathFinder.find_spec(fullname, path, target) or self._find_installed(fullname, path)
+        _notify_observer(fullname, path, spec)
         if spec is None or not isinstance(spec.loader, SourceFileLoader):
             return None
         name, file, values = spec.loader.name, spec.loader.path, self._overrides.get(fullname)
@@ -261,6 +276,16 @@ class _UserModuleFinder(MetaPathFinder):
         others = (each for each in sys.meta_path if each not in (self, PathFinder))
         specs = (each.find_spec(fullname, path) for each in others if hasattr(each, "find_spec"))
         return next((each for each in specs if each is not None), None)
+
+
+def _notify_observer(name: str, path: Sequence[str] | None, spec: ModuleSpec | None) -> None:
+    if (observer := _IMPORT_OBSERVER.get()) is None:
+        return
+    if spec is None:
+        for file in module_files(name.rpartition(".")[2], path or sys.path):
+            observer(file)
+    elif spec.has_location and spec.origin and is_user_module(name, spec.origin):
+        observer(Path(spec.origin).absolute())
 
 
 class _UserModuleLoader(SourceFileLoader):
