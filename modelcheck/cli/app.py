@@ -6,6 +6,7 @@ import os
 import sys
 import traceback
 from contextlib import suppress
+from dataclasses import dataclass
 from importlib import import_module
 from io import TextIOWrapper
 from typing import TYPE_CHECKING, Final
@@ -82,7 +83,15 @@ def mc_group() -> None:
     """Check designs of distributed protocols, written as typed Python classes."""
 
 
-def dispatch(arguments: Sequence[str]) -> int:
+@dataclass(frozen=True)
+class Invocation:
+    """The `obj` of every click context; `is_watched` if this is one of the checks of `--watch`."""
+
+    arguments: Sequence[str]
+    is_watched: bool
+
+
+def dispatch(arguments: Sequence[str], *, is_watched: bool = False) -> int:
     """Run the command that `arguments` name and return its exit code. Never raises."""
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, TextIOWrapper):
@@ -100,7 +109,8 @@ def dispatch(arguments: Sequence[str]) -> int:
                 )
             )
             return _USAGE
-        with mc_group.make_context("mc", list(arguments)) as context:
+        invocation = Invocation(arguments, is_watched)
+        with mc_group.make_context("mc", list(arguments), obj=invocation) as context:
             code: object = mc_group.invoke(context)
             return code if isinstance(code, int) else 0
     except click.exceptions.Exit as done:

@@ -18,6 +18,7 @@ from modelcheck.cli.output import (
 from modelcheck.commands.common.exit_status import worst_exit_code
 from modelcheck.commands.common.progress_log import show_sharded_progress
 from modelcheck.commands.common.rejected_spec import RejectedSpec
+from modelcheck.report.ci.editor import failure_locations
 from modelcheck.report.dead_stores import DeadStore, dead_stores
 from modelcheck.report.formats import join_reports, render_outcome
 from modelcheck.report.no_verdict import NoVerdict, NoVerdictReason
@@ -56,12 +57,13 @@ class Reporter:
     """Prints each outcome as it arrives, and collects the report file.
 
     `brief` prints one line for a spec that passes, as suits a folder. `titled` adds a title to each
-    report, for when there may be several.
+    report, for when there may be several. `locates_failures` adds their locations, for an editor.
     """
 
     writer: ReportWriter
     brief: bool
     titled: bool = False
+    locates_failures: bool = False
     _progress: ProgressLine = field(default_factory=lambda: ProgressLine(sys.stderr))
     _last: _LastOutput = _LastOutput.NOTHING
     _printed_notes: set[str] = field(default_factory=set[str])
@@ -122,6 +124,8 @@ class Reporter:
                     self._print_note_once(unused_parameters_text(each))
                     self._print_warnings(each)
                     self._print_outcome(each)
+                    if self.locates_failures and (locations := failure_locations(each)):
+                        print_error(f"\n{locations}")
         except KeyboardInterrupt as error:
             print_error(f"interrupted: nothing {'more ' if codes else ''}was established")
             codes.append(ExitCode.INCONCLUSIVE)

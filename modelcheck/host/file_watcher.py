@@ -100,6 +100,8 @@ class _StopEvent:
 def _wakeups(folders: set[Path], until: Callable[[], bool]) -> Generator[None]:
     """Yield whenever a file in `folders` may have changed, until `until()` is true."""
     yield
+    if until():
+        return
     # Poll if there is no wheel for this system, or its limit on watches is reached.
     with suppress(ImportError, OSError, RuntimeError):
         import watchfiles

@@ -24,8 +24,10 @@ from modelcheck.cli.options import (
 from modelcheck.cli.output import print_note
 from modelcheck.cli.report_on_failure import ReportCommand
 from modelcheck.commands.common.check_request import CheckRequest
+from modelcheck.commands.common.errors import ExclusiveOptions
 from modelcheck.host.interrupts import sigterm_as_interrupt
 from modelcheck.semantics.results.verdict import Limits
+from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:
     from modelcheck.cli.report_writer import ReportWriter
@@ -84,6 +86,9 @@ Exit codes: 0 holds, 2 usage error, 10 assumption is false, 11 deadlock, 12 safe
 )
 @click.option("--regardless", is_flag=True, help="Check even if an @assume is false.")
 @click.option("--model", metavar="NAME", help="Use the parameters of this model in the manifest.")
+@click.option(
+    "--watch", is_flag=True, help="Check again whenever the spec or a module it imports is saved."
+)
 @limit_options
 @engine_options
 @sharding_options
@@ -110,6 +115,7 @@ def command(
     regardless: bool,
     within: tuple[str, ...],
     model: str | None,
+    watch: bool,
     writer: ReportWriter,
 ) -> int:
     """Check the claims of SPEC in every reachable state.
@@ -121,6 +127,13 @@ def command(
 
     options = parse_engine_options(engine, symmetry, workers)
     options = replace(options, store=None if store is None else Path(store), cluster=cluster)
+    if watch and not (invocation := click.get_current_context().obj).is_watched:
+        from modelcheck.cli.watch_mode import watch_spec
+
+        if options.is_sharded:
+            other = "--store" if cluster is None else "--cluster"
+            raise ConfigError(ExclusiveOptions("--watch", other, "a save would discard the search"))
+        return watch_spec(spec, invocation.arguments)
     limits = Limits(max_states, max_depth, seconds, memory)
     request = CheckRequest(
         spec,
@@ -142,6 +155,7 @@ def command(
         writer,
         brief=Path(spec).is_dir(),
         titled=Path(spec).is_dir() or variant is not None,
+        locates_failures=watch,
     )
     with sigterm_as_interrupt() if options.is_sharded else nullcontext():
         return reporter.report_results(check(request, reporter.show_search_progress))

@@ -85,7 +85,7 @@ def collect_problems(outcome: Outcome) -> tuple[Problem, ...]:
     A passing spec has only warnings, about vacuous claims, dead stores and uncompiled code.
     """
     warnings = (problem_from_diagnostic(outcome.spec, each) for each in dead_stores(outcome))
-    return (*_verdict_problems(outcome), *warnings, *_python_tier_problems(outcome))
+    return (*verdict_problems(outcome), *warnings, *_python_tier_problems(outcome))
 
 
 def _python_tier_problems(outcome: Outcome) -> Iterator[Problem]:
@@ -96,7 +96,8 @@ def _python_tier_problems(outcome: Outcome) -> Iterator[Problem]:
         yield replace(problem, message=note.text, is_viable=True)
 
 
-def _verdict_problems(outcome: Outcome) -> tuple[Problem, ...]:
+def verdict_problems(outcome: Outcome) -> tuple[Problem, ...]:
+    """Return the problems that the search found, without those of static checks."""
     module = outcome.module
     if not outcome.exit_code:
         return () if outcome.declared is not None else tuple(_vacuity_problems(outcome))

@@ -32,7 +32,7 @@ def during_wait(action: Callable[[], object]) -> Callable[[], bool]:
     polls = iter(range(300))
 
     def until() -> bool:
-        if (count := next(polls, None)) == 0:
+        if (count := next(polls, None)) == 1:
             action()
         return count is None
 
