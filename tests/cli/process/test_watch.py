@@ -109,7 +109,7 @@ def session(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Session]:
     [
         ("< 4", "< 3", ("error", "invariant", "ring.py", 16)),
         ("== 3", "== 4", ("error", "cover", "ring.py", 20)),
-        ("% 4", "% self.token", ("error", "evaluation", "ring.py", 13)),
+        ("% 4", "% (4 if self.token < 3 else 0)", ("error", "evaluation", "ring.py", 12)),
         ("token = 0", "token = = 0", ("error", "MC104", "ring.py", 9)),
     ],
 )
