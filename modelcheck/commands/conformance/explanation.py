@@ -19,9 +19,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from modelcheck.explicit.conformance.blame.diagnosis import Diagnosis
-    from modelcheck.explicit.conformance.blame.guards import FalseGuard
     from modelcheck.explicit.conformance.blame.investigation import Investigation
     from modelcheck.explicit.conformance.blame.prober import Attempt, Difference
+    from modelcheck.semantics.results.stepping import FalseGuard
 
 _MAX_ALLOWED: Final = 4
 

@@ -46,7 +46,7 @@ class ArgumentBinder:
 
         A known argument may be outside its declared bounds: see `bound_violation`.
         """
-        parameters, guards = self._parameters_of(action), self._guards_of(action)
+        parameters, guards = self.parameters_of(action), self._guards_of(action)
         if self.recognises(action, patterns):
             return [patterns] if _may_pass(guards, instance, patterns) else []
         found = [*_Join(parameters, guards.sources, patterns, instance).run()]
@@ -64,29 +64,30 @@ class ArgumentBinder:
         self, action: int, patterns: Arguments, instance: PyObject
     ) -> Iterator[Arguments]:
         """Yield matching bindings lazily, in canonical order, even if their guards are false."""
-        found = _Join(self._parameters_of(action), (), patterns, instance).run()
+        found = _Join(self.parameters_of(action), (), patterns, instance).run()
         return (each for each in found if not isinstance(each, DomainError))
 
     def recognises(self, action: int, arguments: Arguments) -> bool:
         """Return whether the arguments are evidently complete, well typed and within bounds."""
         if action not in self._tests:
-            self._tests[action] = [each.recognises for each in self._parameters_of(action)]
+            self._tests[action] = [each.recognises for each in self.parameters_of(action)]
         tests = self._tests[action]
         return len(tests) == len(arguments) and all(map(call, tests, arguments))
 
     def resolve(self, action: int, arguments: Arguments, instance: PyObject) -> Arguments | None:
         """Return complete arguments as objects for `instance`, or `None` if one is not a value."""
-        first = next(_Join(self._parameters_of(action), (), arguments, instance).run(), None)
+        first = next(_Join(self.parameters_of(action), (), arguments, instance).run(), None)
         return None if isinstance(first, DomainError) or first != arguments else first
 
     def bound_violation(self, action: int, arguments: Arguments) -> str | None:
         """Describe the first argument that is outside its declared bounds, if there is one."""
-        for parameter, value in zip(self._parameters_of(action), arguments, strict=False):
+        for parameter, value in zip(self.parameters_of(action), arguments, strict=False):
             if (violation := parameter.bound_violation(value)) is not None:
                 return violation
         return None
 
-    def _parameters_of(self, action: int) -> Sequence[ParameterValues]:
+    def parameters_of(self, action: int) -> Sequence[ParameterValues]:
+        """Return the values of each parameter of an action."""
         if action not in self._parameters:
             program = self._program
             function = program.module.actions[action].function

@@ -18,12 +18,12 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from modelcheck.explicit.conformance.blame.formatter import ObjectFormatter
-    from modelcheck.explicit.conformance.blame.guards import FalseGuard
     from modelcheck.explicit.conformance.blame.prober import Arguments, Attempt, Prober
     from modelcheck.explicit.conformance.blame.repair import Alternative
     from modelcheck.explicit.conformance.problem import Problem, SearchResult
     from modelcheck.explicit.model import ModelState
     from modelcheck.logs.events import LogEvent, StepPattern
+    from modelcheck.semantics.results.stepping import FalseGuard
 
 _WORK: Final = 2_000_000
 """Bounds the runs of one heuristic times the events of the log, since a run copies fields."""

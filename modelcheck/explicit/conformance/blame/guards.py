@@ -9,16 +9,18 @@ from __future__ import annotations
 import ast
 import inspect
 from contextlib import suppress
-from dataclasses import dataclass
+from functools import lru_cache
 from itertools import islice
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 from modelcheck.explicit.conformance.blame.source import parse_file, source_text
 from modelcheck.lang.intrinsics import require
 from modelcheck.lang.order import in_order
+from modelcheck.semantics.results.stepping import Clause, FalseGuard
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+    from types import CodeType, TracebackType
 
     from modelcheck.explicit.conformance.blame.formatter import ObjectFormatter
     from modelcheck.explicit.cpython.value_conversion import PyObject
@@ -42,56 +44,69 @@ _OPERATORS: Final[dict[type[ast.cmpop], str]] = {
 }
 
 
-@dataclass(frozen=True, slots=True)
-class Clause:
-    """A subexpression that makes a guard false, with the values of its operands.
-
-    `limits` has the global names on the side of a comparison that is too small.
-    """
-
-    text: str
-    is_true: bool
-    values: str
-    limits: tuple[str, ...] = ()
-
-
-@dataclass(frozen=True, slots=True)
-class FalseGuard:
-    """The call of `require`, or of `oneof` without options, that disables a step."""
-
-    path: str
-    line: int
-    text: str
-    clauses: tuple[Clause, ...]
-
-
 def explain_disabled(error: Disabled, show: ObjectFormatter) -> FalseGuard | None:
     """Return the guard that raised `error`.  Requires: its instance has not changed since."""
-    entry, innermost = error.__traceback__, None
-    while entry is not None:
-        if entry.tb_frame.f_globals is not require.__globals__:
-            innermost = entry
-        entry = entry.tb_next
-    if innermost is None:
+    entries = _spec_entries(error)
+    if not entries:
         return None
-    frame = innermost.tb_frame
+    frame, call = entries[-1].tb_frame, _running_call(entries[-1])
     path = frame.f_code.co_filename
-    position = next(islice(frame.f_code.co_positions(), innermost.tb_lasti // 2, None))
-    calls = (
-        each
-        for each in ast.walk(parse_file(path))
-        if isinstance(each, ast.Call)
-        and (each.end_lineno, each.end_col_offset) == (position[1], position[3])
-    )
-    call = next(calls, None)
     if call is None:
-        return FalseGuard(path, innermost.tb_lineno, "", ())
+        return FalseGuard(path, entries[-1].tb_lineno, "", ())
     scope, clauses = {**frame.f_globals, **frame.f_locals}, list[Clause]()
     with suppress(Exception):  # a clause with a choice or an effect cannot be evaluated again
         if _evaluate(call.func, scope) is require and not _evaluate(call.args[0], scope):
             explainer = _ClauseExplainer(show, path)
             clauses += islice(explainer.deciding_clauses(call.args[0], scope), _MAX_CLAUSES)
     return FalseGuard(path, call.lineno, source_text(call, path), tuple(clauses))
+
+
+def guard_progress(error: Disabled) -> tuple[int, ...]:
+    """Return a key that is greater for a run of the same action that passed more of its guards."""
+    entries, passed = _spec_entries(error), 0
+    match entries and _running_call(entries[-1]):
+        case ast.Call(args=[ast.BoolOp(ast.And(), conjuncts)]):
+            frame = entries[-1].tb_frame
+            scope = {**frame.f_globals, **frame.f_locals}
+            with suppress(Exception):  # as in `explain_disabled`
+                passed = next(n for n, each in enumerate(conjuncts) if not _evaluate(each, scope))
+        case _:
+            pass
+    return *(each.tb_lineno for each in entries), passed
+
+
+def _spec_entries(error: Disabled) -> list[TracebackType]:
+    """Return the traceback without the frames of `require` and `oneof`, outermost first."""
+    entry, entries = error.__traceback__, list["TracebackType"]()
+    while entry is not None:
+        if entry.tb_frame.f_globals is not require.__globals__:
+            entries.append(entry)
+        entry = entry.tb_next
+    return entries
+
+
+def _running_call(entry: TracebackType) -> ast.Call | None:
+    code = entry.tb_frame.f_code
+    _, line, _, column = next(islice(code.co_positions(), entry.tb_lasti // 2, None))
+    return _index(parse_file(code.co_filename)).calls.get((line, column))
+
+
+class _Index(NamedTuple):
+    """The calls of a file by where they end, and its functions by their first line."""
+
+    calls: dict[tuple[int | None, int | None], ast.Call]
+    functions: dict[int, ast.FunctionDef]
+
+
+@lru_cache(maxsize=8)
+def _index(module: ast.Module) -> _Index:
+    index = _Index({}, {})
+    for each in ast.walk(module):
+        if isinstance(each, ast.Call):
+            index.calls.setdefault((each.end_lineno, each.end_col_offset), each)
+        elif isinstance(each, ast.FunctionDef):
+            index.functions[[*each.decorator_list, each][0].lineno] = each
+    return index
 
 
 class _ClauseExplainer:
@@ -167,21 +182,18 @@ class _ClauseExplainer:
         if self._depth == _MAX_CALL_DEPTH or not inspect.isfunction(function) or call.keywords:
             return
         code = function.__code__
-        for each in ast.walk(parse_file(code.co_filename)):
-            if isinstance(each, ast.FunctionDef) and code.co_firstlineno == (
-                [*each.decorator_list, each][0].lineno
-            ):
-                match each.body[ast.get_docstring(each) is not None :]:
-                    case [ast.Return(ast.expr() as result)]:
-                        owner = [helper.__self__] if inspect.ismethod(helper) else []
-                        arguments = _evaluate(ast.Tuple(call.args, ast.Load()), scope)
-                        bound = inspect.signature(function).bind(*owner, *arguments)
-                        bound.apply_defaults()
-                        inner = _ClauseExplainer(self._show, code.co_filename, self._depth + 1)
-                        inner_scope = {**function.__globals__, **bound.arguments}
-                        yield from inner.deciding_clauses(result, inner_scope)
-                    case _:
-                        pass
+        definition = _index(parse_file(code.co_filename)).functions.get(code.co_firstlineno)
+        match definition and definition.body[ast.get_docstring(definition) is not None :]:
+            case [ast.Return(ast.expr() as result)]:
+                owner = [helper.__self__] if inspect.ismethod(helper) else []
+                arguments = _evaluate(ast.Tuple(call.args, ast.Load()), scope)
+                bound = inspect.signature(function).bind(*owner, *arguments)
+                bound.apply_defaults()
+                inner = _ClauseExplainer(self._show, code.co_filename, self._depth + 1)
+                inner_scope = {**function.__globals__, **bound.arguments}
+                yield from inner.deciding_clauses(result, inner_scope)
+            case _:
+                pass
 
     def _limits(self, node: ast.Compare, scope: _Scope, *, is_true: bool) -> tuple[str, ...]:
         """Return the names, and those in their definitions, that bound a comparison from above."""
@@ -238,5 +250,9 @@ def _in_order(iterable: ast.expr, scope: _Scope) -> ast.expr:
 
 
 def _evaluate(node: ast.expr, scope: _Scope) -> PyObject:
-    code = compile(ast.fix_missing_locations(ast.Expression(node)), "<guard>", "eval")
-    return eval(code, scope)  # noqa: S307  # the spec's own code, which has just run
+    return eval(_compile(node), scope)  # noqa: S307  # the spec's own code, which has just run
+
+
+@lru_cache(maxsize=1024)
+def _compile(node: ast.expr) -> CodeType:
+    return compile(ast.fix_missing_locations(ast.Expression(node)), "<guard>", "eval")

@@ -1,0 +1,1 @@
+"""Explore a model by hand: step through it, and search from the current state."""

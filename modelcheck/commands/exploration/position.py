@@ -1,0 +1,237 @@
+"""A position in a model: a trace from an initial state, as an immutable linked list."""
+
+from __future__ import annotations
+
+from collections import Counter
+from functools import cached_property
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.commands.common.histories import with_events
+from modelcheck.explicit.cpython.spec_model import spec_model
+from modelcheck.explicit.model import INIT_ACTION, StepError
+from modelcheck.explicit.stepping.claim_values import ClaimValuator
+from modelcheck.explicit.stepping.disabled_actions import (
+    explain_missing_step,
+    explain_missing_steps,
+)
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.values import format_value
+from modelcheck.semantics.results.stepping import EnabledStep, Status
+from modelcheck.semantics.trace import Trace
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Iterator
+    from random import Random
+
+    from modelcheck.commands.common.loader import PreparedSpec
+    from modelcheck.explicit.claim_hits import Hit
+    from modelcheck.explicit.model import ModelState, Transition
+    from modelcheck.semantics.results.stepping import ClaimValue, DisabledAction
+    from modelcheck.semantics.trace import State, Step
+
+INIT_KEY: Final = "init"
+
+
+def step_key(step: Step) -> str:
+    """Return `send(Node1, 2)`, or with choices `send(Node1)[YES]`, or `init` or `init[2]`."""
+    arguments = ", ".join(format_value(value) for _, value in step.arguments)
+    call = INIT_KEY if step.action is None else f"{step.action}({arguments})"
+    return f"{call}[{', '.join(map(format_value, step.choices))}]" if step.choices else call
+
+
+class SteppedModel:
+    """What all positions of one model share."""
+
+    def __init__(self, spec: PreparedSpec) -> None:
+        """Prepare the spec without running it."""
+        self.spec, self.module = spec, spec.loaded.module
+        self.model = spec_model(spec.program)
+        self.action_indexes = {each.name: n for n, each in enumerate(self.module.actions)}
+
+    @cached_property
+    def valuator(self) -> ClaimValuator:
+        """The evaluator of all claims."""
+        return ClaimValuator(self.model.system)
+
+    def process(self, step: Step) -> str | None:
+        """Return the name of the process that takes a step."""
+        if step.action is None:
+            return None
+        action = self.module.action(step.action)
+        value = action.acting_value(step.arguments)
+        return action.actor if value is None else format_value(value)
+
+
+class Position:
+    """A trace and the state at its end.  The root has an empty trace, and no state.
+
+    Everything is computed on first use.  On the Python tier that raises `SpecError` if the spec
+    must be rejected, as for nondeterminism.
+    """
+
+    def __init__(
+        self,
+        shared: SteppedModel,
+        parent: Position | None = None,
+        last: EnabledStep | None = None,
+        model_state: ModelState = None,
+    ) -> None:
+        """Create the root; `take` creates the others."""
+        self.shared: Final = shared
+        self.parent: Final = parent
+        self.last: Final = last
+        self.model_state: Final = model_state
+        """The state of `shared.model`, or a `StepError`, or `None` at the root."""
+        self.depth: Final[int] = -1 if parent is None else parent.depth + 1
+        self._outcomes: dict[int, dict[str, tuple[EnabledStep, Transition]]] = {}
+        """The steps by the index of their action and by key."""
+
+    # The trace
+
+    @property
+    def state(self) -> State | None:
+        """The values of the fields; `None` at the root and after a step that raised."""
+        return None if self.last is None else self.last.step.state
+
+    @property
+    def path(self) -> tuple[Position, ...]:
+        """The positions from the initial state to this one."""
+        positions, position = list[Position](), self
+        while position.parent is not None:
+            positions.append(position)
+            position = position.parent
+        return tuple(reversed(positions))
+
+    @property
+    def keys(self) -> tuple[str, ...]:
+        """The keys of the steps that lead here, starting with that of the initial state."""
+        return tuple(each.last.key for each in self.path if each.last is not None)
+
+    @property
+    def trace(self) -> Trace:
+        """The steps that lead here."""
+        return Trace(tuple(each.last.step for each in self.path if each.last is not None))
+
+    @property
+    def trace_with_events(self) -> Trace:
+        """The trace, with the events of the spec's histories."""
+        return with_events(self.shared.spec, self.trace)
+
+    # Steps
+
+    @cached_property
+    def steps(self) -> tuple[EnabledStep, ...]:
+        """The enabled steps, by action, arguments and choices; at the root, the initial states."""
+        return tuple(step for step, _ in self._all_outcomes())
+
+    def steps_of(self, action: str | None) -> tuple[EnabledStep, ...]:
+        """Return the enabled steps of one action, or of `@init` for `None`, running no other."""
+        return tuple(step for step, _ in self._outcomes_of(action).values())
+
+    def find(self, key: str) -> EnabledStep | None:
+        """Return the enabled step with this key, if there is one."""
+        action = None if self.parent is None else key.partition("(")[0]
+        return self._outcomes_of(action).get(key, (None,))[0]
+
+    def take(self, step: EnabledStep) -> Position:
+        """Return the position after one of `steps`.  Raises: `KeyError` for any other step."""
+        own, transition = self._outcomes_of(step.step.action)[step.key]
+        return Position(self.shared, self, own, transition[3])
+
+    def random_step(self, rng: Random) -> EnabledStep | None:
+        """Return a step of a uniformly chosen action, preferring steps that change the state."""
+        steps = [each for each in self.steps if not each.is_stuttering] or self.steps
+        if not steps:
+            return None
+        action = rng.choice([*dict.fromkeys(each.step.action for each in steps)])
+        return rng.choice([each for each in steps if each.step.action == action])
+
+    def _all_outcomes(self) -> Iterator[tuple[EnabledStep, Transition]]:
+        for action in [None] if self.parent is None else self.shared.action_indexes:
+            yield from self._outcomes_of(action).values()
+
+    def _outcomes_of(self, action: str | None) -> dict[str, tuple[EnabledStep, Transition]]:
+        model = self.shared.model
+        index = INIT_ACTION if action is None else self.shared.action_indexes.get(action)
+        if index is None or self._has_failed or (action is None) != (self.parent is None):
+            return {}
+        if index not in self._outcomes:
+            with model.activate():
+                transitions = (
+                    model.initial_transitions()
+                    if action is None
+                    else model.action_successors(index, self.model_state)
+                )
+                self._outcomes[index] = {e[0].key: e for e in self._labelled(transitions)}
+        return self._outcomes[index]
+
+    def _labelled(
+        self, transitions: Iterable[Transition]
+    ) -> Iterator[tuple[EnabledStep, Transition]]:
+        model, counts = self.shared.model, Counter[str]()
+        for each in transitions:
+            step = model.to_step(each)
+            key = step_key(step)
+            counts[key] += 1
+            if counts[key] > 1:  # Members of different enums may have the same name.
+                key = f"{key}#{counts[key]}"
+            is_stuttering = step.error is None and step.state == self.state
+            process = self.shared.process(step)
+            yield EnabledStep(key, step, process, model.is_fault(each), is_stuttering), each
+
+    @property
+    def _has_failed(self) -> bool:
+        return isinstance(self.model_state, StepError)
+
+    # What is true here
+
+    @cached_property
+    def disabled(self) -> tuple[DisabledAction, ...]:
+        """Each action of which some process has no step, with the guard that is false."""
+        if self.parent is None or self._has_failed:
+            return ()
+        transitions = (each for _, each in self._all_outcomes())
+        return explain_missing_steps(self.shared.model.system, self.model_state, transitions)
+
+    def why_disabled(self, action: str, matches: Callable[[str], bool]) -> DisabledAction | None:
+        """Explain the calls of an action, like `send(Node1)`, that `matches` accepts, if any.
+
+        Requires: none of them is enabled.
+        """
+        index = self.shared.action_indexes.get(action)
+        if index is None or self.parent is None or self._has_failed:
+            return None
+        return explain_missing_step(self.shared.model.system, self.model_state, index, matches)
+
+    @cached_property
+    def claims(self) -> tuple[ClaimValue, ...]:
+        """The values of the safety claims, covers and constraints; none without a valid state."""
+        if self.parent is None or self._has_failed:
+            return ()
+        with self.shared.model.activate():
+            return self.shared.valuator.values(self.parent.model_state, self.model_state)
+
+    @property
+    def status(self) -> Status:
+        """Whether the trace can go on.  A violated claim does not end it."""
+        if self.parent is None:
+            return Status.START
+        if self.error is not None:
+            return Status.ERROR
+        if self.steps:
+            return Status.RUNNING
+        return Status.DEADLOCK if self._terminal_hits else Status.FINAL
+
+    @property
+    def error(self) -> str | None:
+        """The error of the last step, or of a `@final` method in a state without steps."""
+        if self.last is None or self._has_failed:
+            return None if self.last is None else self.last.step.error
+        hits = () if self.steps else self._terminal_hits
+        return next((each.message for each in hits if each.kind is ClaimKind.EVALUATION), None)
+
+    @cached_property
+    def _terminal_hits(self) -> list[Hit]:
+        model = self.shared.model
+        with model.activate():
+            return model.claims(frozenset({"deadlock"})).check_deadlock(self.model_state)

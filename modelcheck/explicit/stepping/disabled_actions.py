@@ -1,0 +1,205 @@
+"""Find the actions that each process cannot take in a state, and the guard that is false."""
+
+from __future__ import annotations
+
+import os
+from collections import defaultdict
+from contextlib import suppress
+from contextvars import copy_context
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.explicit.conformance.blame.formatter import ObjectFormatter
+from modelcheck.explicit.conformance.blame.guards import explain_disabled, guard_progress
+from modelcheck.explicit.conformance.blame.prober import LoggedChoices
+from modelcheck.explicit.cpython.choice_enumeration import use_context
+from modelcheck.explicit.cpython.transition_system import TransitionSystem
+from modelcheck.explicit.cpython.value_conversion import to_value
+from modelcheck.ir.values import format_value
+from modelcheck.lang import Disabled
+from modelcheck.lang.intrinsics import current_run
+from modelcheck.logs.events import ANY
+from modelcheck.semantics.results.stepping import DisabledAction
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Iterator
+
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
+    from modelcheck.explicit.cpython.loaded_spec import Program
+    from modelcheck.explicit.cpython.parameter_domains import Arguments
+    from modelcheck.explicit.cpython.transition_system import Transition
+    from modelcheck.explicit.cpython.value_conversion import PyObject
+    from modelcheck.ir.module import Module
+    from modelcheck.ir.values import Value
+    from modelcheck.semantics.trace import State
+
+_MAX_TRIED: Final = 64
+"""The most bindings that are run for one action and process."""
+_MAX_THREADS: Final = 16
+"""An action without a process is explained for each first argument, if there are so few."""
+_TIMEOUT_NOTE: Final = "a timeout waits until no other action can change the state"
+
+
+def disabled_actions(program: Program, state: State) -> tuple[DisabledAction, ...]:
+    """Return each action of which some process has no step from `state`, in source order."""
+    system = TransitionSystem(program)
+    with use_context(system.context):
+        interned = system.instances.intern_values(state)
+        transitions = [*system.successors(interned)]
+    return explain_missing_steps(system, interned, transitions)
+
+
+def explain_missing_steps(
+    system: TransitionSystem, state: InternedState, transitions: Iterable[Transition]
+) -> tuple[DisabledAction, ...]:
+    """Like `disabled_actions`, given all `transitions` of the state."""
+    enabled: defaultdict[int, list[Arguments]] = defaultdict(list)
+    for index, arguments, *_ in transitions:
+        enabled[index].append(arguments)
+    return _without_choices(
+        lambda: tuple(
+            each
+            for index in range(len(system.program.module.actions))
+            for each in _ActionProber(system, index, state).disabled(enabled[index])
+        )
+    )
+
+
+def explain_missing_step(
+    system: TransitionSystem, state: InternedState, index: int, matches: Callable[[str], bool]
+) -> DisabledAction | None:
+    """Explain the calls of an action, such as `send(Node1)`, that `matches` accepts.
+
+    Return `None` if there is no such call.  Requires: they are all disabled.
+    """
+    return _without_choices(lambda: (*_ActionProber(system, index, state).matching(matches), None))[
+        0
+    ]
+
+
+def _without_choices(work: Callable[[], PyObject]) -> PyObject:
+    """Run `work` in a context in which `oneof` takes its first option and `print` is silent."""
+    context = copy_context()
+    context.run(current_run.set, LoggedChoices(()))
+    return context.run(work)
+
+
+class _ActionProber:
+    """Runs one action on copies of one state, to see which guard stops it."""
+
+    def __init__(self, system: TransitionSystem, index: int, state: InternedState) -> None:
+        program = system.program
+        self._system, self._state, self._runtime = system, state, program.runtime
+        self._action = action = program.module.actions[index]
+        self._names = [each.name for each in action.function.parameters]
+        self._parameters = system.binder.parameters_of(index)
+        self._run = (
+            program.method(action.name)
+            if program.runtime is None
+            else program.runtime.plain_step(action.name)
+        )
+        self._show = ObjectFormatter({})
+
+    def disabled(self, enabled: Iterable[Arguments]) -> Iterator[DisabledAction]:
+        """Yield an explanation for each process that has none of the `enabled` arguments."""
+        position = self._grouping_position()
+        taken = {self._group(each, position, to_value) for each in enabled}
+        if taken and position is None:
+            return
+        convert = to_value if self._runtime is None else self._runtime.value
+        groups: defaultdict[Value, list[Arguments]] = defaultdict(list)
+        for arguments in self._bindings():
+            group = self._group(arguments, position, convert)
+            if group not in taken:
+                groups[group].append(arguments)
+        if None in groups and (taken or len(groups) > 1):  # These have no value for the process.
+            del groups[None]
+        for group, bindings in groups.items():
+            is_process = self._action.by is not None and group is not None
+            yield self._explain(bindings, format_value(group) if is_process else self._action.actor)
+
+    def matching(self, matches: Callable[[str], bool]) -> Iterator[DisabledAction]:
+        """Yield an explanation for the calls that `matches` accepts, if there are any."""
+        name = self._action.name
+        if bindings := [each for each in self._bindings() if matches(self._show.call(name, each))]:
+            yield self._explain(bindings, None)
+
+    def _grouping_position(self) -> int | None:
+        if self._action.by is not None:
+            return self._names.index(self._action.by.partition(".")[0])
+        scalars = self._parameters[0].scalars if self._parameters else None
+        is_thread = scalars is not None and not self._parameters[0].has_guard_domain
+        return 0 if is_thread and self._action.actor is None and _is_small(scalars) else None
+
+    def _group(
+        self, arguments: Arguments, position: int | None, convert: Callable[[PyObject], Value]
+    ) -> Value:
+        if position is None or position >= len(arguments):
+            return None
+        value = convert(arguments[position])
+        if self._action.by is None:
+            return value
+        return self._action.acting_value([(self._names[position], value)])
+
+    def _bindings(self) -> Iterator[Arguments]:
+        """Yield all bindings; one is cut short at a parameter whose guard offers no value."""
+        instance = self._system.instances.instance_over(self._state)
+
+        def extend(earlier: Arguments) -> Iterator[Arguments]:
+            values: Iterable[PyObject] = ()
+            if len(earlier) < len(self._parameters):
+                with suppress(Exception):  # The domain of a waiting timeout may raise.
+                    values = self._parameters[len(earlier)].candidates(ANY, instance, earlier)
+            if not values:
+                yield earlier
+            for each in values:
+                yield from extend((*earlier, each))
+
+        return extend(())
+
+    def _explain(self, bindings: list[Arguments], process: str | None) -> DisabledAction:
+        stride = -(-len(bindings) // _MAX_TRIED)
+        runs = [(each, self._disabling_error(each)) for each in bindings[::stride]]
+        arguments, error = max(runs, key=lambda run: self._progress(*run))
+        shown = tuple(zip(self._names, map(self._show, arguments), strict=False))
+        guard = None if error is None else explain_disabled(error, self._show)
+        if guard is not None:
+            guard = replace(guard, path=_display_path(guard.path, self._system.program.module))
+        if len(arguments) < len(self._names):
+            note = f"there is no value for `{self._names[len(arguments)]}`"
+            shown += tuple((each, each) for each in self._names[len(arguments) :])
+        elif guard is None:
+            note = _TIMEOUT_NOTE if self._action.timeout else "a guard is false"
+        else:
+            note = "there is nothing to choose from" if guard.text.startswith("oneof(") else ""
+        return DisabledAction(self._action.name, process, shown, guard, note)
+
+    def _progress(self, arguments: Arguments, error: Disabled | None) -> tuple[object, ...]:
+        is_waiting = error is None and self._action.timeout
+        return len(arguments), is_waiting, () if error is None else guard_progress(error)
+
+    def _disabling_error(self, arguments: Arguments) -> Disabled | None:
+        instance = self._system.instances.instance_over(self._state)
+        try:
+            self._run(instance, *arguments, *[ANY] * (len(self._names) - len(arguments)))
+        except Disabled as error:
+            return error
+        except Exception:  # noqa: BLE001  # An argument is `ANY`, or a waiting timeout raises.
+            return None
+        return None
+
+
+def _is_small(scalars: PyObject) -> bool:
+    return (
+        len(scalars[: _MAX_THREADS + 1] if isinstance(scalars, range) else scalars) <= _MAX_THREADS
+    )
+
+
+def _display_path(path: str, module: Module) -> str:
+    """Return the absolute path of running code as reports show it."""
+    functions = (module.init, *(each.function for each in (*module.actions, *module.claims)))
+    shown = {each.span.path for each in functions if Path(each.span.path).name == Path(path).name}
+    if len(shown) == 1:
+        return shown.pop()
+    return os.path.relpath(path) if Path(path).is_relative_to(Path.cwd()) else Path(path).name

@@ -1,0 +1,53 @@
+"""Format the actions that are disabled in a state, with their false guards.
+
+enter(Road2)  light.py:28
+  require(self.turn == r and len(self.green) == 0)
+  self.turn == r is false: Road1 == Road2
+"""
+
+from __future__ import annotations
+
+from textwrap import wrap
+from typing import TYPE_CHECKING
+
+from modelcheck.source.quoting import escape_controls
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+    from modelcheck.semantics.results.stepping import DisabledAction
+
+
+def disabled_action_lines(disabled: Iterable[DisabledAction], width: int) -> list[str]:
+    """Return a heading for each action and its reasons below, wrapped to `width` columns."""
+    lines: list[str] = []
+    for each in disabled:
+        guard = each.guard
+        place = "" if guard is None else f"  {escape_controls(guard.path)}:{guard.line}"
+        lines += _wrap(f"{each.call}{place}", width, "")
+        for reason in reasons(each):
+            lines += _wrap(reason, width, "  ")
+    return lines
+
+
+def reasons(disabled: DisabledAction) -> Iterator[str]:
+    """Yield the guard, each clause that decides it with its values, and the note."""
+    guard = disabled.guard
+    if guard is not None and guard.text:
+        yield guard.text
+    for each in () if guard is None else guard.clauses:
+        values = f": {each.values}" if each.values else ""
+        yield f"{each.text} is {str(each.is_true).lower()}{values}"
+    if disabled.note:
+        yield disabled.note
+
+
+def _wrap(text: str, width: int, indent: str) -> list[str]:
+    return wrap(
+        text,
+        width,
+        initial_indent=indent,
+        subsequent_indent=f"{indent}    ",
+        break_long_words=False,
+        break_on_hyphens=False,
+    )

@@ -1,0 +1,108 @@
+"""What is known about one state: its enabled steps, its disabled actions and its claims' values."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import Enum
+from typing import TYPE_CHECKING
+
+from modelcheck.ir.claims import ClaimKind
+
+if TYPE_CHECKING:
+    from modelcheck.semantics.trace import Binding, Step
+
+
+@dataclass(frozen=True, slots=True)
+class Clause:
+    """A subexpression that makes a guard false, with the values of its operands.
+
+    `limits` has the global names on the side of a comparison that is too small.
+    """
+
+    text: str
+    is_true: bool
+    values: str
+    limits: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class FalseGuard:
+    """The call of `require`, or of `oneof` without options, that disables a step."""
+
+    path: str
+    line: int
+    text: str
+    clauses: tuple[Clause, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class DisabledAction:
+    """An action of which a process has no step, with the arguments that pass the most guards.
+
+    `arguments` has names and formatted values; it stops at a parameter that has no value to try.
+    `note` says what the guard does not, and is never empty without a guard.
+    """
+
+    action: str
+    process: str | None
+    arguments: tuple[tuple[str, str], ...]
+    guard: FalseGuard | None
+    note: str = ""
+
+    @property
+    def call(self) -> str:
+        """The action with its arguments, such as `send(Node1, 2)`."""
+        return f"{self.action}({', '.join(text for _, text in self.arguments)})"
+
+
+@dataclass(frozen=True, slots=True)
+class EnabledStep:
+    """A step that can be taken, with its outcome.
+
+    `key` identifies it among the steps of its state, also after the spec is edited: `send(Node1)`,
+    with choices `send(Node1)[YES]`, and `init` or `init[2]` for an initial state.
+    """
+
+    key: str
+    step: Step
+    process: str | None
+    is_fault: bool = False
+    is_stuttering: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class ClaimValue:
+    """The value of a claim, cover or constraint in a state, or on the step into it.
+
+    `value` is `None` if it raises `error`, or is over steps and the state is initial.  `binding`
+    is the first for which a claim is false, a cover is true, or either raises.
+    """
+
+    name: str
+    kind: ClaimKind
+    value: bool | None
+    binding: Binding = ()
+    error: str | None = None
+
+    @property
+    def is_violated(self) -> bool:
+        """Whether it is a claim, and false."""
+        return self.value is False and self.kind.has_counterexamples
+
+    @property
+    def is_reached(self) -> bool:
+        """Whether it is a cover, and true."""
+        return self.value is True and self.kind is ClaimKind.COVER
+
+
+class Status(Enum):
+    """Whether a trace can go on, and if not, why."""
+
+    START = "start"
+    """No initial state has been chosen."""
+    RUNNING = "running"
+    FINAL = "final"
+    """No step is enabled, and a `@final` predicate is true."""
+    DEADLOCK = "deadlock"
+    ERROR = "error"
+    """The last step raised or left a bound, or no step is enabled and a `@final` method raises."""
