@@ -56,19 +56,22 @@ def failed_step_span(module: Module, error: Violated) -> Span:
 
 def model_text(outcome: Outcome) -> str:
     """Describe the sizes and constants that the states depend on, and the assumptions."""
-    module = outcome.module
-    shown = [
-        (name, value) for name, value in module.parameters if name not in module.unused_parameters
-    ]
-    parameters = "  ".join(
-        f"{name}={_format_parameter(value)}" for name, value in (*shown, *module.fixed)
-    )
     assumed = ", ".join(
         f"{each.name} {'holds' if each.holds else 'is false'}"
         for each in outcome.result.assumptions
     )
     rest = f"assumption {assumed}" if assumed else "no assumptions"
-    return f"{parameters or 'no parameters'}; {rest}"
+    return f"{parameters_text(outcome.module) or 'no parameters'}; {rest}"
+
+
+def parameters_text(module: Module) -> str:
+    """Return the sizes and constants that the states depend on, as in `N=3  Client=2`."""
+    shown = [
+        (name, value) for name, value in module.parameters if name not in module.unused_parameters
+    ]
+    return "  ".join(
+        f"{name}={_format_parameter(value)}" for name, value in (*shown, *module.fixed)
+    )
 
 
 def _format_parameter(value: Value) -> str:

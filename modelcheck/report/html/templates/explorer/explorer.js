@@ -1,0 +1,344 @@
+// The explorer.  Follows `trace.js`.  A trace is a list of step keys, the first of which is the
+// initial state.  The URL has the trace; the server renders the fragments and escapes their text.
+const byId = id => document.getElementById(id);
+const token = new URLSearchParams(location.search).get("token");
+const RANDOM_WALK_STEPS = 10, BUSY_DELAY_MS = 400, RECONNECT_DELAY_MS = 2000;
+
+// What is on the screen: the trace, the selected step, and the mounted diagram.
+let shown = {trace: [], at: -1}, diagram = null, version = null, isSearching = false;
+const selectedPrefix = () => shown.trace.slice(0, shown.at + 1);
+const stepCount = n => `${n} step${n === 1 ? "" : "s"}`;
+const keyOf = button => JSON.parse(button.dataset.key);
+const stepButtons = () => [...document.querySelectorAll(".step")];
+
+// --- The URL
+
+const encodeKey = key => encodeURIComponent(key).replaceAll("%2C", ",").replaceAll("%20", "+");
+const fragmentOf = trace => "#" + trace.map(encodeKey).join("/");
+
+function traceInUrl() {
+  const decode = part => {
+    try { return decodeURIComponent(part.replaceAll("+", " ")); } catch { return part; }
+  };
+  return location.hash.slice(1).split("/").filter(Boolean).map(decode);
+}
+
+// --- Messages
+
+function button(label, onClick) {
+  const node = element("button", "", label);
+  node.type = "button";
+  node.addEventListener("click", onClick);
+  return node;
+}
+
+const notify = (...parts) => byId("notice").replaceChildren(...parts);
+
+const ERROR_TITLES = {
+  spec: "The spec has an error. Fix it and save, and this page continues.",
+  step: "The spec's code did not finish.",
+  request: "That did not work.",
+  server: "The server has ended. Run mc explore again; the trace is in this URL, after the #.",
+};
+
+class RequestError extends Error {
+  constructor(kind, text = "") {
+    super(text);
+    this.kind = kind;
+  }
+}
+
+function showError(error) {
+  if (error && !(error instanceof RequestError)) throw error;
+  const text = error?.message ? [element("pre", "", error.message)] : [];
+  byId("error").replaceChildren(...(error ? [element("strong", "", ERROR_TITLES[error.kind]), ...text] : []));
+  document.body.classList.toggle("is-stale", ["spec", "server"].includes(error?.kind));
+}
+
+// --- Requests
+
+async function post(path, body = {}) {
+  let response, text;
+  try {
+    const headers = {"Content-Type": "application/json", "X-Token": token};
+    response = await fetch(path, {method: "POST", headers, body: JSON.stringify(body)});
+    text = await response.text();
+  } catch {
+    throw new RequestError("server");
+  }
+  if (!response.ok) throw new RequestError(response.status === 403 ? "server" : "request", text);
+  const answer = JSON.parse(text);
+  version ??= answer.version;
+  if (answer.error) throw new RequestError(answer.kind, answer.error);
+  return answer;
+}
+
+// Tasks run one at a time, so that each starts from the result of the one before.
+let queue = Promise.resolve(), pending = 0;
+function enqueue(task) {
+  const main = document.querySelector("main");
+  main.ariaBusy = String(++pending > 0);
+  queue = queue.then(async () => {
+    const timer = setTimeout(() => document.body.classList.add("is-busy"), BUSY_DELAY_MS);
+    try { await task(); } catch (error) { showError(error); } finally {
+      clearTimeout(timer);
+      document.body.classList.remove("is-busy");
+      main.ariaBusy = String(--pending > 0);
+    }
+  }).catch(reportError);
+}
+
+// --- The view
+
+// Replace the fragments, keeping the focus, the scroll positions and the user's choices.
+function swap(fragments) {
+  const active = document.activeElement, index = stepButtons().indexOf(active);
+  const selector = active.id ? `#${active.id}` : [".chart input", ".side", "[data-by='1']", "[data-by='-1']", ".disabled summary"].find(each => active.matches(each));
+  const scrolled = [".history", ".details"].map(each => [each, document.querySelector(each)?.scrollTop]);
+  const target = byId("target").value, isCollapsed = document.querySelector(".disabled")?.open === false;
+  for (const [id, html] of Object.entries(fragments)) byId(id).innerHTML = html;
+  if (isCollapsed) document.querySelector(".disabled")?.removeAttribute("open");
+  byId("target").value = target;
+  if (byId("target").selectedIndex < 0) byId("target").value = "";
+  if ("trace" in fragments) {
+    const frame = document.querySelector(".body");
+    diagram = frame && mountTrace(frame, {selected: shown.at, onSelect: () => enqueue(showSelected)});
+    for (const [each, top] of scrolled) document.querySelector(each)?.scrollTo(0, top ?? 0);
+    revealSelectedStep();
+  }
+  if (active.isConnected) return;
+  const buttons = stepButtons();
+  const successor = index < 0 ? selector && document.querySelector(`${selector}:not(:disabled)`)
+    : document.querySelector(".is-next") ?? buttons[Math.min(index, buttons.length - 1)];
+  (successor || buttons[0] || byId("next-heading")).focus({preventScroll: !isKeyboardInUse});
+}
+
+// Scroll only the trace's column: on a narrow screen the list of steps must stay in view.
+function revealSelectedStep() {
+  const column = document.querySelector(".history"), row = column?.querySelector("li.on");
+  if (!row) return;
+  const outer = column.getBoundingClientRect(), inner = row.getBoundingClientRect(), margin = 1.5 * inner.height;
+  column.scrollTop += Math.max(0, inner.bottom + margin - outer.bottom) + Math.min(0, inner.top - margin - outer.top);
+}
+
+// Show the longest possible prefix of `trace`, with step `at` selected (by default the last).
+async function show(trace, {at = null, page = 0, withTrace = true} = {}) {
+  const answer = await post("view", {trace, at, page, query: byId("filter").value, with_trace: withTrace});
+  const last = answer.trace.length - 1;
+  shown = {trace: answer.trace, at: Math.min(at ?? last, last)};
+  showError(null);
+  swap(answer.fragments);
+  byId("undo").ariaDisabled = byId("restart").ariaDisabled = String(last < +isInitialStateUnique());
+  byId("save").ariaDisabled = String(last < 0);
+  const parts = [".bar h2", ".card.bad p", ".card.good p", "#count"].map(each => document.querySelector(each)?.textContent);
+  byId("announcement").textContent = parts.filter(Boolean).join(". ");
+  showMarks();
+  return answer;
+}
+
+const isInitialStateUnique = () => shown.trace[0] === "init";
+
+// Move to `trace`, as a new entry in the browser's history.
+async function visit(trace, ...notice) {
+  await show(trace);
+  notify(...notice);
+  document.querySelector(".next").scrollTo(0, 0);
+  if (fragmentOf(shown.trace) !== location.hash) history.pushState(null, "", fragmentOf(shown.trace));
+  else history.replaceState(null, "");
+}
+
+// The URL keeps any steps that are impossible for now, so that a later save can bring them back.
+async function showUrl(lead = "") {
+  const trace = traceInUrl(), answer = await show(trace, {at: history.state?.at});
+  const kept = Math.max(0, answer.trace.length - 1);
+  if (answer.dropped) notify(`${lead} Kept ${kept} of ${stepCount(trace.length - 1)}. ${answer.dropped}`.trim());
+  else if (lead) notify(kept ? `${lead} The whole trace is still possible.` : lead);
+  else notify();
+}
+
+async function showSelected() {
+  if (!diagram || diagram.selected === shown.at) return;
+  await show(shown.trace, {at: diagram.selected, withTrace: false});
+  history.replaceState({at: shown.at === shown.trace.length - 1 ? null : shown.at}, "");
+}
+
+const showPage = page => show(shown.trace, {at: shown.at < 0 ? null : shown.at, page, withTrace: false});
+
+// Marks need a search, so they arrive after the view, and only the latest request counts.
+let markRequests = 0;
+async function showMarks() {
+  const request = ++markRequests, buttons = stepButtons(), {trace, at} = shown;
+  const answer = await post("marks", {trace, at: at < 0 ? null : at, steps: buttons.map(keyOf)}).catch(() => null);
+  if (request !== markRequests || !answer?.steps) return;
+  const isDoomed = mark => ["unavoidable", "violated"].includes(mark?.outlook);
+  let unknown = 0;
+  for (const each of buttons) {
+    const mark = answer.steps[keyOf(each)];
+    if (isDoomed(mark)) each.append(" ", element("span", "outlook", `${mark.outlook === "violated" ? "✗" : "⚠"} ${mark.text}`));
+    else if (mark?.outlook !== "avoidable") unknown++;
+  }
+  byId("marks").textContent = unknown ? `The search did not decide whether a violation is unavoidable after ${unknown === buttons.length ? "these steps" : unknown + " of these steps"}.` : "";
+  byId("marks").dataset.done = "";
+  const first = answer.trace.findIndex(isDoomed);
+  document.querySelectorAll(".chart li").forEach((row, i) => {
+    if (first < 0 || i < first || !row.classList.contains("holds")) return;
+    row.classList.replace("holds", i === first ? "turn" : "lost");
+    if (i > first) return;
+    const label = element("strong", "", "point of no return");
+    label.title = `After this step, ${answer.trace[i].text}.`;
+    row.querySelector(".call").after(label);
+  });
+}
+
+// --- Commands
+
+function take(key) {
+  const {trace, at} = shown;  // as the user saw it, even if a request is pending
+  enqueue(async () => {
+    if (trace[at + 1] !== key || trace !== shown.trace) return visit([...trace.slice(0, at + 1), key]);
+    diagram.show(at + 1);
+    revealSelectedStep();
+    await showSelected();
+  });
+}
+
+const takeRandom = count => enqueue(async () => {
+  const from = selectedPrefix(), seed = Math.floor(Math.random() * 2 ** 31);
+  const {trace} = await post("random", {trace: from, count, seed});
+  if (trace.length > from.length) await visit(trace);
+  else notify("No step is enabled.");
+});
+
+// A search does not hold up the queue: the user can go on stepping, or cancel it.
+async function search() {
+  if (isSearching) return post("cancel").catch(showError);
+  const toggle = is => { isSearching = is; byId("search").textContent = is ? "Cancel" : "Go"; };
+  toggle(true);
+  await queue;
+  const from = selectedPrefix(), before = fragmentOf(shown.trace);
+  notify(`Searching for ${byId("target").selectedOptions[0]?.text ?? "a violation"} from step ${Math.max(0, shown.at)}…`);
+  try {
+    const {trace, message = "", cancelled} = await post("search", {trace: from, target: byId("target").value});
+    const go = () => enqueue(() => visit(trace, message));
+    if (cancelled) notify("The search was cancelled.");
+    else if (!trace) notify(message);
+    else if (fragmentOf(shown.trace) === before) go();
+    else notify(message, button("Show the trace", go));
+  } catch (error) {
+    notify();
+    showError(error);
+  } finally {
+    toggle(false);
+  }
+}
+
+const load = file => enqueue(async () => {
+  const {traces} = await post("load", {text: await file.text()});
+  const open = ({name, trace, dropped}) => visit(
+    trace,
+    `Loaded ${name} from ${file.name}: ${stepCount(Math.max(0, trace.length - 1))}. ${dropped || ""}`,
+    ...(traces.length > 1 ? [" Also in this file:"] : []),
+    ...traces.filter(each => each.trace !== trace).map(each => button(each.name, () => enqueue(() => open(each)))));
+  await open(traces[0]);
+});
+
+const save = () => enqueue(async () => {
+  const {name, text} = await post("save", {trace: shown.trace});
+  const link = element("a");
+  link.href = URL.createObjectURL(new Blob([text], {type: "application/json"}));
+  link.download = name;
+  link.click();
+  URL.revokeObjectURL(link.href);
+  notify(`Saved ${stepCount(shown.trace.length - 1)} as ${name}, which Load and mc replay can read.`);
+});
+
+const COMMANDS = {
+  undo: () => enqueue(() => visit(shown.trace.slice(0, -1))),
+  random: () => takeRandom(1),
+  walk: () => takeRandom(RANDOM_WALK_STEPS),
+  restart: () => enqueue(() => visit([])),
+  load: () => byId("file").click(),
+  search,
+  save,
+};
+
+// --- Events
+
+let isKeyboardInUse = false;
+addEventListener("pointerdown", () => { isKeyboardInUse = false; });
+
+addEventListener("click", e => {
+  const clicked = e.target.closest("button");
+  if (!clicked || (clicked.ariaDisabled === "true" && !pending)) return;
+  if (clicked.dataset.key) take(keyOf(clicked));
+  else if (clicked.dataset.page) enqueue(() => showPage(+clicked.dataset.page));
+  else COMMANDS[clicked.id]?.();
+});
+
+byId("file").addEventListener("change", ({target}) => {
+  if (target.files.length) load(target.files[0]);
+  target.value = "";
+});
+
+let filtered = "";
+byId("filter").addEventListener("input", ({target}) => enqueue(async () => {
+  if (target.value === filtered) return;  // an earlier task has seen this text already
+  filtered = target.value;
+  await showPage(0);
+}));
+
+addEventListener("keydown", e => {
+  isKeyboardInUse = true;
+  if (e.altKey || e.ctrlKey || e.metaKey || e.target.matches("select")) return;
+  const focusStep = by => () => {
+    const buttons = stepButtons(), index = buttons.indexOf(e.target);
+    (index + by < 0 ? byId("filter") : buttons[index + by])?.focus();
+  };
+  const select = by => () => enqueue(() => diagram?.step(by));
+  const isOnSlider = e.target.type === "range", isInState = e.target.closest(".details, .history");
+  const keys = e.target === byId("filter") ? {
+    ArrowDown: () => enqueue(focusStep(1)),
+    Enter: () => enqueue(focusStep(1)),
+  } : {
+    u: COMMANDS.undo,
+    r: COMMANDS.random,
+    "/": () => byId("filter").select(),
+    ArrowLeft: select(-1),
+    ArrowRight: select(1),
+    ArrowUp: isOnSlider ? select(-1) : !isInState && focusStep(-1),
+    ArrowDown: isOnSlider ? select(1) : !isInState && focusStep(1),
+  };
+  const handler = keys[e.key] || keys[e.key.toLowerCase()];
+  if (!handler) return;
+  e.preventDefault();
+  handler();
+});
+
+addEventListener("popstate", () => enqueue(showUrl));
+
+// Long polling: the server answers when the spec has been saved.
+async function watch() {
+  for (let wasConnected = true; ;) {
+    try {
+      const answer = await post("wait", {version});
+      if (answer.version !== version || !wasConnected) enqueue(() => { notify(); return showUrl("Reloaded the spec."); });
+      [version, wasConnected] = [answer.version, true];
+    } catch (error) {
+      showError(error);
+      wasConnected = false;
+      await new Promise(resolve => setTimeout(resolve, RECONNECT_DELAY_MS));
+    }
+  }
+}
+
+enqueue(async () => {
+  try {
+    if (!location.hash) {
+      const {trace} = await post("start");
+      if (trace.length) history.replaceState(null, "", fragmentOf(trace));
+    }
+    await showUrl();
+  } finally {
+    watch();
+  }
+});
