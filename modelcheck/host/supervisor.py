@@ -21,6 +21,7 @@ from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
 from contextlib import closing, suppress
 from functools import partial
 from multiprocessing.connection import Pipe, wait
+from queue import SimpleQueue
 from typing import IO, Any, Final, Generic, NoReturn, Self, TypeAlias, TypeVar
 
 from modelcheck.host.daemon_thread import start_daemon_thread
@@ -71,11 +72,22 @@ class ChildCrash(Exception):
         return f"its process was killed by {names.get(-code, f'signal {-code}')}"
 
 
+class Service(Generic[_T]):
+    """Work that reads an endless stream of requests from `Child.send`; its child is spawned."""
+
+    def __init__(self, serve: Callable[[Iterator[Any]], Iterable[_T]]) -> None:
+        self.serve = serve
+
+
 class Child(Generic[_T]):
     """A child process that runs `work`.  Leaving the `with` block kills it."""
 
     def __init__(
-        self, work: Work[_T], *, is_interruptible: bool = True, output: IO[bytes] | None = None
+        self,
+        work: Work[_T] | Service[_T],
+        *,
+        is_interruptible: bool = True,
+        output: IO[bytes] | None = None,
     ) -> None:
         """Start the child.
 
@@ -92,7 +104,7 @@ class Child(Generic[_T]):
         self._process: _ForkedProcess | subprocess.Popen[bytes]
         _flush_streams()
         with child_end:
-            if output is None and can_fork():
+            if output is None and not isinstance(work, Service) and can_fork():
                 self._process = _ForkedProcess(partial(self._forked_main, child_end, work))
                 return
             task = pickle.dumps((work, is_interruptible))
@@ -118,6 +130,16 @@ class Child(Generic[_T]):
         self._process.kill()
         self._process.wait()
         self.connection.close()
+
+    @property
+    def pid(self) -> int:
+        """The child's process id."""
+        return self._process.pid
+
+    def send(self, request: object) -> None:
+        """Send a request to a `Service`."""
+        with suppress(OSError):  # `results` reports a child that is dead.
+            self.connection.send(request)
 
     def send_signal(self, number: int) -> None:
         """Signal the child, except on Windows, where the console signals all of its processes."""
@@ -249,8 +271,8 @@ class _ForkedProcess:
     def __init__(self, main: Callable[[], NoReturn]) -> None:
         parent = os.getpid()
         self._exit_code: int | None = None
-        self._pid = os.fork()
-        if self._pid == 0:
+        self.pid = os.fork()
+        if self.pid == 0:
             try:
                 ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, ctypes.c_ulong(signal.SIGKILL))
                 if os.getppid() == parent:
@@ -266,7 +288,7 @@ class _ForkedProcess:
 
     def send_signal(self, number: int) -> None:
         if self.poll() is None:
-            os.kill(self._pid, number)
+            os.kill(self.pid, number)
 
     def kill(self) -> None:
         self.send_signal(signal.SIGKILL)
@@ -274,9 +296,9 @@ class _ForkedProcess:
     def _reap(self, options: int) -> int | None:
         if self._exit_code is None:
             try:
-                pid, status = os.waitpid(self._pid, options)
+                pid, status = os.waitpid(self.pid, options)
             except ChildProcessError:  # With SIGCHLD ignored, the status is lost.
-                pid, status = self._pid, 0
+                pid, status = self.pid, 0
             if pid:
                 self._exit_code = os.waitstatus_to_exitcode(status)
         return self._exit_code
@@ -300,13 +322,22 @@ def _spawn(connection: _Connection, output: IO[bytes] | None) -> subprocess.Pope
 def spawned_main(parent: _Connection) -> NoReturn:
     """Entry point of a spawned child."""
     task = parent.recv_bytes()
-    start_daemon_thread(_exit_with_parent(parent))
-    _child_main(parent, *pickle.loads(task))  # noqa: S301  # from our parent
+    inbox: SimpleQueue[bytes] = SimpleQueue()
+    start_daemon_thread(_receive_until_parent_exits(parent, inbox))
+    work, is_interruptible = pickle.loads(task)  # noqa: S301  # from our parent
+    if isinstance(work, Service):
+        work = partial(_serve, work, inbox)
+    _child_main(parent, work, is_interruptible)
 
 
-def _exit_with_parent(parent: _Connection) -> Generator[None]:
+def _serve(service: Service[_T], inbox: SimpleQueue[bytes], _: ProgressCallback) -> Iterable[_T]:
+    return service.serve(map(pickle.loads, iter(inbox.get, None)))  # noqa: S301  # from our parent
+
+
+def _receive_until_parent_exits(parent: _Connection, inbox: SimpleQueue[bytes]) -> Generator[None]:
     with suppress(EOFError, OSError):
-        parent.recv_bytes()  # Nothing more is sent, so this returns when the parent is gone.
+        while True:
+            inbox.put(parent.recv_bytes())
     os._exit(1)
     yield
 
