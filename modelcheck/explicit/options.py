@@ -17,7 +17,8 @@ class Options:
     of those named in `properties`.  Without `picks_best_traces`, as in the gate, any shortest trace
     will do.  `suggests_fairness` computes, for violated liveness claims only, the fairness of
     actions other than faults under which they would hold.  With `finds_lassos_early`, liveness is
-    also checked during the search, and when time, memory or Ctrl-C ends it.
+    also checked during the search, and when time, memory or Ctrl-C ends it.  A search in
+    memory stops after the level in which the cover or safety claim `goal` has a hit.
     """
 
     limits: Limits = NO_LIMITS
@@ -28,3 +29,4 @@ class Options:
     picks_best_traces: bool = True
     suggests_fairness: bool = False
     finds_lassos_early: bool = True
+    goal: str | None = None

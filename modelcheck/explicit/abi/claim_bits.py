@@ -57,6 +57,14 @@ class ClaimBits:
     overflow_states: tuple[Claim, ...] = ()
     overflow_steps: tuple[CheckedItem, ...] = ()
 
+    def named(self, name: str | None) -> tuple[int, int]:
+        """Return the masks of one claim or cover, over `judge` and over `judge_step`."""
+        names = frozenset(() if name is None else (name,))
+        deadlock = 1 << DEADLOCK if name == ClaimKind.DEADLOCK.value else 0
+        kinds = set(ClaimKind)
+        states = _claim_mask(self.states, kinds, names)
+        return states | deadlock, _claim_mask(self.steps, kinds, names)
+
     def masks(self, names: frozenset[str] | None) -> ClaimMasks:
         """Return the masks for a search that checks the claims in `names` (`None`: all)."""
         raised = 1 << RAISED

@@ -119,6 +119,13 @@ class InstanceFactory:
             raise self._out_of_bounds_error(instance) from None
         return state if self.shifts is None else self.shifts.normalise(state, is_initial=True)
 
+    def state_from_start(self, start: State) -> InternedState:
+        """Return the state of an `@init` that gives the declared fields these values."""
+        if self.shifts is None:
+            return self.intern_values(start)
+        hidden = (self.shifts.defaults[each.name] for each in self._fields[len(start) :])
+        return self.shifts.normalise(self.intern_values((*start, *hidden)), is_initial=True)
+
     def _out_of_bounds_error(self, instance: PyObject) -> OutOfBounds:
         """Return the error for the first field that is outside its type."""
         for index, each in enumerate(self._fields):

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Claim
     from modelcheck.ir.values import Value
     from modelcheck.runtime.action_guards import ActionGuards
+    from modelcheck.semantics.trace import State
 
 Domain = Callable[..., Iterable[object]]
 """Returns the members of a parameter's domain, given the instance and the earlier arguments."""
@@ -66,6 +67,8 @@ class Program:
     """The methods that a transformation of the module has replaced, by name."""
     guards: Callable[[str], ActionGuards] | None = None
     """Compiles the leading guards of the action with this name, to bind its arguments faster."""
+    start: State | None = None
+    """A reachable state that replaces the outcomes of `@init`, without any hidden fields."""
 
     def method(self, name: str) -> Callable[..., object]:
         """Return the method with this IR name, as a function of the spec's instance."""

@@ -65,10 +65,11 @@ class RefinementChecker:
         self._images: dict[InternedState, InternedState | MappingError] = {}
         self._successors: dict[InternedState | None, _AbstractSuccessors] = {}
         self._taken: set[int] = set()
+        self._starts_at_init = program.start is None
 
     def check_initial_state(self, after: InternedState) -> list[Hit]:
         """Return a hit unless the state maps to an abstract initial state."""
-        return self._check_from_image(None, self.restored(after))
+        return self._check_from_image(None, self.restored(after)) if self._starts_at_init else []
 
     def check_step(self, before: InternedState, after: InternedState) -> list[Hit]:
         """Return a hit unless the step maps to an abstract step or to stuttering.

@@ -245,8 +245,11 @@ class TransitionSystem:
     ) -> Transition | None:
         """Run a method once with the current script; return `None` if it is disabled."""
         instances, context = self.instances, self.context
-        instance = instances.blank_instance() if state is None else instances.instance_over(state)
         context.rewind()
+        if state is None and (start := self.program.start) is not None:
+            first = instances.state_from_start(start)
+            return index, arguments, context.choices, first
+        instance = instances.blank_instance() if state is None else instances.instance_over(state)
         try:
             body(instance, *arguments)
             after = (

@@ -111,6 +111,8 @@ class SequentialBFS:
             self._level_starts.append(self._expanded)
             if self._hits.has_violation and not self._options.keep_going:
                 raise _StopSearch(Reason.STOPPED)
+            if any(name == self._options.goal for _, name in self._hits.by_name):
+                raise _StopSearch(Reason.STOPPED)
             if self._depth == self._options.limits.depth:
                 raise _StopSearch(Reason.DEPTH)
             depth, pause = self._depth + 1, self._expanded

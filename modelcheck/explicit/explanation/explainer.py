@@ -104,6 +104,23 @@ def first_doomed_step(program: Program, result: PropertyResult, violated: Violat
     return None
 
 
+def is_counterexample(program: Program, name: str, violated: Violated) -> bool:
+    """Return whether a trace or lasso violates the claim `name`.
+
+    Requires: the trace replays in CPython.
+    """
+    trace, binding = violated.trace, violated.binding
+    start = None if violated.loop is None else violated.loop.start
+    if shifted := normalise_counterexample(program, trace, name, binding, start):
+        program, trace, binding = shifted.normalised.program, shifted.trace, shifted.binding
+    machine = TransitionSystem(program)
+    with use_context(machine.context):
+        oracle = _make_oracle(
+            machine, name, binding, DEFAULT_STATE_LIMIT, is_lasso=start is not None
+        )
+        return oracle.witness_prefix(TraceReducer(machine, trace, start).replay_all()) is not None
+
+
 def _make_oracle(
     machine: TransitionSystem, name: str, binding: Binding, max_states: int, *, is_lasso: bool
 ) -> Oracle:

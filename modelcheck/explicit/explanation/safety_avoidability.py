@@ -139,7 +139,7 @@ class SafetyViability:
         if self.expanded_count > self._max_states:
             raise ViabilityUnknown
         enabled: set[_ActionInstance] = set()
-        safe_steps: dict[InternedState, _ActionInstance] = {}
+        safe_steps: dict[tuple[_ActionInstance, InternedState], None] = {}
         for taken in list(self._machine.successors(state)):
             action_id, arguments, _, after = taken
             if after == state or self._machine.is_fault(taken):
@@ -151,10 +151,8 @@ class SafetyViability:
             if self._monitor.excludes_step_or_state(state, after):
                 self._is_cut = True
             else:
-                safe_steps.setdefault(after, move)
-        return frozenset(enabled), tuple(
-            (move, after) for after, move in reversed(safe_steps.items())
-        )
+                safe_steps[move, after] = None
+        return frozenset(enabled), tuple(reversed(safe_steps))
 
 
 def _backtrack(search: _TarjanState, node: _DfsNode) -> bool:

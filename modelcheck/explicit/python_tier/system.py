@@ -24,6 +24,7 @@ from modelcheck.explicit.cpython.transition_system import (
     TransitionSystem,
 )
 from modelcheck.explicit.cpython.value_conversion import to_value
+from modelcheck.explicit.model import INIT_ACTION
 from modelcheck.explicit.python_tier.bindings import Binding, Callee
 from modelcheck.explicit.python_tier.claims import (
     GenericClaim,
@@ -187,6 +188,8 @@ class GenericTransitionSystem(TransitionSystem):
         self.context = _ClaimContext(self.predicates)
 
     def initial_transitions(self) -> Iterator[Transition]:
+        if (start := self.program.start) is not None:
+            return iter([(INIT_ACTION, (), (), self.instances.intern_values(start))])
         return iter(self._runner.transitions(None) or [NO_INITIAL_TRANSITION])
 
     def successors(self, state: InternedState) -> Iterator[Transition]:
@@ -219,6 +222,8 @@ class GenericTransitionSystem(TransitionSystem):
         choices: tuple[Value, ...],
         state: InternedState | None,
     ) -> Transition | None:
+        if state is None and self.program.start is not None:
+            return next(self.initial_transitions())
         matches = (
             each
             for each in self._runner.transitions(state, is_replay=True)

@@ -211,7 +211,7 @@ class _ParallelBFS:
         while self.arrays.distinct_count > distinct:
             distinct = self.arrays.distinct_count
             self.arrays.begin_level(self._expanded)
-            if self._has_violation and not self._config.keep_going:
+            if (self._has_violation and not self._config.keep_going) or self._is_at_goal:
                 raise _StopSearch(Reason.STOPPED)
             if self._depth == max_depth:
                 raise _StopSearch(Reason.DEPTH)
@@ -259,6 +259,14 @@ class _ParallelBFS:
                 self._level_end, self._distinct_before_level, self._depth, self._cpu_seconds
             )
             raise
+
+    @property
+    def _is_at_goal(self) -> bool:
+        states, steps = self._config.goal_masks
+        return bool(
+            self._context[SearchField.STATE_BITS_HIT] & states
+            or self._context[SearchField.STEP_BITS_HIT] & steps
+        )
 
     @property
     def _has_violation(self) -> bool:

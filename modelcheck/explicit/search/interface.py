@@ -114,6 +114,8 @@ class SearchConfig:
     parallel_threshold: int = 2048
     tier_up_s: float = 0.0
     ignores_symmetry: bool = False
+    goal_masks: tuple[int, int] = (0, 0)
+    """The state bits and step bits that end the search, even with `keep_going`."""
 
 
 def search_config(
@@ -131,6 +133,7 @@ def search_config(
         keep_going=options.keep_going,
         workers=native.workers,
         tier_up_s=code.tier_up_after_s,
+        goal_masks=code.bits.named(options.goal),
     )
 
 

@@ -23,34 +23,42 @@ class SafetyMonitor:
     Requires: the transition system's context is active.
     """
 
-    def __init__(self, system: TransitionSystem, name: str) -> None:
-        """Monitor the claim `name`; for `evaluation`, monitor every claim for exceptions."""
+    def __init__(self, system: TransitionSystem, name: str | None) -> None:
+        """Monitor the claim `name`; for `evaluation`, monitor every claim for exceptions.
+
+        For `None`, monitor every safety claim, deadlock and evaluation errors.
+        """
         self._system = system
         self._name = name
-        self._monitors_errors = name == ClaimKind.EVALUATION.value
-        self._claims = ClaimEvaluator(system, None if self._monitors_errors else frozenset({name}))
+        self._monitors_errors = name in {None, ClaimKind.EVALUATION.value}
+        names = None if name is None or self._monitors_errors else frozenset({name})
+        self._claims = ClaimEvaluator(system, names)
         self._cache: dict[tuple[InternedState | None, InternedState], Hit | None] = {}
 
     def check_step(self, before: InternedState | None, outcome: Outcome) -> Hit | None:
         """Return the claim's hit on a step, if any; `before` is `None` for an initial state."""
         if isinstance(outcome, StepError):
             kind = ClaimKind.EVALUATION
-            return Hit(self._name, kind, message=outcome.message) if self._monitors_errors else None
+            return Hit(kind.value, kind, message=outcome.message) if self._monitors_errors else None
         key = before if self._claims.checks_steps or self._monitors_errors else None, outcome
         if key not in self._cache:
-            self._cache[key] = self._evaluate_uncached(before, outcome)
+            self._cache[key] = next(iter(self.all_hits(before, outcome)), None)
         return self._cache[key]
 
-    def _evaluate_uncached(self, before: InternedState | None, after: InternedState) -> Hit | None:
+    def all_hits(self, before: InternedState | None, after: InternedState) -> list[Hit]:
+        """Return every monitored hit on a step, without memoisation."""
         claims = self._claims
         hits = claims.check_state(after) + claims.check_state_constraints(after)[1]
         if before is None:
             hits += claims.check_initial_state(after)
         elif claims.checks_steps:
             hits += claims.check_step(before, after)
-        if self._name in IMPLICIT_CLAIMS and not any(True for _ in self._system.successors(after)):
+        checks_deadlock = self._name is None or self._name in IMPLICIT_CLAIMS
+        if checks_deadlock and not any(True for _ in self._system.successors(after)):
             hits += claims.check_deadlock(after)
-        return next((each for each in hits if each.name == self._name), None)
+        if self._name is None:
+            return [each for each in hits if each.kind.has_counterexamples]
+        return [each for each in hits if each.name == self._name]
 
     def excludes_step_or_state(self, before: InternedState | None, state: InternedState) -> bool:
         """Return whether a constraint excludes the step or the state that it leads to."""
