@@ -331,7 +331,7 @@ def spawned_main(parent: _Connection) -> NoReturn:
 
 
 def _serve(service: Service[_T], inbox: SimpleQueue[bytes], _: ProgressCallback) -> Iterable[_T]:
-    return service.serve(map(pickle.loads, iter(inbox.get, None)))  # noqa: S301  # from our parent
+    return service.serve(map(pickle.loads, iter(inbox.get, None)))
 
 
 def _receive_until_parent_exits(parent: _Connection, inbox: SimpleQueue[bytes]) -> Generator[None]:
