@@ -1,7 +1,7 @@
 """A model checker for distributed protocols that are written as typed Python classes.
 
-`from modelcheck import *` imports the specification language.  Import `check`, `conform`, their
-result types and their exceptions by name.
+`from modelcheck import *` imports the specification language.  Import `check`, `conform`, `load`,
+their result types and their exceptions by name.
 """
 
 from __future__ import annotations
@@ -16,6 +16,10 @@ FOR_PROGRAMS = {
     "CheckResult": "result",
     "conform": "conform",
     "ConformResult": "conform_result",
+    "load": "model",
+    "Model": "model",
+    "State": "state",
+    "StepError": "state",
 }
 """What programs ask for, beside the words of the language, and the module of `api` that has it."""
 
@@ -24,7 +28,11 @@ if TYPE_CHECKING:
     from modelcheck.api.conform import conform as conform
     from modelcheck.api.conform_result import ConformResult as ConformResult
     from modelcheck.api.errors import CheckError as CheckError
+    from modelcheck.api.model import Model as Model
+    from modelcheck.api.model import load as load
     from modelcheck.api.result import CheckResult as CheckResult
+    from modelcheck.api.state import State as State
+    from modelcheck.api.state import StepError as StepError
     from modelcheck.lang import *  # noqa: F403  # what specs are written in
     from modelcheck.lang import __all__ as __all__
 else:

@@ -225,8 +225,11 @@ class CheckResult:
     def _repr_html_(self) -> str:
         """Return the HTML report in an iframe, for notebooks."""
         runs = [each.run for each in (*self.claims.values(), *self.covers.values()) if each.run]
-        height = min(
-            _HEADER_HEIGHT_PX + _ROW_HEIGHT_PX * max((each.depth for each in runs), default=0),
-            _MAX_HEIGHT_PX,
-        )
-        return _IFRAME_TEMPLATE.format(escape(self.report("html")), escape(self.spec), height)
+        depth = max((each.depth for each in runs), default=0)
+        return notebook_frame(self.report("html"), self.spec, depth)
+
+
+def notebook_frame(document: str, title: str, depth: int) -> str:
+    """Return an iframe with an HTML document whose longest trace has `depth` steps."""
+    height = min(_HEADER_HEIGHT_PX + _ROW_HEIGHT_PX * depth, _MAX_HEIGHT_PX)
+    return _IFRAME_TEMPLATE.format(escape(document), escape(title), height)

@@ -6,7 +6,7 @@ import pickle
 from dataclasses import replace
 from typing import TYPE_CHECKING, assert_never
 
-from modelcheck.api.errors import Finding
+from modelcheck.api.errors import CheckError, Finding
 from modelcheck.api.result import (
     CheckResult,
     Claim,
@@ -19,6 +19,7 @@ from modelcheck.api.result import (
     Step,
     Value,
 )
+from modelcheck.commands.common.loader import read_diagnostic_sources
 from modelcheck.ir.values import Atom, BagValue, MapValue, Text, is_tuple
 from modelcheck.ir.values import Record as RecordValue
 from modelcheck.lang.values import Map
@@ -26,6 +27,7 @@ from modelcheck.report.explanations.vacuity import vacuity_line
 from modelcheck.report.python_tier import python_tier_note
 from modelcheck.report.slowdowns import result_notes, slow_path_steps
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Violated
+from modelcheck.source.render import render_diagnostics
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -46,7 +48,7 @@ def to_check_result(outcome: Outcome, variants: Iterable[Outcome] = ()) -> Check
     vacuous = (each for each in result.untested if each.is_vacuous_liveness)
     return CheckResult(
         spec=outcome.spec,
-        parameters=_convert_binding(module.parameters),
+        parameters=to_public_binding(module.parameters),
         verdict=outcome.verdict.value,
         reason=outcome.reason,
         exit_code=int(outcome.exit_code),
@@ -56,7 +58,7 @@ def to_check_result(outcome: Outcome, variants: Iterable[Outcome] = ()) -> Check
                 each.name,
                 Cover(
                     each.name,
-                    _convert_binding(each.binding),
+                    to_public_binding(each.binding),
                     _convert_witness(outcome, each.witness),
                 ),
             )
@@ -92,6 +94,16 @@ def to_finding(diagnostic: Diagnostic) -> Finding:
     return Finding(diagnostic.code, diagnostic.message, diagnostic.help, *location)
 
 
+def to_check_error(diagnostics: tuple[Diagnostic, ...], exit_code: int) -> CheckError:
+    """Render diagnostics, with source lines, into a `CheckError`."""
+    public = tuple(to_finding(each) for each in diagnostics)
+    return CheckError(
+        render_diagnostics(diagnostics, read_diagnostic_sources(diagnostics)),
+        public,
+        int(exit_code),
+    )
+
+
 def _convert_claim(outcome: Outcome, result: PropertyResult) -> Claim:
     name, kind = result.name, result.kind.value
     match result.verdict:
@@ -101,8 +113,8 @@ def _convert_claim(outcome: Outcome, result: PropertyResult) -> Claim:
             return Claim(name, kind, "inconclusive", reason.value)
         case Violated(trace, binding, message, loop=loop, explanation=explanation):
             fields = [each.name for each in outcome.module_for_claim(name).fields]
-            run = _convert_trace(trace, fields, None if loop is None else loop.start)
-            claim = Claim(name, kind, "violated", None, _convert_binding(binding), run, message)
+            run = to_run(trace, fields, None if loop is None else loop.start)
+            claim = Claim(name, kind, "violated", None, to_public_binding(binding), run, message)
             if explanation is None:
                 return claim
             events = _convert_events(explanation.events)
@@ -112,22 +124,19 @@ def _convert_claim(outcome: Outcome, result: PropertyResult) -> Claim:
 
 
 def _convert_witness(outcome: Outcome, trace: Trace | None) -> Run | None:
-    return (
-        None
-        if trace is None
-        else _convert_trace(trace, [each.name for each in outcome.module.fields])
-    )
+    return None if trace is None else to_run(trace, [each.name for each in outcome.module.fields])
 
 
-def _convert_trace(trace: Trace, fields: Sequence[str], loop: int | None = None) -> Run:
+def to_run(trace: Trace, fields: Sequence[str], loop: int | None = None) -> Run:
+    """Convert a trace whose states have these fields."""
     steps = (
         Step(
             action=each.action,
-            arguments=_convert_binding(each.arguments),
+            arguments=to_public_binding(each.arguments),
             choices=tuple(map(to_public_value, each.choices)),
             state=None
             if each.state is None
-            else _convert_binding(tuple(zip(fields, each.state, strict=True))),
+            else to_public_binding(tuple(zip(fields, each.state, strict=True))),
             error=each.error,
             events=_convert_events(each.events or ()),
         )
@@ -149,7 +158,8 @@ def _convert_events(events: Iterable[RecordedEvent]) -> tuple[Event, ...]:
     )
 
 
-def _convert_binding(binding: Binding) -> Map[str, Value]:
+def to_public_binding(binding: Binding) -> Map[str, Value]:
+    """Convert named values."""
     return Map((name, to_public_value(each)) for name, each in binding)
 
 

@@ -10,21 +10,20 @@ from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar
 
 from modelcheck.api.errors import CheckError
-from modelcheck.api.result_conversion import to_check_result, to_finding
+from modelcheck.api.result_conversion import to_check_error, to_check_result
 from modelcheck.commands.check import check
 from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.commands.common.exit_status import exit_code_for_error
-from modelcheck.commands.common.loader import read_diagnostic_sources, resolve_single_target
+from modelcheck.commands.common.loader import resolve_single_target
 from modelcheck.commands.common.progress_log import ProgressLog
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.frontend.loader.parameter_overrides import format_override
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.report.saved_traces.errors import NoResult
 from modelcheck.semantics.results.verdict import Limits
-from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
+from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.exit_codes import ExitCode
-from modelcheck.source.render import render_diagnostics
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator
@@ -73,12 +72,12 @@ def _catch_errors(work: Callable[[], _T]) -> _T | CheckError:
     try:
         return work()
     except (SpecError, ConfigError) as error:
-        return _to_check_error(error.diagnostics, exit_code_for_error(error))
+        return to_check_error(error.diagnostics, exit_code_for_error(error))
     except BaseException as error:  # noqa: BLE001  # Reported as a bug.
         traceback.print_exc()
         reason = f"the checker has a bug, {type(error).__name__}: {error}"
         hint = "report it, with what was printed on standard error"
-        return _to_check_error((NoResult(reason, hint),), ExitCode.BUG)
+        return to_check_error((NoResult(reason, hint),), ExitCode.BUG)
 
 
 def _run_check(request: WorkerRequest, log: ProgressLog | None) -> WorkerResponse:
@@ -104,16 +103,6 @@ def _run_check(request: WorkerRequest, log: ProgressLog | None) -> WorkerRespons
     outcomes: list[Outcome] = []
     for each in check(check_request, log):
         if isinstance(each, RejectedSpec):
-            return _to_check_error(each.error.diagnostics, each.exit_code)
+            return to_check_error(each.error.diagnostics, each.exit_code)
         outcomes.append(each)
     return to_check_result(outcomes[0], outcomes[1:])
-
-
-def _to_check_error(diagnostics: tuple[Diagnostic, ...], exit_code: int) -> CheckError:
-    """Render diagnostics, with source lines, into a `CheckError`."""
-    public = tuple(to_finding(each) for each in diagnostics)
-    return CheckError(
-        render_diagnostics(diagnostics, read_diagnostic_sources(diagnostics)),
-        public,
-        int(exit_code),
-    )

@@ -20,22 +20,29 @@ from modelcheck.semantics.results.stepping import EnabledStep, Status
 from modelcheck.semantics.trace import Trace
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Iterable, Iterator
     from random import Random
 
     from modelcheck.commands.common.loader import PreparedSpec
     from modelcheck.explicit.claim_hits import Hit
     from modelcheck.explicit.model import ModelState, Transition
+    from modelcheck.explicit.stepping.disabled_actions import ArgumentTest
+    from modelcheck.ir.values import Value
     from modelcheck.semantics.results.stepping import ClaimValue, DisabledAction
     from modelcheck.semantics.trace import State, Step
 
 INIT_KEY: Final = "init"
 
 
+def format_call(action: str, arguments: Iterable[Value]) -> str:
+    """Return `send(Node1, 2)`."""
+    return f"{action}({', '.join(map(format_value, arguments))})"
+
+
 def step_key(step: Step) -> str:
     """Return `send(Node1, 2)`, or with choices `send(Node1)[YES]`, or `init` or `init[2]`."""
-    arguments = ", ".join(format_value(value) for _, value in step.arguments)
-    call = INIT_KEY if step.action is None else f"{step.action}({arguments})"
+    arguments = (value for _, value in step.arguments)
+    call = INIT_KEY if step.action is None else format_call(step.action, arguments)
     return f"{call}[{', '.join(map(format_value, step.choices))}]" if step.choices else call
 
 
@@ -193,8 +200,8 @@ class Position:
         transitions = (each for _, each in self._all_outcomes())
         return explain_missing_steps(self.shared.model.system, self.model_state, transitions)
 
-    def why_disabled(self, action: str, matches: Callable[[str], bool]) -> DisabledAction | None:
-        """Explain the calls of an action, like `send(Node1)`, that `matches` accepts, if any.
+    def why_disabled(self, action: str, matches: ArgumentTest) -> DisabledAction | None:
+        """Explain the calls of an action whose arguments `matches` accepts, if any.
 
         Requires: none of them is enabled.
         """

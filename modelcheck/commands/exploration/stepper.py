@@ -15,7 +15,7 @@ from modelcheck.commands.common.loader import (
     prepare_spec,
     resolve_single_target,
 )
-from modelcheck.commands.exploration.position import Position, SteppedModel, step_key
+from modelcheck.commands.exploration.position import Position, SteppedModel, format_call, step_key
 from modelcheck.explicit.traces.replay import RejectedStep, replay_trace
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.quoting import escape_controls
@@ -87,7 +87,7 @@ class Stepper(SteppedModel):
             elif (step := position.find(key)) is not None:
                 position = position.take(step)
             else:
-                reason = _why_impossible(position, key)
+                reason = why_impossible(position, key)
                 break
         if position not in known:  # After an undo, keep the steps that may be redone.
             self._last_path = position.path
@@ -108,7 +108,7 @@ class Stepper(SteppedModel):
         position, reason = self.root, None
         for step in (*known, *trace.steps[len(known) :]):
             if (enabled := _closest_step(position, step)) is None:
-                reason = _why_impossible(position, step_key(step))
+                reason = why_impossible(position, step_key(step))
                 break
             position = position.take(enabled)
         self._last_path = position.path
@@ -126,7 +126,8 @@ def _closest_step(position: Position, wanted: Step) -> EnabledStep | None:
     return max(candidates, key=lambda each: each.step.state == wanted.state, default=None)
 
 
-def _why_impossible(position: Position, key: str) -> str:
+def why_impossible(position: Position, key: str) -> str:
+    """Return why `position` has no step with this key."""
     shown, action = escape_controls(key), key.partition("(")[0]
     if position.last is None:
         return f"{shown} is not an initial state"
@@ -136,7 +137,7 @@ def _why_impossible(position: Position, key: str) -> str:
         return f"there is no action {escape_controls(action)}"
     if any(key.startswith(_call(each)) for each in position.steps_of(action)):
         return f"{shown} does not match the choices that the action offers"
-    disabled = position.why_disabled(action, key.startswith)
+    disabled = position.why_disabled(action, lambda each: key.startswith(format_call(action, each)))
     if disabled is None:
         return f"{shown} is not enabled"
     guard = disabled.guard

@@ -10,7 +10,7 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.report.json_report import SCHEMA, trace_json
 from modelcheck.report.json_values import encode
 from modelcheck.report.saved_traces.errors import InvalidTraceValue
-from modelcheck.report.saved_traces.reader import decode_trace, read_saved_trace
+from modelcheck.report.saved_traces.reader import changed_parameters, decode_trace, read_saved_trace
 from modelcheck.semantics.results.stepping import Status
 from modelcheck.source.diagnostic import ConfigError
 
@@ -82,10 +82,14 @@ def load_trace(
     """
     saved = read_saved_trace(text, path, stepper.module.name, name, allow_other_specs=True)
     try:
-        return stepper.follow_trace(decode_trace(saved, stepper.module))
+        followed = stepper.follow_trace(decode_trace(saved, stepper.module))
     except ConfigError:
         steps = tuple({**each, "state": None} for each in saved.steps)
-        return _follow_actions(stepper, replace(saved, steps=steps))
+        followed = _follow_actions(stepper, replace(saved, steps=steps))
+    if followed.reason is None or (changed := changed_parameters(saved, stepper.module)) is None:
+        return followed
+    reason = f"{followed.reason}; the trace was saved with {changed[0]}, not {changed[1]}"
+    return replace(followed, reason=reason)
 
 
 def _follow_actions(stepper: Stepper, saved: SavedTrace) -> Followed:

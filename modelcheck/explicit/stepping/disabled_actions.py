@@ -6,9 +6,9 @@ import os
 from collections import defaultdict
 from contextlib import suppress
 from contextvars import copy_context
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.explicit.conformance.blame.formatter import ObjectFormatter
 from modelcheck.explicit.conformance.blame.guards import explain_disabled, guard_progress
@@ -33,6 +33,8 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Module
     from modelcheck.ir.values import Value
     from modelcheck.semantics.trace import State
+
+ArgumentTest: TypeAlias = "Callable[[tuple[Value, ...]], bool]"
 
 _MAX_TRIED: Final = 64
 """The most bindings that are run for one action and process."""
@@ -67,9 +69,9 @@ def explain_missing_steps(
 
 
 def explain_missing_step(
-    system: TransitionSystem, state: InternedState, index: int, matches: Callable[[str], bool]
+    system: TransitionSystem, state: InternedState, index: int, matches: ArgumentTest
 ) -> DisabledAction | None:
-    """Explain the calls of an action, such as `send(Node1)`, that `matches` accepts.
+    """Explain the calls of an action whose arguments `matches` accepts.
 
     Return `None` if there is no such call.  Requires: they are all disabled.
     """
@@ -85,12 +87,25 @@ def _without_choices(work: Callable[[], PyObject]) -> PyObject:
     return context.run(work)
 
 
+@dataclass(frozen=True, slots=True)
+class _Unbound:
+    """The argument of a parameter for which its guard offers no value."""
+
+    name: str
+
+
+class _Formatter(ObjectFormatter):
+    def __call__(self, obj: PyObject, depth: int = 0) -> str:
+        return obj.name if isinstance(obj, _Unbound) else super().__call__(obj, depth)
+
+
 class _ActionProber:
     """Runs one action on copies of one state, to see which guard stops it."""
 
     def __init__(self, system: TransitionSystem, index: int, state: InternedState) -> None:
         program = system.program
-        self._system, self._state, self._runtime = system, state, program.runtime
+        self._system, self._state = system, state
+        self._to_value = to_value if program.runtime is None else program.runtime.value
         self._action = action = program.module.actions[index]
         self._names = [each.name for each in action.function.parameters]
         self._parameters = system.binder.parameters_of(index)
@@ -99,7 +114,7 @@ class _ActionProber:
             if program.runtime is None
             else program.runtime.plain_step(action.name)
         )
-        self._show = ObjectFormatter({})
+        self._show = _Formatter({})
 
     def disabled(self, enabled: Iterable[Arguments]) -> Iterator[DisabledAction]:
         """Yield an explanation for each process that has none of the `enabled` arguments."""
@@ -107,10 +122,9 @@ class _ActionProber:
         taken = {self._group(each, position, to_value) for each in enabled}
         if taken and position is None:
             return
-        convert = to_value if self._runtime is None else self._runtime.value
         groups: defaultdict[Value, list[Arguments]] = defaultdict(list)
         for arguments in self._bindings():
-            group = self._group(arguments, position, convert)
+            group = self._group(arguments, position, self._to_value)
             if group not in taken:
                 groups[group].append(arguments)
         if None in groups and (taken or len(groups) > 1):  # These have no value for the process.
@@ -119,10 +133,10 @@ class _ActionProber:
             is_process = self._action.by is not None and group is not None
             yield self._explain(bindings, format_value(group) if is_process else self._action.actor)
 
-    def matching(self, matches: Callable[[str], bool]) -> Iterator[DisabledAction]:
+    def matching(self, matches: ArgumentTest) -> Iterator[DisabledAction]:
         """Yield an explanation for the calls that `matches` accepts, if there are any."""
-        name = self._action.name
-        if bindings := [each for each in self._bindings() if matches(self._show.call(name, each))]:
+        complete = (each for each in self._bindings() if _Unbound not in map(type, each))
+        if bindings := [each for each in complete if matches(tuple(map(self._to_value, each)))]:
             yield self._explain(bindings, None)
 
     def _grouping_position(self) -> int | None:
@@ -135,7 +149,7 @@ class _ActionProber:
     def _group(
         self, arguments: Arguments, position: int | None, convert: Callable[[PyObject], Value]
     ) -> Value:
-        if position is None or position >= len(arguments):
+        if position is None or position >= len(arguments) or type(arguments[position]) is _Unbound:
             return None
         value = convert(arguments[position])
         if self._action.by is None:
@@ -143,17 +157,17 @@ class _ActionProber:
         return self._action.acting_value([(self._names[position], value)])
 
     def _bindings(self) -> Iterator[Arguments]:
-        """Yield all bindings; one is cut short at a parameter whose guard offers no value."""
+        """Yield all bindings; a parameter whose guard offers no value is `_Unbound`."""
         instance = self._system.instances.instance_over(self._state)
 
         def extend(earlier: Arguments) -> Iterator[Arguments]:
-            values: Iterable[PyObject] = ()
-            if len(earlier) < len(self._parameters):
-                with suppress(Exception):  # The domain of a waiting timeout may raise.
-                    values = self._parameters[len(earlier)].candidates(ANY, instance, earlier)
-            if not values:
+            if len(earlier) == len(self._parameters):
                 yield earlier
-            for each in values:
+                return
+            values: Iterable[PyObject] = ()
+            with suppress(Exception):  # as in `_disabling_error`
+                values = self._parameters[len(earlier)].candidates(ANY, instance, earlier)
+            for each in values or [_Unbound(self._names[len(earlier)])]:
                 yield from extend((*earlier, each))
 
         return extend(())
@@ -162,13 +176,12 @@ class _ActionProber:
         stride = -(-len(bindings) // _MAX_TRIED)
         runs = [(each, self._disabling_error(each)) for each in bindings[::stride]]
         arguments, error = max(runs, key=lambda run: self._progress(*run))
-        shown = tuple(zip(self._names, map(self._show, arguments), strict=False))
+        shown = tuple(zip(self._names, map(self._show, arguments), strict=True))
         guard = None if error is None else explain_disabled(error, self._show)
         if guard is not None:
             guard = replace(guard, path=_display_path(guard.path, self._system.program.module))
-        if len(arguments) < len(self._names):
-            note = f"there is no value for `{self._names[len(arguments)]}`"
-            shown += tuple((each, each) for each in self._names[len(arguments) :])
+        if unbound := [each.name for each in arguments if isinstance(each, _Unbound)]:
+            note = f"there is no value for `{unbound[0]}`"
         elif guard is None:
             note = _TIMEOUT_NOTE if self._action.timeout else "a guard is false"
         else:
@@ -177,15 +190,16 @@ class _ActionProber:
 
     def _progress(self, arguments: Arguments, error: Disabled | None) -> tuple[object, ...]:
         is_waiting = error is None and self._action.timeout
-        return len(arguments), is_waiting, () if error is None else guard_progress(error)
+        unbound = sum(isinstance(each, _Unbound) for each in arguments)
+        return -unbound, is_waiting, () if error is None else guard_progress(error)
 
     def _disabling_error(self, arguments: Arguments) -> Disabled | None:
         instance = self._system.instances.instance_over(self._state)
         try:
-            self._run(instance, *arguments, *[ANY] * (len(self._names) - len(arguments)))
+            self._run(instance, *arguments)
         except Disabled as error:
             return error
-        except Exception:  # noqa: BLE001  # An argument is `ANY`, or a waiting timeout raises.
+        except Exception:  # noqa: BLE001  # An argument is unbound, or a waiting timeout raises.
             return None
         return None
 

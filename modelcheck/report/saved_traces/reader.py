@@ -144,9 +144,17 @@ def _validate_loop_index(loop: object, path: str, steps: list[object]) -> int | 
 
 def changed_constants(saved: SavedTrace, module: Module) -> tuple[str, str] | None:
     """Return the old and new values of the fixed constants that have changed, if any."""
-    fixed = {name: encode(value) for name, value in module.fixed}
-    now = dict(_parameter_texts({"constants": fixed}, "constants"))
-    changed = [(name, text) for name, text in saved.constants if now.get(name, text) != text]
+    return _changed_values(saved.constants, module.fixed)
+
+
+def changed_parameters(saved: SavedTrace, module: Module) -> tuple[str, str] | None:
+    """Return the old and new values of the parameters that have changed, if any."""
+    return _changed_values(saved.parameters, module.parameters)
+
+
+def _changed_values(saved: tuple[tuple[str, str], ...], current: Binding) -> tuple[str, str] | None:
+    now = {name: _format_parameter(encode(value)) for name, value in current}
+    changed = [(name, text) for name, text in saved if now.get(name, text) != text]
     if not changed:
         return None
     then = " ".join(f"{name}={text}" for name, text in changed)

@@ -39,7 +39,7 @@ class FalseGuard:
 class DisabledAction:
     """An action of which a process has no step, with the arguments that pass the most guards.
 
-    `arguments` has names and formatted values; it stops at a parameter that has no value to try.
+    `arguments` has names and formatted values; a parameter with no value to try shows its name.
     `note` says what the guard does not, and is never empty without a guard.
     """
 

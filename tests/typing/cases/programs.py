@@ -1,10 +1,10 @@
-"""The types that callers of `check` and `drive` see."""
+"""The types that callers of `check`, `load` and `drive` see."""
 
 from __future__ import annotations
 
 from typing import Literal, assert_type
 
-from modelcheck import CheckError, CheckResult, Spec, check
+from modelcheck import CheckError, CheckResult, Spec, State, check, load
 from modelcheck.testing import Drives, drive, hypothesis, refuses
 
 
@@ -26,6 +26,11 @@ try:
     check("a.py")
 except CheckError as error:
     assert_type(error.line, int | None)
+
+state = load(Empty).initial_state
+assert_type(state.take(state.enabled_steps[0]).undo(), State)
+assert_type(state.enabled_steps[0].process, str | None)
+state.take(3)  # error: mypy arg-type, pyright reportArgumentType
 
 
 class Driver(Drives[Empty]):

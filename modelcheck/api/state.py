@@ -1,0 +1,366 @@
+"""The immutable states and the steps of a model from `load()`."""
+
+from __future__ import annotations
+
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, field
+from pathlib import Path
+from random import Random
+from textwrap import fill
+from typing import TYPE_CHECKING, Any, Final, NoReturn
+
+from modelcheck.api.arguments import has_type, validate_argument, validate_count
+from modelcheck.api.result import notebook_frame
+from modelcheck.api.result_conversion import (
+    to_check_error,
+    to_public_binding,
+    to_public_value,
+    to_run,
+)
+from modelcheck.api.step_selection import select_step
+from modelcheck.commands.common.exit_status import exit_code_for_error
+from modelcheck.commands.exploration.position import INIT_KEY
+from modelcheck.commands.exploration.stepper import why_impossible
+from modelcheck.commands.exploration.trace_files import save_trace
+from modelcheck.ir.values import format_value
+from modelcheck.lang import Map
+from modelcheck.report.explanations.disabled_actions import disabled_action_lines, reasons
+from modelcheck.semantics.results.stepping import Status
+from modelcheck.source.diagnostic import ConfigError, SpecError
+
+if TYPE_CHECKING:
+    import os
+    from collections.abc import Generator, Iterable, Sequence
+
+    from modelcheck.api.result import Run, Value
+    from modelcheck.commands.exploration.position import Position
+    from modelcheck.ir.values import Value as IRValue
+    from modelcheck.semantics.results import stepping
+
+_WIDTH: Final = 80
+
+
+class StepError(ValueError):
+    """A step is unknown, ambiguous or disabled, or it raises or leaves a bound.
+
+    `state` is the state before the step, or `None` before the initial state.
+    """
+
+    def __init__(self, message: str, state: State | None = None) -> None:
+        """Store the last state that was reached."""
+        super().__init__(message)
+        self.state = state
+
+
+@dataclass(frozen=True)
+class EnabledStep:
+    """A step that a state can take.  `error` is set if it raises or leaves a bound."""
+
+    action: str
+    arguments: Map[str, Value]
+    choices: tuple[Value, ...]
+    process: str | None
+    is_fault: bool
+    error: str | None
+    _key: str
+
+    def __str__(self) -> str:
+        """Return the call, and then the choices in brackets: `send(Node1)[YES]`."""
+        return self._key
+
+    def __repr__(self) -> str:
+        """Show the call."""
+        return f"<{self._key}>"
+
+
+@dataclass(frozen=True)
+class DisabledAction:
+    """An action that a process cannot take; `reasons` has the false guard and its values."""
+
+    action: str
+    process: str | None
+    path: str | None
+    line: int | None
+    reasons: tuple[str, ...]
+    _text: str = field(compare=False)
+
+    def __repr__(self) -> str:
+        """Show the call, the guard and its values."""
+        return self._text
+
+
+class State:
+    """A state, with the trace that led to it.  States with equal fields are equal.
+
+    A field is read as `state.name` or `state["name"]`, and one of a component as
+    `state.links.sent` or `state["links.sent"]`.  Whatever runs the spec raises `CheckError` if
+    the spec turns out to be invalid, as for nondeterminism outside `oneof`.
+    """
+
+    __slots__ = ("_position",)
+    _position: Position
+
+    def __init__(self, position: Position) -> None:
+        """Wrap a position that has a valid state; `load` is the public way to get one."""
+        object.__setattr__(self, "_position", position)
+
+    # Fields
+
+    def __getitem__(self, name: str) -> Any:  # noqa: ANN401  # the spec declares the type
+        """Return the value of a field."""
+        return to_public_value(self._fields()[name])
+
+    def __getattr__(self, name: str) -> Any:  # noqa: ANN401  # as above
+        """Return the value of a field, or the fields of a component."""
+        if name == "_position":
+            raise AttributeError(name)
+        return _read_attribute(self._fields(), "", name)
+
+    def __setattr__(self, name: str, _value: object) -> NoReturn:
+        """Refuse, since a state is immutable."""
+        message = f"cannot set `{name}`: a state is immutable, and `take` returns a new one"
+        raise AttributeError(message)
+
+    def __dir__(self) -> Iterable[str]:
+        """Include the fields, for completion."""
+        return [*super().__dir__(), *{each.partition(".")[0] for each in self._fields()}]
+
+    def to_dict(self) -> dict[str, Value]:
+        """Return all fields by name."""
+        return dict(to_public_binding(tuple(self._fields().items())))
+
+    def _fields(self) -> dict[str, IRValue]:
+        names = (each.name for each in self._position.shared.module.fields)
+        return dict(zip(names, self._position.state or (), strict=True))
+
+    def __eq__(self, other: object) -> bool:
+        """Compare the fields, not the traces."""
+        return self._fields() == other._fields() if isinstance(other, State) else NotImplemented
+
+    def __hash__(self) -> int:
+        """Hash the fields."""
+        return hash(frozenset(self._fields().items()))
+
+    def __copy__(self) -> State:
+        """Return this state, since it is immutable."""
+        return self
+
+    def __deepcopy__(self, _memo: object) -> State:
+        """Return this state, since it is immutable."""
+        return self
+
+    def __reduce__(self) -> NoReturn:
+        """Refuse, since a state refers to its loaded spec."""
+        message = "a state cannot be pickled: use `to_run()` or `save_trace()`"
+        raise TypeError(message)
+
+    # Steps
+
+    @property
+    def enabled_steps(self) -> tuple[EnabledStep, ...]:
+        """The steps that can be taken, ordered by action, arguments and choices."""
+        with public_errors():
+            return tuple(map(_public_step, self._position.steps))
+
+    @property
+    def disabled_actions(self) -> tuple[DisabledAction, ...]:
+        """Each action of which some process has no step, with the guard that is false."""
+        with public_errors():
+            return tuple(map(_public_disabled, self._position.disabled))
+
+    def take(
+        self, step: EnabledStep | str, *arguments: object, choices: Sequence[object] | None = None
+    ) -> State:
+        """Return the state after a step.
+
+        `step` is one of `enabled_steps`, its text, or an action's name.  The name is followed by
+        as many arguments and `choices` as are needed to identify one step.
+        Raises: `StepError` unless exactly one step matches, and completes.
+        """
+        __tracebackhide__ = True  # pytest and notebooks show only the message.
+        is_valid = has_type(step, EnabledStep, str)
+        validate_argument("step", step, is_valid, "an enabled step or the name of an action")
+        is_valid = choices is None or has_type(choices, list, tuple)
+        validate_argument("choices", choices, is_valid, "a list with a value for each `oneof`")
+        position, text = self._position, str(step)
+        with public_errors():
+            if "(" not in text:
+                return take_step(position, select_step(position, text, arguments, choices))
+            is_alone = not arguments and choices is None
+            validate_argument("step", step, is_alone, "a name, if arguments or choices follow")
+            return take_step(position, position.find(text) or why_impossible(position, text))
+
+    def take_random(self, count: int = 1, *, seed: int | None = None) -> State:
+        """Return the state after `count` random steps; the same seed gives the same steps.
+
+        The walk ends early where no step is enabled, and after a step that violates a claim.
+        Raises: `StepError` if a step fails.
+        """
+        __tracebackhide__ = True
+        validate_count("count", count, 0)
+        state, rng = self, Random(seed)  # noqa: S311  # not for cryptography
+        with public_errors():
+            for _ in range(count):
+                if (step := state._position.random_step(rng)) is None:
+                    break
+                state = take_step(state._position, step)
+                if state.violated_claims:
+                    break
+        return state
+
+    def undo(self, count: int = 1) -> State:
+        """Return the state `count` steps earlier.  Raises: `ValueError` if there are fewer."""
+        path = self._position.path
+        is_valid = has_type(count, int) and 0 <= count < len(path)
+        validate_argument("count", count, is_valid, f"from 0 to {len(path) - 1}, the steps taken")
+        return State(path[-1 - count])
+
+    # Claims
+
+    @property
+    def claim_values(self) -> Map[str, bool | None]:
+        """The value of each safety claim, cover and constraint, here or on the last step.
+
+        It is `None` if the claim raises, or is about steps and none has been taken.
+        """
+        return Map((each.name, each.value) for each in self._claims())
+
+    @property
+    def claim_errors(self) -> Map[str, str]:
+        """The exception of each claim that raises here."""
+        return Map((each.name, each.error) for each in self._claims() if each.error is not None)
+
+    @property
+    def violated_claims(self) -> tuple[str, ...]:
+        """The names of the safety claims that are false here, or on the last step."""
+        return tuple(each.name for each in self._claims() if each.is_violated)
+
+    @property
+    def reached_covers(self) -> tuple[str, ...]:
+        """The names of the covers that are true here, or on the last step."""
+        return tuple(each.name for each in self._claims() if each.is_reached)
+
+    def _claims(self) -> tuple[stepping.ClaimValue, ...]:
+        with public_errors():
+            return self._position.claims
+
+    @property
+    def is_final(self) -> bool:
+        """Whether no step is enabled, and a `@final` method allows that."""
+        with public_errors():
+            return self._position.status is Status.FINAL
+
+    @property
+    def is_deadlock(self) -> bool:
+        """Whether no step is enabled, and no `@final` method allows that."""
+        with public_errors():
+            return self._position.status in {Status.DEADLOCK, Status.ERROR}
+
+    # The trace
+
+    def to_run(self) -> Run:
+        """Return the trace that led here, in the form that `check` gives."""
+        with public_errors():
+            return to_run(self._position.trace_with_events, [*self._fields()])
+
+    def save_trace(self, path: str | os.PathLike[str]) -> None:
+        """Write the trace that led here, for `mc replay`, `mc explore` and `Model.replay`."""
+        with public_errors():
+            Path(path).write_text(save_trace(self._position), encoding="utf-8")
+
+    def __repr__(self) -> str:
+        """Show the last step, the violated claims and one field a line."""
+        lines = [f"<{self._heading()}"]
+        for name, value in self._fields().items():
+            text = f"  {name} = {format_value(value)}"
+            lines.append(fill(text, _WIDTH, subsequent_indent=" " * 6, break_long_words=False))
+        return "\n".join(lines) + ">"
+
+    def _heading(self) -> str:
+        position = self._position
+        where = f"step {position.depth}, {position.keys[-1]}" if position.depth else "initial state"
+        violated = ""
+        with suppress(SpecError):  # The attributes that run the claims report it.
+            violated = ", ".join(each.name for each in position.claims if each.is_violated)
+        return f"{position.shared.module.name}: {where}{violated and f', violates {violated}'}"
+
+    def _repr_html_(self) -> str:
+        """Return the diagram of the trace in an iframe, for notebooks."""
+        from modelcheck.commands.exploration.trace_document import trace_document  # slow to load
+
+        with public_errors():
+            heading = self._heading()
+            document = trace_document(self._position, heading)
+        return notebook_frame(document, heading, self._position.depth)
+
+
+class _ComponentFields:
+    """The fields of a state whose names start with `prefix`."""
+
+    __slots__ = ("_fields", "_prefix")
+
+    def __init__(self, fields: dict[str, IRValue], prefix: str) -> None:
+        self._fields, self._prefix = fields, prefix
+
+    def __getattr__(self, name: str) -> Any:  # noqa: ANN401  # the spec declares the type
+        if name in self.__slots__:
+            raise AttributeError(name)
+        return _read_attribute(self._fields, self._prefix, name)
+
+    def __dir__(self) -> Iterable[str]:
+        return {each.partition(".")[0] for each in self._fields}
+
+    def __repr__(self) -> str:
+        fields = (f"{name}={format_value(each)}" for name, each in self._fields.items())
+        return f"<{self._prefix.removesuffix('.')}: {', '.join(fields)}>"
+
+
+def _read_attribute(fields: dict[str, IRValue], prefix: str, name: str) -> object:
+    if name in fields:
+        return to_public_value(fields[name])
+    start = f"{name}."
+    if inner := {key.removeprefix(start): e for key, e in fields.items() if key.startswith(start)}:
+        return _ComponentFields(inner, prefix + start)
+    message = f"the state has no field `{prefix}{name}`; it has {', '.join(fields)}"
+    raise AttributeError(message)
+
+
+@contextmanager
+def public_errors() -> Generator[None]:
+    """Raise the diagnostics of the enclosed code as a `CheckError`."""
+    __tracebackhide__ = True
+    try:
+        yield
+    except (SpecError, ConfigError) as error:
+        raise to_check_error(error.diagnostics, exit_code_for_error(error)) from None
+
+
+def _public_step(enabled: stepping.EnabledStep) -> EnabledStep:
+    step = enabled.step
+    arguments, choices = to_public_binding(step.arguments), map(to_public_value, step.choices)
+    return EnabledStep(
+        step.action or INIT_KEY,
+        arguments,
+        tuple(choices),
+        enabled.process,
+        enabled.is_fault,
+        step.error,
+        enabled.key,
+    )
+
+
+def _public_disabled(disabled: stepping.DisabledAction) -> DisabledAction:
+    guard, text = disabled.guard, "\n".join(disabled_action_lines([disabled], _WIDTH))
+    path, line = (None, None) if guard is None else (guard.path, guard.line)
+    return DisabledAction(
+        disabled.action, disabled.process, path, line, (*reasons(disabled),), text
+    )
+
+
+def take_step(position: Position, step: stepping.EnabledStep | str) -> State:
+    """Return the state after a step.  Raises: `StepError` if it fails, or is a message."""
+    __tracebackhide__ = True
+    if not isinstance(step, str) and step.step.error is None:
+        return State(position.take(step))
+    message = step if isinstance(step, str) else f"{step.key} fails: {step.step.error}"
+    raise StepError(message, None if position.parent is None else State(position))
