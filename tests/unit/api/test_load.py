@@ -9,7 +9,7 @@ import sys
 from html import unescape
 from pathlib import Path
 from types import ModuleType
-from typing import Final
+from typing import Any, Final
 
 import pytest
 
@@ -119,7 +119,12 @@ def test_enabled_steps_have_their_choices_and_process(opened: State) -> None:
 def test_a_step_is_named_by_itself_its_text_or_its_arguments(opened: State) -> None:
     state = opened.take("order(Clerk2)[2]")
     step = state.enabled_steps[-1]
-    ways = [(step,), (str(step),), ("serve", step.arguments["t"]), ("serve", "Ticket(Clerk2, 2)")]
+    ways: list[tuple[Any, ...]] = [
+        (step,),
+        (str(step),),
+        ("serve", step.arguments["t"]),
+        ("serve", "Ticket(Clerk2, 2)"),
+    ]
     assert [state.take(*each).stock for each in ways] == [1, 1, 1, 1]
 
 
@@ -266,4 +271,4 @@ def test_the_lecture_example_of_isis_replays_to_its_recorded_state() -> None:
         load(SPECS / "isis.py").replay(path)
     state = load(SPECS / "isis.py", parameters={"BASE": 1}).replay(path)
     assert state.to_run().depth == len(steps) - 1
-    assert {k: [*each] for k, each in state.delivered.items()} == steps[-1]["state"]["delivered"]
+    assert {k: [*each] for k, each in state.log.items()} == steps[-1]["state"]["log"]
