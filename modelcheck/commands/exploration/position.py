@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections import Counter
+from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.commands.common.histories import with_events
 from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.model import INIT_ACTION, StepError
 from modelcheck.explicit.stepping.claim_values import ClaimValuator
@@ -14,6 +14,9 @@ from modelcheck.explicit.stepping.disabled_actions import (
     explain_missing_step,
     explain_missing_steps,
 )
+from modelcheck.explicit.traces.debugger_setup import prepare_steps
+from modelcheck.explicit.traces.event_recorder import EventRecorder
+from modelcheck.frontend.histories import event_methods
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.values import format_value
 from modelcheck.semantics.results.stepping import EnabledStep, Status
@@ -28,6 +31,7 @@ if TYPE_CHECKING:
     from modelcheck.explicit.model import ModelState, Transition
     from modelcheck.explicit.stepping.disabled_actions import ArgumentTest
     from modelcheck.ir.values import Value
+    from modelcheck.semantics.events import Event
     from modelcheck.semantics.results.stepping import ClaimValue, DisabledAction
     from modelcheck.semantics.trace import State, Step
 
@@ -59,6 +63,11 @@ class SteppedModel:
     def valuator(self) -> ClaimValuator:
         """The evaluator of all claims."""
         return ClaimValuator(self.model.system)
+
+    @cached_property
+    def recorder(self) -> EventRecorder:
+        """The recorder of the events of histories."""
+        return EventRecorder(self.model.system.program, event_methods(self.spec.loaded))
 
     def process(self, step: Step) -> str | None:
         """Return the name of the process that takes a step."""
@@ -121,8 +130,22 @@ class Position:
 
     @property
     def trace_with_events(self) -> Trace:
-        """The trace, with the events of the spec's histories."""
-        return with_events(self.shared.spec, self.trace)
+        """The trace, with the events of the spec's histories if they can be recorded."""
+        trace = self.trace
+        events = [each.events for each in self.path] if self.shared.module.histories else [None]
+        if None in events:
+            return trace
+        return Trace(tuple(replace(s, events=e) for s, e in zip(trace.steps, events, strict=True)))
+
+    @cached_property
+    def events(self) -> tuple[Event, ...] | None:
+        """The calls on histories during the last step, or `None` if they cannot be recorded."""
+        if self.parent is None or self.last is None:
+            return ()
+        system, step = self.shared.model.system, self.last.step
+        steps = (step,) if self.parent.last is None else (self.parent.last.step, step)
+        (call,) = prepare_steps(system.program, Trace(steps), len(steps) - 1, system.instances)
+        return self.shared.recorder.record(step, call, self.depth)
 
     # Steps
 

@@ -51,9 +51,11 @@ def prepare_step(program: Program, trace: Trace, number: int) -> DebugCall | Rej
     return next(prepare_steps(program, replayed.trace, number))
 
 
-def prepare_steps(program: Program, trace: Trace, first: int = 0) -> Iterator[DebugCall]:
+def prepare_steps(
+    program: Program, trace: Trace, first: int = 0, instances: InstanceFactory | None = None
+) -> Iterator[DebugCall]:
     """Prepare to run each step of a replayed trace, from step `first`."""
-    module, instances = program.module, TransitionSystem(program).instances
+    module, instances = program.module, instances or TransitionSystem(program).instances
     for number, step in enumerate(trace.steps[first:], first):
         function = module.init if step.action is None else module.action(step.action).function
         before = trace.steps[number - 1].state if number else None

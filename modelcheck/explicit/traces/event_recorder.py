@@ -65,15 +65,21 @@ class EventRecorder:
         steps: list[Step] = []
         calls = prepare_steps(self._program, replayed.trace)
         for index, (step, call) in enumerate(zip(replayed.trace.steps, calls, strict=True)):
-            raw = self._run(call)
-            if step.error is None and call.state() != step.state:
-                return trace
-            try:
-                events = self._convert(raw, call, index if numbers is None else numbers[index])
-            except (TypeError, UnsupportedObject):  # An argument is no value, such as a file.
+            events = self.record(step, call, index if numbers is None else numbers[index])
+            if events is None:
                 return trace
             steps.append(replace(trace.steps[index], events=events))
         return Trace(tuple(steps))
+
+    def record(self, step: Step, call: DebugCall, number: int) -> tuple[Event, ...] | None:
+        """Run the call of a replayed step; return its events, unless they cannot be recorded."""
+        raw = self._run(call)
+        if step.error is None and call.state() != step.state:
+            return None
+        try:
+            return self._convert(raw, call, number)
+        except (TypeError, UnsupportedObject):  # An argument is no value, such as a file.
+            return None
 
     def _run(self, call: DebugCall) -> list[_RawEvent]:
         events: list[_RawEvent] = []
