@@ -6,8 +6,10 @@ files.
 
 from __future__ import annotations
 
+import ast
 from typing import TYPE_CHECKING, Final
 
+from modelcheck.commands.mutants.syntax_index import SyntaxIndex
 from modelcheck.ir.expr import (
     And,
     BagBinary,
@@ -84,6 +86,7 @@ class _MutationFinder:
     def __init__(self, source: SourceFile, ghosts: frozenset[str], claims: set[Span]) -> None:
         self.mutations: list[Mutation] = []
         self._source = source
+        self._syntax = SyntaxIndex(source)
         self._ghosts = ghosts
         self._seen = set(claims)
         """The spans of the functions that are excluded or already visited."""
@@ -112,26 +115,57 @@ class _MutationFinder:
             case Assign(place) if _root_field(place) in self._ghosts:
                 return
             case Assign(place):
-                if _root_field(place) is not None:
+                if _root_field(place) is not None and self._syntax.is_statement(node.span):
                     self._add_mutation(MutationKind.ASSIGNMENT, node.span, "pass")
             case Require(test):
                 for each in test.operands if isinstance(test, And) else (test,):
-                    self._add_mutation(MutationKind.GUARD, each.span, "True")
+                    if (guard := self._syntax.conjunct(node.span, each.span)) is not None:
+                        self._add_mutation(MutationKind.GUARD, self._source.span(guard), "True")
             case Compare(op, left, right) if _is_threshold(op, left, right):
-                for text in _off_by_one_texts(right, text_at(self._source, right.span)):
-                    self._add_mutation(MutationKind.THRESHOLD, right.span, text)
+                self._add_threshold_mutations(node)
             case Quantified(quantifier):
                 text, word = text_at(self._source, node.span), quantifier.value
-                if text.startswith(word):
+                if text.partition("(")[0].rstrip() == word:
                     swapped = _SWAPPED_QUANTIFIER[quantifier] + text[len(word) :]
                     self._add_mutation(MutationKind.QUANTIFIER, node.span, swapped)
             case _:
                 pass
-        if _sends_message(node, self._source.path) and not self._only_records(node):
+        if (
+            _sends_message(node, self._source.path)
+            and self._syntax.is_statement(node.span)
+            and not self._only_records(node)
+        ):
             text = f"if oneof(bool): {text_at(self._source, node.span)}"
             self._add_mutation(MutationKind.MESSAGE, node.span, text)
         for inner in children(node):
             self._visit_node(inner)
+
+    def _add_threshold_mutations(self, node: Compare) -> None:
+        """Move a limit by one; `if items:` counts as `if len(items) > 0:`."""
+        if (limit := self._syntax.right_operand(node.span, node.right.span)) is not None:
+            span = self._source.span(limit)
+            text = text_at(self._source, span)
+            texts = _off_by_one_texts(node.right, f"({text})" if _binds_loosely(limit) else text)
+        elif (count := self._tested_count(node)) is not None:
+            tested, text = count
+            negation = self._syntax.negation(tested)
+            span, op = self._source.span(negation or tested), ">" if negation is None else "<="
+            texts = f"{text} {op} -1", f"{text} {op} 1"
+        else:
+            return
+        for each in texts:
+            self._add_mutation(MutationKind.THRESHOLD, span, each)
+
+    def _tested_count(self, node: Compare) -> tuple[ast.expr, str] | None:
+        """Return the condition that `node` tests for truth, and the source text of its count."""
+        tested = self._syntax.expression(node.right.span)
+        if tested is None or not self._syntax.is_condition(tested):
+            return None
+        text = text_at(self._source, node.right.span)
+        if isinstance(node.left, Size) and node.left.operand.span == node.right.span:
+            return tested, f"len({text})"
+        is_length = isinstance(tested, ast.Call) and ast.unparse(tested.func) == "len"
+        return (tested, text) if is_length else None
 
     def _add_crash_mutations(self, function: Function) -> None:
         """Add a mutation that returns early between each two state changes.
@@ -142,8 +176,10 @@ class _MutationFinder:
         for each in changing[1:]:
             if each is changing[-1] and _sends_message(each, self._source.path):
                 break
+            if not self._syntax.is_statement(each.span):
+                continue
             text = text_at(self._source, each.span)
-            indent = " " * (each.span.column - 1)
+            indent = self._source.line(each.span.line)[: each.span.column - 1]
             stop = f"if oneof(bool): return\n{indent}{text}"
             self._add_mutation(MutationKind.CRASH, each.span, stop)
 
@@ -168,6 +204,13 @@ def _is_threshold(op: Relation, left: Expr, right: Expr) -> bool:
     if not (isinstance(left.type, IntType) and isinstance(right.type, IntType)):
         return False
     return op in _ORDER_RELATIONS or isinstance(left, Size | Sum | Total | CountOf)
+
+
+def _binds_loosely(node: ast.expr) -> bool:
+    """Return whether `node` needs parentheses as the left operand of `+`."""
+    if isinstance(node, ast.BinOp):
+        return isinstance(node.op, ast.LShift | ast.RShift | ast.BitAnd | ast.BitOr | ast.BitXor)
+    return isinstance(node, ast.IfExp | ast.BoolOp | ast.NamedExpr)
 
 
 def _off_by_one_texts(limit: Expr, text: str) -> tuple[str, str]:

@@ -194,7 +194,7 @@ def _format_closed_expression(condition: Expr, variables: Sequence[_SortVariable
 def _name_variables(
     kinds: Sequence[VariableType], module: Module, taken: Iterable[str]
 ) -> list[_Variable]:
-    """Name the variables after the spec's commonest parameter names for their types."""
+    """Name the variables after the spec's commonest parameter names that no field has."""
     functions = [each.function for each in (*module.claims, *module.actions)]
     used = Counter(
         (parameter.type, parameter.name)
@@ -203,7 +203,9 @@ def _name_variables(
         if "." not in parameter.name
     )
     variables: list[_Variable] = []
-    names = {*taken}
+    # A docstring shows fields without `self.`, and a variable would hide a parameter of the spec.
+    names = {*taken, *(part for each in module.fields for part in each.name.split("."))}
+    names |= {name for name, _ in module.parameters}
     for kind in kinds:
         preferred = [name for (type_, name), _ in used.most_common() if type_ == kind]
         initial = "n" if isinstance(kind, IntType) else kind.name[0].lower()

@@ -10,7 +10,10 @@ from support.documents.json_schema import schema_errors
 from support.sample_specs import MANIFEST, SPEC, replace_once, write_room_spec
 
 from modelcheck.cli.main import run
+from modelcheck.commands.mutants.operators import find_mutations
 from modelcheck.commands.mutate import MutateRequest, mutate
+from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.frontend.pipeline import lower
 from modelcheck.report.results.mutants import Mutant, MutantStatus, MutationKind, MutationResult
 from modelcheck.source.edits import diff_lines
 from modelcheck.source.exit_codes import ExitCode
@@ -226,3 +229,67 @@ def test_a_floor_must_be_a_percentage(
     output = capsys.readouterr().err
     assert "room.toml:32:1" in output
     assert wanted in output
+
+
+PLAIN = """\
+import bisect
+from typing import TypedDict
+
+from modelcheck.lang import Spec, action, init, require
+
+
+class Order(TypedDict):
+    amount: int
+
+
+class Plain(Spec):
+    queue: list[int]
+    order: Order
+    n: int
+
+    @init
+    def start(self) -> None:
+        self.queue = []
+        self.order = {"amount": 1}
+        self.n = 0
+
+    @action
+    def step(self) -> None:
+        BODY
+"""
+
+
+@pytest.mark.parametrize(
+    ("body", "expected"),
+    [
+        (
+            "if self.queue: pass",
+            ["if len(self.queue) > -1: pass", "if len(self.queue) > 1: pass"],
+        ),
+        (
+            "require(not self.queue)",
+            ["require(True)", "require(len(self.queue) <= -1)", "require(len(self.queue) <= 1)"],
+        ),
+        (
+            "if len(self.queue): pass",
+            ["if len(self.queue) > -1: pass", "if len(self.queue) > 1: pass"],
+        ),
+        (
+            "if 0 < self.order['amount']: pass",
+            ["if 0 < self.order['amount'] - 1: pass", "if 0 < self.order['amount'] + 1: pass"],
+        ),
+        (
+            "if 0 < self.n >> 1: pass",
+            ["if 0 < (self.n >> 1) - 1: pass", "if 0 < (self.n >> 1) + 1: pass"],
+        ),
+        ("first = self.queue.pop(0)", []),
+        ("at = bisect.bisect_left(self.queue, 1)", []),
+    ],
+)
+def test_a_mutant_edits_the_python_that_was_written_and_not_what_lowering_generates(
+    tmp_path: Path, body: str, expected: list[str]
+) -> None:
+    file = load_spec_file(tmp_path / "plain.py", {}, text=PLAIN.replace("BODY", body))
+    mutations = find_mutations(lower(file, "Plain").module, file.source)
+    lines = [diff_lines(file.source, each.span, each.text)[1][0].strip() for each in mutations]
+    assert lines == expected
