@@ -47,6 +47,8 @@ class SimulateRequest:
     properties: tuple[str, ...] = ()
     on_note: NoteCallback = ignore_note
     lists_lemmas: bool = True
+    traces: int = 0
+    """How many of the random traces to include in the result."""
 
 
 def simulate(
@@ -62,7 +64,9 @@ def _simulate_spec(request: SimulateRequest, context: SpecContext) -> Iterator[O
     def engine(spec: PreparedSpec) -> Result:
         validate_claim_names(spec, request.properties)
         limits = request.limits.remaining_after(time.perf_counter() - context.start)
-        options = SimulationOptions(request.runs, request.length, request.seed, limits, names)
+        options = SimulationOptions(
+            request.runs, request.length, request.seed, limits, names, request.traces
+        )
         return run_simulation(spec, options, context.on_progress)
 
     lemmas = None if request.properties else relevant_lemmas(context.spec)

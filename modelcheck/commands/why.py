@@ -6,6 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from modelcheck.commands.common.deadlocks import with_blocked_actions
 from modelcheck.commands.common.errors import TraceNoLongerReproduces
 from modelcheck.commands.common.histories import explain_claim_result
 from modelcheck.commands.replay import (
@@ -57,4 +58,4 @@ def explain_counterexample(loaded: LoadedTrace, limits: Limits) -> TraceAnalysis
         raise ConfigError(TraceNoLongerReproduces(loaded.spec.spec, verb, loaded.name))
     numbers = (0, *(each.number for each in analysis.necessary_steps))
     minimised = explain_claim_result(loaded.spec, analysis.minimised, numbers)
-    return replace(analysis, minimised=minimised)
+    return replace(analysis, minimised=with_blocked_actions(loaded.spec, minimised))

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from modelcheck.report.results.outcome import ExpectedViolations, Outcome
     from modelcheck.semantics.events import Event
     from modelcheck.semantics.results.proof import AssumptionNecessity
+    from modelcheck.semantics.results.stepping import DisabledAction
     from modelcheck.semantics.results.vacuity import VacuousPass
     from modelcheck.semantics.results.verdict import (
         AbstractActionCoverage,
@@ -81,6 +82,8 @@ def report_object(outcome: Outcome) -> dict[str, Json]:
         report["not_compiled"] = [diagnostic_json(each) for each in outcome.not_compiled]
         report["skipped_checks"] = [*note.skipped_checks]
     report |= slowdowns_json(result) | sharding_json(result.sharding)
+    if result.walks:
+        report["traces"] = [trace_json(each, module) for each in result.walks]
     if outcome.not_proved:
         report["not_proved"] = list(outcome.not_proved)
     if result.lemmas:
@@ -188,6 +191,8 @@ def _property_json(claim_result: PropertyResult, module: Typed) -> dict[str, Jso
             }
             details: dict[str, Json] = {} if message is None else {"message": message}
             details |= explanation_json(claim_result)
+            if blocked := claim_result.verdict.blocked:
+                details["blocked"] = [_blocked_action_json(each) for each in blocked]
             if loop is not None:
                 details |= {
                     "loop": loop.start,
@@ -208,6 +213,22 @@ def _property_json(claim_result: PropertyResult, module: Typed) -> dict[str, Jso
             return entry | counterexample | details | ({} if raiser is None else {"claim": raiser})
         case _:
             assert_never(claim_result.verdict)
+
+
+def _blocked_action_json(blocked: DisabledAction) -> Json:
+    entry: dict[str, Json] = {
+        "action": blocked.action,
+        "process": blocked.process,
+        "arguments": dict[str, Json](blocked.arguments),
+    }
+    if (guard := blocked.guard) is not None:
+        entry["guard"] = guard.text
+        entry["place"] = f"{guard.path}:{guard.line}"
+        entry["clauses"] = [
+            {"text": each.text, "is_true": each.is_true, "values": each.values}
+            for each in guard.clauses
+        ]
+    return entry | {"note": blocked.note} if blocked.note else entry
 
 
 def _promise_json(name: str, module: Module) -> dict[str, Json]:

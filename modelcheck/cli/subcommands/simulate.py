@@ -28,6 +28,7 @@ _EPILOG = """\b
 Examples:
   mc init specs/isis --from isis                   copy the example spec
   mc simulate specs/isis.py                        100 random traces
+  mc simulate specs/isis.py --traces 2             print the first two
   mc simulate specs/isis.py --runs 5000 --seed 7   more traces, another seed
   mc simulate specs/isis.py -p Receiver=5          too large for `mc check`
 
@@ -48,6 +49,13 @@ If no violation is found, the verdict is inconclusive and the exit code is 20.
     help="Maximum trace length.",
 )
 @click.option("--seed", type=int, default=0, show_default=True, metavar="N")
+@click.option(
+    "--traces",
+    type=click.IntRange(min=0),
+    metavar="N",
+    help="Include the first N traces in a text or JSON report.  "
+    "[default: 1 with --full or --runs 1, otherwise 0]",
+)
 @click.option("--property", "properties", multiple=True, metavar="NAME")
 @click.option("--time", "seconds", type=DurationType())
 @report_options(*CHECK_FORMATS)
@@ -60,6 +68,7 @@ def command(
     runs: int,
     length: int,
     seed: int,
+    traces: int | None,
     properties: tuple[str, ...],
     seconds: float | None,
     writer: ReportWriter,
@@ -68,9 +77,20 @@ def command(
     from modelcheck.cli.result_printer import Reporter
     from modelcheck.commands.simulate import SimulateRequest, simulate
 
+    if traces is None:
+        traces = int(runs == 1 or writer.render_options.is_full)
     limits = Limits(seconds=seconds)
     request = SimulateRequest(
-        spec, runs, length, seed, parameters, limits, properties, print_note, writer.has_json
+        spec,
+        runs,
+        length,
+        seed,
+        parameters,
+        limits,
+        properties,
+        print_note,
+        writer.has_json,
+        traces,
     )
     reporter = Reporter(
         writer,

@@ -74,4 +74,5 @@ def explain_result(spec: PreparedSpec, result: Result) -> Result:
             each if each.witness is None else replace(each, witness=with_events(spec, each.witness))
             for each in result.covers
         ),
+        walks=tuple(with_events(spec, each) for each in result.walks),
     )

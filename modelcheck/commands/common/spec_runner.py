@@ -9,6 +9,7 @@ from functools import partial
 from typing import Protocol, TypeAlias, TypeVar
 
 from modelcheck.commands.common.check_request import CheckRequest
+from modelcheck.commands.common.deadlocks import with_blocked_actions
 from modelcheck.commands.common.errors import (
     TimeoutBeforeLoad,
     UnknownConstraint,
@@ -263,6 +264,8 @@ def compute_outcome(
     start = time.perf_counter()
     if regardless or all(each.holds for each in assumptions):
         result = explain_result(spec, engine(spec))
+        properties = tuple(with_blocked_actions(spec, each) for each in result.properties)
+        result = replace(result, properties=properties)
         result = replace(result, note=result.note or _abstract_assumptions_note(spec, result))
         if result.unused_ghosts:
             result = replace(

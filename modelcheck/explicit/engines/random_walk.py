@@ -45,7 +45,7 @@ class SimulationOptions:
     """The number of walks, their maximum length, and the random seed.
 
     `properties` selects claims and covers; `None` selects all.  The depth and state limits do not
-    apply.
+    apply.  The result has the traces of the first `kept_walks` walks.
     """
 
     runs: int
@@ -53,6 +53,7 @@ class SimulationOptions:
     seed: int
     limits: Limits = NO_LIMITS
     properties: frozenset[str] | None = None
+    kept_walks: int = 0
 
 
 class Stepper(Protocol):
@@ -160,6 +161,7 @@ class _RandomWalker:
         self._lengths: Counter[int] = Counter()
         self._action_counts = [0] * len(model.signature.actions)
         self._generated = 0
+        self._kept: list[Trace] = []
 
     def run(self) -> Reason:
         """Take all walks; return why the simulation ended."""
@@ -194,6 +196,8 @@ class _RandomWalker:
             reason = self._monitor.poll(self._progress)
             if reason is not None:
                 return reason
+        if walk and len(self._kept) < self._options.kept_walks:
+            self._kept.append(self._to_trace(tuple(walk)))
         self._lengths[len(walk) - 1] += 1
         return None
 
@@ -272,14 +276,17 @@ class _RandomWalker:
             assumptions=self._model.check_assumptions(),
             engine=self._stepper.engine,
             lengths=tuple(sorted(self._lengths.items())),
+            walks=tuple(self._kept),
         )
 
     def _replay_hit(self, located: LocatedHit[_Walk]) -> tuple[Trace, Hit]:
         shrunk = self._shrunk.get((located.hit.kind, located.hit.name))
         if shrunk is not None:
             return complete_by_replay(self._model, *shrunk)
-        trace = Trace(tuple(map(self._model.to_step, self._retrace(located.where))))
-        return complete_by_replay(self._model, trace, located.hit)
+        return complete_by_replay(self._model, self._to_trace(located.where), located.hit)
+
+    def _to_trace(self, walk: _Walk) -> Trace:
+        return Trace(tuple(map(self._model.to_step, self._retrace(walk))))
 
     def _retrace(self, walk: _Walk) -> tuple[Transition, ...]:
         model, path = self._model, list[Transition]()

@@ -17,6 +17,7 @@ from modelcheck.ir.expr import Arith, Compare, Domain, Expr, Membership
 from modelcheck.ir.module import Claim, Module
 from modelcheck.ir.values import format_value
 from modelcheck.report.explanations.bounds import exceeded_bound_advice
+from modelcheck.report.explanations.disabled_actions import disabled_action_lines
 from modelcheck.report.explanations.liveness import explain_liveness_violation
 from modelcheck.report.explanations.method_source import body_lines, mentioned_fields
 from modelcheck.report.explanations.refinement import explain_refinement_failure
@@ -141,6 +142,9 @@ def explain_violation_unwrapped(
             advice.text,
             *filter(None, advice.constraint.lines() if advice.constraint else ()),
         ]
+    if isinstance(verdict, Violated) and verdict.blocked:
+        blocked = disabled_action_lines(verdict.blocked, _UNLIMITED_WIDTH)
+        lines += ["blocked:", *(f"  {each}" for each in blocked)]
     return [Line(len(each) - len(each.lstrip()), each.strip()) for each in lines]
 
 

@@ -26,7 +26,7 @@ from modelcheck.report.results.outcome import Outcome, OverallVerdict
 from modelcheck.report.sharding import sharding_rows
 from modelcheck.report.terminal.layout import LabeledRows, RenderOptions
 from modelcheck.report.terminal.style import Style
-from modelcheck.report.text.counterexamples import trace_sections
+from modelcheck.report.text.counterexamples import trace_sections, walk_sections
 from modelcheck.semantics.results.verdict import (
     Holds,
     Inconclusive,
@@ -81,7 +81,7 @@ def text_report(outcome: Outcome, options: RenderOptions) -> str:
     for name, depth in violated:
         footer.add_lines("look", debug_command_lines(outcome, name, depth))
     _add_cover_commands(footer, outcome, options)
-    return "\n\n".join([*parts, footer.text()])
+    return "\n\n".join([*walk_sections(outcome, options), *parts, footer.text()])
 
 
 def _add_python_tier_note(rows: LabeledRows, outcome: Outcome) -> None:

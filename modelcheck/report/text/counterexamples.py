@@ -19,11 +19,13 @@ from modelcheck.report.phrases import (
     claim_location,
     cycle_shift_text,
     model_text,
+    steps_text,
     trace_length_text,
     violation_title,
 )
 from modelcheck.report.terminal.layout import LabeledRows, RenderOptions
 from modelcheck.report.terminal.style import Style
+from modelcheck.report.text.deadlock import add_deadlock_rows
 from modelcheck.report.traces.step_table import step_table
 from modelcheck.semantics.results.verdict import LassoLoop, Violated
 from modelcheck.source.quoting import escape_controls
@@ -90,6 +92,16 @@ def trace_sections(outcome: Outcome, options: RenderOptions) -> list[str]:
     return parts
 
 
+def walk_sections(outcome: Outcome, options: RenderOptions) -> Iterator[str]:
+    """Yield the text blocks for the random traces of a simulation."""
+    total = sum(count for _, count in outcome.result.lengths)
+    for number, trace in enumerate(outcome.result.walks, start=1):
+        head = LabeledRows(options)
+        head.add("run", f"{number} of {total:,}: {steps_text(trace.depth)} (random trace)")
+        yield head.text()
+        yield step_table(outcome.module, trace, options)
+
+
 def _counterexample_sections(outcome: Outcome, options: RenderOptions) -> Iterator[_TraceSection]:
     """Yield a section per violated claim; only the first names the model."""
     is_first = True
@@ -102,6 +114,7 @@ def _counterexample_sections(outcome: Outcome, options: RenderOptions) -> Iterat
         head.add_lines(
             "because", explain_violation(outcome.module, outcome.sources, each, head.text_width)
         )
+        add_deadlock_rows(head, outcome.module, each, options)
         if (advice := exceeded_bound_advice(outcome.module, each.verdict.trace)) is not None:
             head.add_wrapped("help", advice.text)
             head.add_lines("", ["", *advice.constraint.lines(), ""] if advice.constraint else [])

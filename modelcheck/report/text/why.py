@@ -15,6 +15,7 @@ from modelcheck.report.phrases import violation_title
 from modelcheck.report.terminal.layout import LabeledRows
 from modelcheck.report.terminal.style import Style
 from modelcheck.report.terminal.table import table_lines
+from modelcheck.report.text.deadlock import add_deadlock_rows
 from modelcheck.report.text.replay import format_step_count
 from modelcheck.report.traces.events import event_lines
 from modelcheck.report.traces.step_table import format_step
@@ -58,6 +59,7 @@ def why_text(
         "", escape_controls(docstring_summary(module.evaluated_claims().get(claim_result.name)))
     )
     head.add_lines("because", explain_violation(module, sources, claim_result, head.text_width))
+    add_deadlock_rows(head, module, claim_result, options)
     for line in _operand_diff_lines(module, sources, analysis):
         head.add_wrapped("apart", line)
     head.add_wrapped("needed", _required_steps_text(analysis))

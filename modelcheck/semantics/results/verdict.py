@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.results.growth import Growth
     from modelcheck.semantics.results.proof import ClaimProof, InferredLemma
     from modelcheck.semantics.results.slowdown import Slowdown
+    from modelcheck.semantics.results.stepping import DisabledAction
     from modelcheck.semantics.results.vacuity import VacuousPass
     from modelcheck.semantics.trace import Binding, State, Trace
 
@@ -190,6 +191,7 @@ class Violated:
     `unmatched` describes the last step.  For a liveness claim, `loop` closes the lasso; a bad
     prefix has none.  On request, `point_of_no_return` is the first step after which the violation
     is unavoidable.  For a guarantee of a history, `explanation` names the offending events.
+    For a deadlock, `blocked` has the false guard of each action in the last state.
     """
 
     trace: Trace
@@ -200,6 +202,7 @@ class Violated:
     loop: LassoLoop | None = None
     point_of_no_return: int | None = None
     explanation: GuaranteeViolation | None = None
+    blocked: tuple[DisabledAction, ...] = field(default=(), compare=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -350,6 +353,8 @@ class Result:
     """A remark for the user on how the result was obtained."""
     lengths: tuple[tuple[int, int], ...] = ()
     """Simulation: a histogram of trace lengths, as `(length, count)` pairs."""
+    walks: tuple[Trace, ...] = ()
+    """Simulation: the first random traces, as many as were requested."""
     refinement_coverage: tuple[AbstractActionCoverage, ...] = ()
     """The abstract action coverage of each selected refinement."""
     proofs: tuple[ClaimProof, ...] = ()

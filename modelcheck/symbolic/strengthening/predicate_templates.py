@@ -219,8 +219,21 @@ def _integer_parameter_hull(templates: Iterable[Template]) -> IntType:
 
 
 def _field_templates(normal: NormalModule) -> Iterator[Template]:
+    names = {each.name for each in normal.module.fields if not each.name.startswith("_")}
+
+    def avoid_field_names(expr: Expr) -> Expr:
+        match expr:
+            case Local(name) if name in names:
+                return replace(expr, name=f"some_{name}")
+            case Quantified(generators=(Generator(targets=(name,)) as first,)) if name in names:
+                return replace(expr, generators=(replace(first, targets=(f"some_{name}",)),))
+            case _:
+                return expr
+
     for each in normal.module.fields:
-        yield from _place_templates(FieldRead(each.name, old=False, type=each.type), each.type, ())
+        place = FieldRead(each.name, old=False, type=each.type)
+        for template in _place_templates(place, each.type, ()):
+            yield replace(template, condition=rewrite(template.condition, avoid_field_names))
 
 
 def _place_templates(

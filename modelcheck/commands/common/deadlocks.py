@@ -1,0 +1,35 @@
+"""Add the disabled actions of the last state to a deadlock's counterexample."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.semantics.results.verdict import Limits, PropertyResult, Violated
+from modelcheck.source.diagnostic import SpecError
+
+if TYPE_CHECKING:
+    from modelcheck.commands.common.loader import PreparedSpec
+
+_LIMITS: Final = Limits(seconds=5.0)
+"""The verdict stands without this explanation, so it is not worth a long wait."""
+
+
+def with_blocked_actions(spec: PreparedSpec, result: PropertyResult) -> PropertyResult:
+    """Return a deadlock with the false guard of each action, and any other result unchanged."""
+    verdict = result.verdict
+    if result.kind is not ClaimKind.DEADLOCK or not isinstance(verdict, Violated):
+        return result
+    from modelcheck.explicit.stepping.disabled_actions import disabled_actions  # seldom needed
+
+    if (state := verdict.trace.steps[-1].state) is None:
+        return result
+    try:
+        blocked = LimitMonitor(_LIMITS, None).run_with_limits(
+            lambda: disabled_actions(spec.program, state)
+        )
+    except (SpecError, *STOP_EXCEPTIONS):
+        return result
+    return replace(result, verdict=replace(verdict, blocked=blocked))
