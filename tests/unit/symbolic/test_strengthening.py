@@ -105,6 +105,51 @@ def test_inferred_lemmas_pasted_into_the_spec_prove_the_claim(tmp_path: Path) ->
     )
 
 
+SEEN = """
+from typing import Annotated
+from annotated_types import Interval
+from modelcheck.lang import Spec, Symmetric, action, init, invariant, require
+
+class Thread(Symmetric, size=2): ...
+
+class Seen(Spec):
+    n: Annotated[int, Interval(ge=0, le=4)]
+    seen: dict[Thread, Annotated[int, Interval(ge=0, le=4)]]
+    shown: Annotated[int, Interval(ge=0, le=4)]
+
+    @init
+    def start(self) -> None:
+        self.n = self.shown = 0
+        self.seen = {t: 0 for t in Thread}
+
+    @action
+    def add(self) -> None:
+        require(self.n < 4)
+        self.n += 1
+
+    @action
+    def read(self, t: Thread) -> None:
+        self.seen[t] = self.n
+
+    @action
+    def show(self, t: Thread) -> None:
+        self.shown = self.seen[t]
+
+    @invariant
+    def not_ahead(self) -> bool:
+        return self.shown <= self.n
+"""
+
+
+def test_no_variable_of_a_lemma_is_named_like_a_field(tmp_path: Path) -> None:
+    (tmp_path / "seen.py").write_text(SEEN, encoding="utf-8")
+    lemmas = prove_spec(str(tmp_path / "seen.py")).lemmas
+    nodes = [node for each in lemmas for node in ast.walk(ast.parse(each.method))]
+    variables = {ast.unparse(each.target) for each in nodes if isinstance(each, ast.comprehension)}
+    assert variables
+    assert variables.isdisjoint({"n", "seen", "shown"})
+
+
 def random_value(type_: Type, random: Random) -> Value:
     if isinstance(type_, ListType | BagType):
         items = [random_value(type_.element, random) for _ in range(random.randrange(3))]
