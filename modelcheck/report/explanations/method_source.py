@@ -20,7 +20,7 @@ _CACHE_SIZE: Final = 8
 
 def body_line_numbers(function: Function, sources: Mapping[str, SourceFile]) -> range:
     """Return the lines of the method's statements, without its docstring; empty if unknown."""
-    node = _definition(function, sources)
+    node = method_definition(function, sources)
     if node is None:
         return range(0)
     first = node.body[ast.get_docstring(node) is not None and len(node.body) > 1]
@@ -37,7 +37,7 @@ def mentioned_fields(
     function: Function, module: Module, sources: Mapping[str, SourceFile]
 ) -> list[str]:
     """Return the fields that the method names, or a method of its file that it names."""
-    node = _definition(function, sources)
+    node = method_definition(function, sources)
     if node is None:
         return []
     methods = {each.name: each for each in _definitions(sources[function.span.path])}
@@ -49,7 +49,10 @@ def mentioned_fields(
     return [each.name for each in module.fields if each.name.rpartition(".")[2] in names]
 
 
-def _definition(function: Function, sources: Mapping[str, SourceFile]) -> ast.FunctionDef | None:
+def method_definition(
+    function: Function, sources: Mapping[str, SourceFile]
+) -> ast.FunctionDef | None:
+    """Return the syntax tree of a method, or `None` if its source is unknown."""
     source = sources.get(function.span.path)
     nodes = () if source is None else _definitions(source)
     return next((each for each in nodes if each.lineno == function.span.line), None)

@@ -18,7 +18,11 @@ from modelcheck.report.html.diagram_footer import footer_rows
 from modelcheck.report.html.idle_lanes import MAX_UNFILTERED_LANES
 from modelcheck.report.html.sequence_diagram import layout_diagram, step_y
 from modelcheck.report.html.sweep_grid import sweep_grids
-from modelcheck.report.html.truncation import step_arguments_label, step_change_labels
+from modelcheck.report.html.truncation import (
+    step_arguments_label,
+    step_change_labels,
+    step_read_label,
+)
 from modelcheck.report.markdown.summary_page import INTRODUCTION, TITLE, holds_in_text, totals_text
 from modelcheck.report.text.sweep import legend_lines
 from modelcheck.source.quoting import escape_controls_multiline
@@ -135,6 +139,7 @@ def _environment() -> Environment:
         "step_y": step_y,
         "arguments_label": step_arguments_label,
         "change_labels": step_change_labels,
+        "read_label": step_read_label,
         "footer_rows": footer_rows,
         "max_lanes": MAX_UNFILTERED_LANES,
         "trace_json": _trace_json,
@@ -173,6 +178,7 @@ def _trace_json(view: TraceView) -> Markup:
             "error": each.error,
             "events": list(each.events),
             "ran": [[number, list(lines)] for number, lines in each.executed],
+            "reads": [[x.text, x.written, x.overwritten, x.is_key] for x in each.reads],
             "set": _changed_cells(before, each.cells),
         }
         for before, each in zip([(), *states], view.steps, strict=False)
@@ -186,6 +192,17 @@ def _trace_json(view: TraceView) -> Markup:
         "truths": [[each.name, list(each.held), each.is_condition] for each in view.timelines],
         "extracts": [
             [each.place, [[number, text] for number, text in each.lines]] for each in view.snippets
+        ],
+        "messages": [
+            [
+                x.what,
+                view.lanes[x.source].name,
+                view.lanes[x.target].name,
+                x.sent,
+                x.taken,
+                x.is_lost,
+            ]
+            for x in view.messages
         ],
         "loop": view.loop,
         "broken": list(view.violating_steps),

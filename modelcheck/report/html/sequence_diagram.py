@@ -5,17 +5,16 @@ x is a percentage of the width and y is in pixels, so one drawing fits every wid
 
 from __future__ import annotations
 
-from collections import Counter
 from dataclasses import dataclass
-from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.report.html.step_labels import place_step_labels
+from modelcheck.report.html.label_placement import LabelPlacer
+from modelcheck.report.html.truncation import truncate_label
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from modelcheck.report.html.step_labels import Point, StepLabel
+    from modelcheck.report.html.label_placement import Point, StepLabel
     from modelcheck.report.html.view_model import TraceView
     from modelcheck.report.processes.lanes import Lane
     from modelcheck.report.processes.messages import Message
@@ -29,8 +28,8 @@ _MIN_CLEARANCE, _DETOUR_OFFSET = 11, 15
 _LOST_FRACTION: Final = 0.7
 """The fraction of its last segment that a lost message's arrow covers."""
 
-_MAX_LABELED_PER_NAME: Final = 2
-"""Arrows are labeled by default only if at most this many share a name."""
+_MAX_STEP_LABEL, _MAX_ARROW_LABEL = 28, 16
+"""The maximum lengths of labels, in characters."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,24 +48,24 @@ class Arrow:
 
     @property
     def name(self) -> str:
-        """The message's name, without its fields."""
-        return self.what.partition("(")[0]
+        """The message if it is short, and otherwise its name without the fields."""
+        name = self.what.partition("(")[0]
+        is_named = len(self.what) > _MAX_ARROW_LABEL and name.isidentifier()
+        return name if is_named else truncate_label(self.what, (), _MAX_ARROW_LABEL + 4)
 
     @property
     def is_self_message(self) -> bool:
         """Whether the sender is also the receiver."""
         return self.points[0][0] == self.points[-1][0]
 
-    @property
-    def goes_right(self) -> bool:
-        """Whether the arrow points right, which puts its label on the right."""
-        return self.points[-1][0] >= self.points[0][0]
 
-    @property
-    def label(self) -> Point:
-        """The label's position: the midpoint of the tallest segment."""
-        (x, y), (to_x, to_y) = max(pairwise(self.points), key=lambda ends: ends[1][1] - ends[0][1])
-        return (x + to_x) / 2, (y + to_y) / 2
+@dataclass(frozen=True, slots=True)
+class ArrowLabel:
+    """The center of an arrow's label.  Unless it `is_shown`, only selecting the arrow shows it."""
+
+    x: float
+    y: float
+    is_shown: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,42 +80,59 @@ class Lifeline:
 
 @dataclass(frozen=True, slots=True)
 class Diagram:
-    """The layout of a trace, `height` pixels high, with `step_labels` by step number."""
+    """The layout of a trace, `height` pixels high.
+
+    `step_labels` are by step number, and `arrow_labels` by the index of the arrow.  A lost message
+    is labeled at its cross instead.
+    """
 
     height: int
     columns: tuple[Lifeline, ...]
     arrows: tuple[Arrow, ...]
     step_labels: Mapping[int, StepLabel]
-
-    @property
-    def names(self) -> frozenset[str]:
-        """The message names that are shown without selecting a step."""
-        return _names_to_label(self.arrows)
-
-
-def _names_to_label(arrows: Sequence[Arrow]) -> frozenset[str]:
-    """Return the names of relevant arrows, except names so frequent that they would clutter."""
-    counts = Counter(each.name for each in arrows if each.is_relevant)
-    return frozenset(name for name, count in counts.items() if count <= _MAX_LABELED_PER_NAME)
+    arrow_labels: Mapping[int, ArrowLabel]
 
 
 def layout_diagram(view: TraceView) -> Diagram:
-    """Lay out the lifelines, arrows and step labels of a trace."""
+    """Lay out the lifelines, arrows and labels of a trace."""
     height = len(view.steps) * ROW_HEIGHT + _BOTTOM_MARGIN
+    columns = tuple(_layout_lifeline(view, number, height) for number, _ in enumerate(view.lanes))
     arrows = tuple(_layout_arrow(view, each, height) for each in view.messages)
-    names = _names_to_label(arrows)
-    named = [
-        (each.name, each.label, each.goes_right)
-        for each in arrows
-        if each.is_relevant and each.name in names
-    ]
     dots = [(_lane_x(view, each.lane or 0), step_y(step)) for step, each in enumerate(view.steps)]
-    return Diagram(
-        height,
-        tuple(_layout_lifeline(view, number, height) for number, _ in enumerate(view.lanes)),
-        arrows,
-        place_step_labels(view, dots, [each.points for each in arrows], named),
+    placer = LabelPlacer(dots, [each.points for each in arrows])
+    for arrow in arrows:
+        if arrow.status == "lost":
+            placer.reserve(f"{arrow.name} lost", arrow.points[-1], is_right=True)
+    for column in columns:
+        if column.is_down:
+            placer.reserve("crashed", (column.x, column.end), is_right=column is not columns[-1])
+    texts = {n: each.key_changes[0] for n, each in enumerate(view.steps) if each.key_changes}
+    step_labels = {
+        number: placer.place_step_label(
+            truncate_label(text, texts.values(), _MAX_STEP_LABEL),
+            dots[number],
+            prefers_left=view.steps[number].lane == len(view.lanes) - 1,
+        )
+        for number, text in texts.items()
+    }
+    return Diagram(height, columns, arrows, step_labels, _label_arrows(arrows, placer))
+
+
+def _label_arrows(arrows: Sequence[Arrow], placer: LabelPlacer) -> dict[int, ArrowLabel]:
+    """Label one arrow of each multicast, and then the others where there is room."""
+    order = sorted(
+        (number for number, each in enumerate(arrows) if each.status != "lost"),
+        key=lambda number: (not arrows[number].is_relevant, arrows[number].status != "got"),
     )
+    first: dict[tuple[int, str], int] = {}
+    for number in order:
+        first.setdefault((arrows[number].sent, arrows[number].name), number)
+    required, labels = {*first.values()}, dict[int, ArrowLabel]()
+    for number in sorted(order, key=lambda each: each not in required):
+        name, is_optional = arrows[number].name, number not in required
+        point, is_shown = placer.place_arrow_label(name, number, is_optional=is_optional)
+        labels[number] = ArrowLabel(*point, is_shown)
+    return labels
 
 
 def step_y(step: int) -> int:

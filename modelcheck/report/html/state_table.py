@@ -1,4 +1,4 @@
-"""Lay out a state as tables: a row per field, a column per sort or enum element.
+"""Lay out a state as tables: a row per field, a column per thread, sort or enum element.
 
 `queue: dict[Receiver, dict[Message, Entry]]` has a row `queue`, with a cell for each receiver.
 """
@@ -11,13 +11,16 @@ from typing import TYPE_CHECKING, TypeAlias
 from modelcheck.ir.types import EnumType, ListType, MapType, SortType, StrType, Type
 from modelcheck.ir.values import BagValue, MapValue, Text, Value, format_value, sorted_canonically
 from modelcheck.report.html.view_model import Cell, CellPosition
+from modelcheck.report.processes.lanes import MAX_THREADS
+from modelcheck.report.processes.locations import Absent, Location
 from modelcheck.report.processes.state_flattening import is_channel_type, nested_items
 from modelcheck.semantics.interpreter.domains import enumerate_type
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Sequence
+    from collections.abc import Collection, Iterable, Iterator, Sequence
 
-    from modelcheck.ir.module import Module
+    from modelcheck.ir.module import Field, Module
+    from modelcheck.semantics.threads import Threads
     from modelcheck.semantics.trace import State
 
 _Path: TypeAlias = tuple[Value, ...]
@@ -36,22 +39,46 @@ class CellPath:
     is_channel: bool
 
 
-def cell_paths(module: Module, first: State, read: Collection[str]) -> tuple[CellPath, ...]:
-    """Return the cells of the state tables for a trace whose initial state is `first`.
+def cell_paths(
+    module: Module, states: Sequence[State], read: Collection[str], threads: Threads
+) -> tuple[CellPath, ...]:
+    """Return the cells of the state tables for a trace with these `states`, at least one.
 
     `read` names the fields that the claim reads.
     """
     paths: list[CellPath] = []
-    for number, (each, value) in enumerate(zip(module.fields, first, strict=True)):
+    for number, (each, value) in enumerate(zip(module.fields, states[0], strict=True)):
         if is_channel_type(each.type):
             place = CellPosition(each.name, each.name, "", "", "{}", each.name in read)
             paths.append(CellPath(place, number, (), is_channel=True))
             continue
-        for row, column, sort, inner, path in _expand_map(each.name, each.type, value, ()):
+        cells = [*_expand_map(each.name, each.type, value, ())]
+        if len(cells) == 1 and not cells[0][1]:
+            cells = _thread_columns(each, [x[number] for x in states], threads) or cells
+        for row, column, sort, inner, path in cells:
             empty = "[]" if isinstance(inner, ListType) else "{}"
             place = CellPosition(each.name, row, column, sort, empty, each.name in read)
             paths.append(CellPath(place, number, path, is_channel=False))
     return tuple(paths)
+
+
+def _thread_columns(
+    field: Field, values: Sequence[Value], threads: Threads
+) -> list[tuple[str, str, str, Type, _Path]]:
+    """Spread a map, or a list of constant length, over columns if threads are its keys."""
+    match field.type, values[0]:
+        case MapType(_, inner), MapValue():
+            keys = {key for each in values if isinstance(each, MapValue) for key in each}
+        case ListType(inner), tuple() as first if not isinstance(first, Text):
+            is_constant = all(isinstance(x, tuple) and len(x) == len(first) for x in values)
+            keys = {*range(len(first) if is_constant else 0)}
+        case _:
+            return []
+    if len(keys) > MAX_THREADS:
+        return []
+    names = threads.key_names(field.name, sorted_canonically(keys)) or {}
+    table = ", ".join(names.values())
+    return [(field.name, name, table, inner, (key,)) for key, name in names.items()]
 
 
 def _expand_map(
@@ -83,9 +110,25 @@ def _is_total_map(type_: Type, value: Value) -> bool:
             return False
 
 
-def cell_values(paths: Sequence[CellPath], state: State | None) -> tuple[Cell, ...]:
-    """Return the content of each cell; empty for a failed step, which has no state."""
-    return () if state is None else tuple(_cell_content(state[each.field], each) for each in paths)
+def cell_values(
+    paths: Sequence[CellPath], states: Iterable[State | None]
+) -> list[tuple[Cell, ...]]:
+    """Return the content of each cell in each state; none for a failed step, which has no state."""
+    rows: list[tuple[Cell, ...]] = []
+    before = None
+    for state in states:
+        unchanged = [a == b for a, b in zip(before or (), state or (), strict=False)]
+        rows.append(
+            tuple(
+                rows[-1][number]
+                if unchanged and unchanged[each.field]
+                else _cell_content(state[each.field], each)
+                for number, each in enumerate(paths)
+                if state is not None
+            )
+        )
+        before = state
+    return rows
 
 
 def _cell_content(value: Value, cell_path: CellPath) -> Cell:
@@ -96,10 +139,10 @@ def _cell_content(value: Value, cell_path: CellPath) -> Cell:
             f"{format_value(each)}{f' x{n}' if n > 1 else ''}"
             for keys, each, n in nested_items(value)
         )
-    for key in cell_path.path:
-        if not isinstance(value, MapValue) or key not in value:
-            return ""
-        value = value[key]
+    found = Location(cell_path.place.field, cell_path.path).value_in(value)
+    if isinstance(found, Absent):
+        return ""
+    value = found
     match value:
         case frozenset():
             return tuple(map(format_value, sorted_canonically(value)))

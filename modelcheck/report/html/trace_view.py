@@ -18,16 +18,19 @@ from modelcheck.report.html.state_table import CellPath, cell_paths, cell_values
 from modelcheck.report.html.view_model import Cell, ClaimTimeline, StepView, TraceView
 from modelcheck.report.phrases import cycle_shift_text
 from modelcheck.report.processes.actors import infer_actors
+from modelcheck.report.processes.data_flow import trace_reads
 from modelcheck.report.processes.lanes import (
     build_lanes,
     fault_fields,
     process_lane,
+    thread_lane,
     trace_participants,
 )
-from modelcheck.report.processes.line_coverage import executed_lines
 from modelcheck.report.processes.messages import infer_messages
 from modelcheck.report.processes.observed_types import with_observed_types
-from modelcheck.report.traces.choice_labels import ChoiceLabeler, choice_lines
+from modelcheck.report.processes.source_reads import source_reads
+from modelcheck.report.processes.step_facts import StepAnalyser
+from modelcheck.report.traces.choice_labels import choice_lines
 from modelcheck.report.traces.events import event_lines, event_text, hidden_fields
 from modelcheck.report.traces.step_table import format_step
 
@@ -71,6 +74,8 @@ def plain_trace_view(
     trace: Trace,
     timelines: tuple[ClaimTimeline, ...] | None = None,
     lost: int | None = None,
+    *,
+    analyser: StepAnalyser | None = None,
 ) -> TraceView:
     """Return the view model of a trace that is not shown for any one claim.
 
@@ -85,51 +90,67 @@ def plain_trace_view(
         or any(each.held[number] is False for each in timelines if not each.is_condition)
     )
     context = TraceContext((), (), timelines, violating_steps, lost=lost)
-    return build_trace_view(module, sources, trace, context)
+    return build_trace_view(module, sources, trace, context, analyser)
 
 
 def build_trace_view(
-    module: Typed, sources: Mapping[str, SourceFile], trace: Trace, context: TraceContext
+    module: Typed,
+    sources: Mapping[str, SourceFile],
+    trace: Trace,
+    context: TraceContext,
+    analyser: StepAnalyser | None = None,
 ) -> TraceView:
     """Return the view model of `trace`, which must be a trace of `module`.
 
-    Cost: re-executes every step in the interpreter.
+    Cost: re-executes every step in the interpreter, unless `analyser` has seen it before.
     """
-    first = trace.steps[0].state
+    analyser = analyser or StepAnalyser(module)
+    facts, threads = analyser.analyse(trace), analyser.threads
+    states = [each.state for each in trace.steps if each.state is not None]
     module = with_observed_types(module, trace)
     read = frozenset(
         fields_read(context.functions)
         if module.has_bodies
         else (x for each in context.functions for x in mentioned_fields(each, module, sources))
     )
-    paths = () if first is None else cell_paths(module, first, read)
+    paths = cell_paths(module, states, read, threads) if states else ()
     hidden = hidden_fields(module, trace.steps[0]) - read
     paths = tuple(each for each in paths if each.place.field not in hidden)
     claims = module.evaluated_claims()
     bundled = {claims[name].span.path for name in module.promises() if name in claims}
-    snippets, actors = SnippetTable(sources), context.actors or infer_actors(module, trace)
-    participants = trace_participants(module, trace, actors, context.processes)
-    messages = infer_messages(module, trace, actors, participants)
+    shown_files = sources.keys() - bundled
+    snippets, actors = (
+        SnippetTable(sources),
+        context.actors or infer_actors(module, trace, facts, threads),
+    )
+    participants = trace_participants(module, trace, actors, threads, context.processes)
+    messages = infer_messages(module, trace, facts, actors, participants)
     shown = tuple(each.place for each in paths)
     key_fields = (context.fields | context.cycling) - {
         module.fields[number].name for number, _, _ in fault_fields(module)
     }
     step_views: list[StepView] = []
-    labeler = ChoiceLabeler(module)
-    initial_cells = cell_values(paths, first)
-    before, old_cells = None, tuple[Cell, ...]()
-    for step, actor in zip(trace.steps, actors, strict=True):
+    cells = cell_values(paths, (each.state for each in trace.steps))
+    locations = [
+        fact.execution.reads
+        if module.has_bodies
+        else dict.fromkeys(source_reads(module, sources, step))
+        for step, fact in zip(trace.steps, facts, strict=True)
+    ]
+    owners = [actor or step.action for step, actor in zip(trace.steps, actors, strict=True)]
+    reads = trace_reads(module, trace, locations, owners, read if context.violating_steps else ())
+    for number, (step, actor) in enumerate(zip(trace.steps, actors, strict=True)):
         action = None if step.action is None else module.action(step.action)
         function, by = (module.init, None) if action is None else (action.function, action.by)
-        state = step.state
-        new_cells = cell_values(paths, state)
+        if action and (thread := threads.parameter(action)):
+            by = thread.name if actor == thread_lane(threads, action, step.arguments) else by
+        old_cells, new_cells = cells[number - 1] if number else (), cells[number]
         lane = participants.index(actor) if actor is not None else len(participants)
         labelled = [  # A reset to the initial value says little about a cycle.
             each.place.is_read or (each.place.field in context.cycling and cell != initial)
-            for each, cell, initial in zip(paths, new_cells, initial_cells, strict=False)
+            for each, cell, initial in zip(paths, new_cells, cells[0], strict=False)
         ]
         changes = list(_describe_cell_changes(paths, labelled, old_cells, new_cells, actor))
-        chosen = () if before is None else labeler.label_choices(before, step)
         events = {
             each: event_text(module, each, names_process=process_lane(each.process) != actor)
             for each in step.events or ()
@@ -152,22 +173,22 @@ def build_trace_view(
                 key_changes=keys,
                 other_changes=(
                     *others,
-                    *choice_lines(each for each in chosen if each.is_whole),
+                    *choice_lines(each for each in facts[number].choices if each.is_whole),
                     *(text for field, text in changes if field not in key_fields),
                 ),
                 cells=new_cells,
                 executed=tuple(
                     (snippets.intern(each.function), each.lines)
-                    for each in executed_lines(module, before, step)
-                    if each.function.span.path in sources.keys() - bundled
+                    for each in facts[number].execution.functions
+                    if each.function.span.path in shown_files
                 ),
                 error=step.error,
                 is_fault=action is not None and action.fault,
                 events=tuple(event_lines(module, step)),
                 cited=len(cited),
+                reads=reads[number],
             )
         )
-        before, old_cells = state, new_cells
     view = TraceView(
         lanes=build_lanes(module, trace, actors, participants, context.binding),
         steps=tuple(step_views),

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, TypeAlias
 
 if TYPE_CHECKING:
     from modelcheck.report.explanations.violations import Line
+    from modelcheck.report.processes.data_flow import Read
     from modelcheck.report.processes.lanes import Lane
     from modelcheck.report.processes.messages import Message
     from modelcheck.report.python_tier import PythonTierNote
@@ -60,6 +61,7 @@ class StepView:
     is_fault: bool = False
     events: tuple[str, ...] = ()
     cited: int = 0
+    reads: tuple[Read, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,53 +2,65 @@
 
 from __future__ import annotations
 
+from collections import Counter
+from functools import cache, partial
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.expr import Compare, Constant, Relation, SetLiteral
 from modelcheck.ir.traversal import Node, children
 from modelcheck.ir.types import SortType
 from modelcheck.ir.values import Atom, Record
-from modelcheck.report.processes.lanes import NO_SORT, fault_fields, process_lane
-from modelcheck.report.processes.read_sets import step_read_set
-from modelcheck.report.processes.state_flattening import StateItem, collection_items, scalar_entries
+from modelcheck.report.processes.lanes import NO_SORT, fault_fields, process_lane, thread_lane
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator, Mapping, Sequence
 
     from modelcheck.ir.module import Module
-    from modelcheck.semantics.trace import State, Step, Trace
+    from modelcheck.report.processes.state_flattening import StateItem
+    from modelcheck.report.processes.step_facts import StepFacts
+    from modelcheck.semantics.threads import Threads
+    from modelcheck.semantics.trace import Step, Trace
 
 
-def infer_actors(module: Module, trace: Trace) -> tuple[Atom | None, ...]:
+def infer_actors(
+    module: Module, trace: Trace, facts: Sequence[StepFacts], threads: Threads
+) -> tuple[Atom | None, ...]:
     """Return the process that takes each step, or `None` for a step without one.
 
     If no parameter names the actor, it is the only sort element that the body mentions, or else the
     receiver of a message among the arguments, or else the process of its events, or else its first
-    argument if that is a process of a history. An actor declared by name is an element of
-    `NO_SORT`.
+    argument if that is a process of a history or a thread. An actor declared by name is an element
+    of `NO_SORT`, as is a thread that is an integer or a string.
     """
     actors: list[Atom | None] = []
     senders: dict[StateItem, Atom | None] = {}
-    before, previous_items = None, collection_items(module, None)
+    items: Counter[StateItem] = Counter()
     process_parameters = _process_parameters(trace)
-    for step in trace.steps:
-        items = collection_items(module, step.state)
-        added = items - previous_items
-        actor = _declared_actor(module, step)
-        if actor is not None and actor.type_name != NO_SORT and before is not None:
-            actor = (
-                None if _is_implicit_receiver_step(module, before, step, actor, senders) else actor
+    declared = cache(partial(_fixed_actor, module))
+    for step, fact in zip(trace.steps, facts, strict=True):
+        actor = None
+        if step.action is not None:
+            action = module.action(step.action)
+            value, thread = (
+                action.acting_value(step.arguments),
+                thread_lane(threads, action, step.arguments),
             )
-        elif actor is None:
-            actor = _message_receiver(
-                module, step, {each: senders[each] for each in previous_items}
-            )
-        if actor is None and step.action is not None:
-            named = (value for name, value in step.arguments[:1] if name in process_parameters)
-            actor = _event_process(step) or next(map(process_lane, named), None)
+            actor = declared(step.action) or (value if isinstance(value, Atom) else None)
+            if actor is not None and actor.type_name != NO_SORT:
+                actor = None if _is_implicit_receiver_step(module, fact, actor, senders) else actor
+            elif actor is None and value is not None:
+                actor = thread
+            elif actor is None:
+                actor = _message_receiver(module, step, items, senders)
+            if actor is None:
+                named = (each for name, each in step.arguments[:1] if name in process_parameters)
+                actor = _event_process(step) or next(map(process_lane, named), None)
+                actor = actor or (thread if value is None else None)
         actors.append(actor)
+        added, removed = fact.item_changes
         senders |= dict.fromkeys(added, actor)
-        before, previous_items = step.state, items
+        items.update(added)
+        items.subtract(removed)
     return tuple(actors)
 
 
@@ -72,27 +84,24 @@ def _process_parameters(trace: Trace) -> set[str]:
     return {name for name, is_process in matches.items() if is_process}
 
 
-def _declared_actor(module: Module, step: Step) -> Atom | None:
-    if step.action is None:
-        return None
-    action = module.action(step.action)
+def _fixed_actor(module: Module, name: str) -> Atom | None:
+    """Return the process that takes every step of the action `name`, if there is one."""
+    action = module.action(name)
     if action.actor is not None:
         return Atom(NO_SORT, action.actor, 0)
-    if action.by is None and module.has_bodies:
-        named = {
-            each for statement in action.function.body for each in _mentioned_elements(statement)
-        }
-        return named.pop() if len(named) == 1 else None
-    actor = action.acting_value(step.arguments)
-    return actor if isinstance(actor, Atom) else None
+    if action.by is not None or not module.has_bodies:
+        return None
+    named = {each for statement in action.function.body for each in _mentioned_elements(statement)}
+    return named.pop() if len(named) == 1 else None
 
 
 def _message_receiver(
-    module: Module, step: Step, senders: Mapping[StateItem, Atom | None]
+    module: Module, step: Step, items: Counter[StateItem], senders: Mapping[StateItem, Atom | None]
 ) -> Atom | None:
     """Return the only process, other than its sender, that a message among the arguments names.
 
-    `senders` has who sent each item of the state before. A fault step receives nothing.
+    `items` are those of the state before, and `senders` has who sent each. A fault step
+    receives nothing.
     """
     if step.action is None or module.action(step.action).fault:
         return None
@@ -106,7 +115,7 @@ def _message_receiver(
     named = {
         each
         for item, sender in senders.items()
-        if isinstance(item.value, Record) and item.value in arguments
+        if isinstance(item.value, Record) and item.value in arguments and items[item] > 0
         for each in item.value.values
         if isinstance(each, Atom) and each.type_name in process_sorts and each != sender
     }
@@ -126,21 +135,19 @@ def _mentioned_elements(node: Node) -> Iterator[Atom]:
 
 
 def _is_implicit_receiver_step(
-    module: Module, before: State, step: Step, actor: Atom, senders: Mapping[StateItem, Atom | None]
+    module: Module, facts: StepFacts, actor: Atom, senders: Mapping[StateItem, Atom | None]
 ) -> bool:
     """Return whether the step belongs to an implicit process that receives from `actor`.
 
     Such a step reads only records sent by `actor`, changes none of its state, and sends no record,
     as when a coordinator learns that `actor` has prepared. A crash is always the actor's own step.
     """
-    old = {*collection_items(module, before), *scalar_entries(module, before)}
-    new = {*collection_items(module, step.state), *scalar_entries(module, step.state)}
+    (added, removed), (written, replaced) = facts.item_changes, facts.entry_changes
     marked = {module.fields[index].name for index, _, _ in fault_fields(module)}
-    if any(actor in item.path or item.field in marked for item in old ^ new):
+    changed = (*added, *removed, *written, *replaced)
+    if any(actor in item.path or item.field in marked for item in changed):
         return False
-    if any(isinstance(item.value, Record) for item in new - old):
+    if any(isinstance(item.value, Record) for item in (*added, *written)):
         return False
-    records_read = [
-        item for item in step_read_set(module, before, step) if isinstance(item.value, Record)
-    ]
+    records_read = [item for item in facts.read_set if isinstance(item.value, Record)]
     return bool(records_read) and all(senders.get(item) == actor for item in records_read)

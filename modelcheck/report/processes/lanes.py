@@ -6,19 +6,23 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.types import SetType, SortType
-from modelcheck.ir.values import Atom, Value
+from modelcheck.ir.values import Atom, Value, sorted_canonically
 from modelcheck.semantics.events import process_name
 from modelcheck.semantics.interpreter.domains import enumerate_type
+from modelcheck.semantics.threads import plain_values
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from modelcheck.ir.module import Module
+    from modelcheck.ir.module import Action, Module
+    from modelcheck.semantics.threads import Threads
     from modelcheck.semantics.trace import Binding, Step, Trace
 
 _FAULT_LABELS: Final = {"crashed": "crashed", "traitors": "traitor"}
 """Maps the name of a set field, in the spec or a component, to the label of its members."""
 
+MAX_THREADS: Final = 8
+"""Up to this many threads get a lane even if idle, and a column in the state table."""
 
 NO_SORT: Final = ""
 """The sort name of actors that are declared by name only."""
@@ -38,15 +42,24 @@ class Lane:
 
 
 def trace_participants(
-    module: Module, trace: Trace, actors: Sequence[Atom | None], named: Sequence[Value] = ()
+    module: Module,
+    trace: Trace,
+    actors: Sequence[Atom | None],
+    threads: Threads,
+    named: Sequence[Value] = (),
 ) -> tuple[Atom, ...]:
     """Return all elements of the sorts that act or can be faulty, then the sortless processes.
 
-    The processes of events and those in `named` count as actors.
+    The processes of events and those in `named` count as actors, as do the threads of a small type
+    of which some thread acts.
     """
     recorded = {process_lane(each.process) for step in trace.steps for each in step.events or ()}
     recorded.update(map(process_lane, named))
-    actors = [*sorted(recorded, key=lambda each: (len(each.name), each.name)), *actors]
+    actors = [
+        *_thread_lanes(module, trace, actors, threads),
+        *sorted(recorded, key=lambda each: (len(each.name), each.name)),
+        *actors,
+    ]
     names = {each.type_name for each in actors if each is not None}
     names |= {sort.name for _, _, sort in fault_fields(module)}
     sorts = [each.type for each in module.named if isinstance(each.type, SortType)]
@@ -55,6 +68,31 @@ def trace_participants(
     others += [each for step in trace.steps if (each := external_sender(module, step)) is not None]
     atoms = [each for each in elements if isinstance(each, Atom)]
     return (*atoms, *dict.fromkeys(others))
+
+
+def _thread_lanes(
+    module: Module, trace: Trace, actors: Sequence[Atom | None], threads: Threads
+) -> Iterator[Atom | None]:
+    """Yield the threads in the order of their actions, and then of their values."""
+    acting: dict[str, set[Value]] = {}
+    for step, actor in zip(trace.steps, actors, strict=True):
+        action = None if step.action is None else module.action(step.action)
+        parameter = action and threads.parameter(action)
+        if action and parameter and actor and actor == thread_lane(threads, action, step.arguments):
+            acting.setdefault(parameter.name, set()).add(dict(step.arguments)[parameter.name])
+    for action in module.actions:
+        parameter = threads.parameter(action)
+        if parameter is not None and parameter.name in acting:
+            values = acting[parameter.name].union(plain_values(parameter, MAX_THREADS))
+            for each in sorted_canonically(values):
+                yield thread_lane(threads, action, ((parameter.name, each),))
+
+
+def thread_lane(threads: Threads, action: Action, arguments: Binding) -> Atom | None:
+    """Return the participant for the thread that takes a step, if it has one."""
+    name, parameter = threads.name(action, arguments), threads.parameter(action)
+    value = parameter and dict(arguments).get(parameter.name)
+    return value if isinstance(value, Atom) else None if name is None else Atom(NO_SORT, name, 0)
 
 
 def process_lane(process: Value) -> Atom:

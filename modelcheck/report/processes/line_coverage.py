@@ -1,29 +1,44 @@
-"""Find the source lines a step executed by replaying it with instrumentation.
+"""Find the lines that a step executed and the locations that it read, by instrumented replay.
 
-`self.asked.add(m)` becomes `require(<probe 3> True); self.asked.add(m)`, in helpers too.
+`n = self.count[p]` becomes `require(<probe 3> True); n = <probe 4> self.count[p]`, in helpers too.
 """
 
 from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from itertools import count
 from typing import TYPE_CHECKING, TypeVar, cast
 
-from modelcheck.ir.expr import Call, CoverageProbe, Literal
-from modelcheck.ir.stmt import For, If, Require
-from modelcheck.ir.traversal import Node, replace_children
+from modelcheck.ir.expr import (
+    Attribute,
+    Call,
+    CoverageProbe,
+    Expr,
+    FieldRead,
+    GetOr,
+    Index,
+    Literal,
+    Lookup,
+    Membership,
+    Narrow,
+)
+from modelcheck.ir.stmt import Assign, FieldPlace, For, If, KeyPlace, Require
+from modelcheck.ir.traversal import Node, is_expr, replace_children
 from modelcheck.ir.types import BOOL
+from modelcheck.report.processes.locations import Location, Member, Selector
 from modelcheck.semantics.interpreter.environment import (
     ActionDisabled,
-    ChoiceSequence,
     Env,
     EvaluationError,
+    RecordedChoices,
 )
+from modelcheck.semantics.interpreter.expressions import evaluate
 from modelcheck.semantics.interpreter.statements import execute
 from modelcheck.semantics.interpreter.transition_system import named_fields
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from modelcheck.ir.module import Module
     from modelcheck.ir.stmt import Function, Stmt
@@ -41,32 +56,16 @@ class ExecutedLines:
     lines: tuple[int, ...]
 
 
-def executed_lines(module: Module, before: State | None, step: Step) -> tuple[ExecutedLines, ...]:
-    """Return the executed lines of each function that `step` calls from the state `before`.
+@dataclass(frozen=True, slots=True)
+class Execution:
+    """The executed lines of a step by function, and the locations that it read.
 
-    Functions without a source file are omitted.
-    Requires: `step` is a step of `module`; it may have failed.
+    Functions without a source file are omitted, as are ghost fields and the values that the step
+    itself wrote before it read them.
     """
-    instrumenter = _Instrumenter()
-    function = module.init if step.action is None else module.action(step.action).function
-    if not module.has_bodies:
-        return (ExecutedLines(function, ()),)
-    instrumented = instrumenter.instrument_function(function)
-    fields = {} if before is None else named_fields(module, before)
-    seen: set[int] = set()
-    start = Env(
-        fields, dict(step.arguments), choices=RecordedChoices(step.choices), hit_probes=seen
-    )
-    with suppress(ActionDisabled, EvaluationError):
-        execute(instrumented.body, start)
-    lines: dict[int, set[int]] = {}
-    functions: dict[int, Function] = {}
-    for number in sorted(seen):
-        owner, statement = instrumenter.statements[number]
-        if owner.span.line:
-            functions[id(owner)] = owner
-            lines.setdefault(id(owner), set()).update(_statement_lines(statement))
-    return tuple(ExecutedLines(functions[each], tuple(sorted(lines[each]))) for each in functions)
+
+    functions: tuple[ExecutedLines, ...]
+    reads: tuple[Location, ...]
 
 
 def _statement_lines(statement: Stmt) -> range:
@@ -78,28 +77,56 @@ def _statement_lines(statement: Stmt) -> range:
     return range(span.line, end + 1)
 
 
-class RecordedChoices(ChoiceSequence):
-    """Replays the choices of a recorded step."""
+class Instrumenter:
+    """Executes the steps of a module with probes, which it inserts once per function."""
 
-    def __init__(self, taken: Sequence[Value]) -> None:
-        super().__init__()
-        self._remaining = iter(taken)
-
-    def choose(self, options: Sequence[Value]) -> Value:
-        """Return the recorded choice, or the first option if the step failed before it."""
-        return next(self._remaining, options[0])
-
-
-class _Instrumenter:
-    """Inserts coverage probes into functions, once per function."""
-
-    def __init__(self) -> None:
-        self.statements: list[tuple[Function, Stmt]] = []
-        """The function and statement of each probe, by probe number."""
+    def __init__(self, module: Module) -> None:
+        self._module = module
+        self._statements: dict[int, tuple[Function, Stmt]] = {}
+        self._accesses: dict[int, Expr] = {}
+        self._numbers = count()
         self._instrumented: dict[int, Function] = {}
+        self._ghosts = {each.name for each in module.fields if each.ghost}
 
-    def instrument_function(self, function: Function) -> Function:
-        """Return a copy of `function` with a probe before each statement."""
+    def execute(self, before: State | None, step: Step) -> Execution:
+        """Replay `step` from the state `before`.  It may be a step that failed."""
+        module = self._module
+        function = module.init if step.action is None else module.action(step.action).function
+        if not module.has_bodies:
+            return Execution((ExecutedLines(function, ()),), ())
+        fields = {} if before is None else named_fields(module, before)
+        hits: list[tuple[int, Env]] = []
+        choices = RecordedChoices(step.choices)
+        start = Env(fields, dict(step.arguments), choices=choices, probe_envs=hits)
+        with suppress(ActionDisabled, EvaluationError):
+            execute(self._instrument_function(function).body, start)
+        lines: dict[int, set[int]] = {}
+        functions: dict[int, Function] = {}
+        for number in dict.fromkeys(number for number, _ in hits if number in self._statements):
+            owner, statement = self._statements[number]
+            if owner.span.line:
+                functions[id(owner)] = owner
+                lines.setdefault(id(owner), set()).update(_statement_lines(statement))
+        return Execution(
+            tuple(ExecutedLines(functions[each], tuple(sorted(lines[each]))) for each in functions),
+            () if before is None else tuple(dict.fromkeys(self._locations_read(fields, hits))),
+        )
+
+    def _locations_read(
+        self, fields: Mapping[str, Value], hits: Sequence[tuple[int, Env]]
+    ) -> Iterator[Location]:
+        for number, env in hits:
+            if number not in self._accesses:
+                continue
+            try:
+                location = _resolve(self._accesses[number], Env(env.fields, env.locals))
+            except (ActionDisabled, EvaluationError):  # A key fails, or makes a choice.
+                continue
+            old, now = fields[location.field], env.fields[location.field]
+            if old is now or location.value_in(old) == location.value_in(now):
+                yield location
+
+    def _instrument_function(self, function: Function) -> Function:
         result = self._instrumented.get(id(function))
         if result is None:
             result = replace(function, body=self._instrument_body(function, function.body))
@@ -109,8 +136,8 @@ class _Instrumenter:
     def _instrument_body(self, owner: Function, body: tuple[Stmt, ...]) -> tuple[Stmt, ...]:
         instrumented: list[Stmt] = []
         for each in body:
-            number = len(self.statements)
-            self.statements.append((owner, each))
+            number = next(self._numbers)
+            self._statements[number] = owner, each
             instrumented += [
                 Require(CoverageProbe(Literal(True, BOOL), number)),
                 self._instrument_statement(owner, each),
@@ -122,23 +149,75 @@ class _Instrumenter:
             case If(test, then, otherwise):
                 return replace(
                     statement,
-                    test=self._instrument_calls(test),
+                    test=self._instrument_node(test),
                     then=self._instrument_body(owner, then),
                     otherwise=self._instrument_body(owner, otherwise),
                 )
             case For(iterable=iterable, body=body):
                 return replace(
                     statement,
-                    iterable=self._instrument_calls(iterable),
+                    iterable=self._instrument_node(iterable),
                     body=self._instrument_body(owner, body),
                 )
+            case Assign(place, value, in_place=True):  # `self.items.add(x)` only writes `items`.
+                while isinstance(place, KeyPlace):
+                    place = place.base
+                written = place.name if isinstance(place, FieldPlace) else None
+                return replace(
+                    statement,
+                    place=self._instrument_node(statement.place),
+                    value=self._instrument_node(value, written),
+                )
             case _:
-                return cast(
-                    "Stmt", replace_children(statement, self._instrument_calls)
-                )  # same class
+                return self._instrument_node(statement)
 
-    def _instrument_calls(self, node: _N) -> _N:
-        inner = replace_children(node, self._instrument_calls)
+    def _instrument_node(self, node: _N, ignored: str | None = None) -> _N:
+        """Probe the calls in `node`, and the longest access paths except to the field `ignored`."""
+        field = _accessed_field(node)
+        is_probed = field is not None and field != ignored and field not in self._ghosts
+        base = _base(node) if is_probed else None
+        inner = replace_children(
+            node, lambda each: self._instrument_node(each, field if each is base else ignored)
+        )
         if isinstance(inner, Call):
-            return replace(inner, function=self.instrument_function(inner.function))
-        return inner
+            return replace(inner, function=self._instrument_function(inner.function))
+        if not is_probed or not is_expr(node):
+            return inner
+        number = next(self._numbers)
+        self._accesses[number] = node
+        return cast("_N", CoverageProbe(cast("Expr", inner), number))  # both are expressions
+
+
+def _base(node: Node) -> Expr | None:
+    """Return the container or record of which `node` reads a part."""
+    match node:
+        case Lookup(base) | Index(base) | GetOr(base) | Attribute(base) | Narrow(base):
+            return base
+        case Membership(_, base):
+            return base
+        case _:
+            return None
+
+
+def _accessed_field(node: Node) -> str | None:
+    """Return the field at the root of the access path `node`, or `None` if it is not one."""
+    while (base := _base(node)) is not None:
+        node = base
+    return node.name if isinstance(node, FieldRead) else None
+
+
+def _resolve(access: Expr, env: Env) -> Location:
+    """Return the location that an access path names in `env`."""
+    base = _base(access)
+    if base is None:
+        return Location(_accessed_field(access) or "")
+    location = _resolve(base, env)
+    match access:
+        case Membership(element):
+            return replace(location, member=Member(evaluate(element, env)))
+        case Attribute(_, name):
+            return replace(location, path=(*location.path, Selector(name)))
+        case Lookup(_, key) | Index(_, key) | GetOr(_, key):
+            return replace(location, path=(*location.path, evaluate(key, env)))
+        case _:
+            return location

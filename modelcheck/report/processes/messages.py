@@ -11,18 +11,13 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.values import Atom, Record, Value, format_value
 from modelcheck.report.processes.lanes import external_sender
-from modelcheck.report.processes.read_sets import step_read_set
-from modelcheck.report.processes.state_flattening import (
-    StateItem,
-    collection_items,
-    is_channel_type,
-    scalar_entries,
-)
+from modelcheck.report.processes.state_flattening import StateItem, is_channel_type
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
 
     from modelcheck.ir.module import Module
+    from modelcheck.report.processes.step_facts import StepFacts
     from modelcheck.semantics.trace import Step, Trace
 
 _CHANNEL_KEY_COUNT: Final = 2
@@ -73,7 +68,11 @@ class _ItemHistory:
 
 
 def infer_messages(
-    module: Module, trace: Trace, actors: Sequence[Atom | None], participants: Sequence[Atom]
+    module: Module,
+    trace: Trace,
+    facts: Sequence[StepFacts],
+    actors: Sequence[Atom | None],
+    participants: Sequence[Atom],
 ) -> tuple[Message, ...]:
     """Return the messages of `trace` between `participants`, ordered by sending step.
 
@@ -81,7 +80,7 @@ def infer_messages(
     """
     lanes: dict[Atom | None, int] = {each: number for number, each in enumerate(participants)}
     lanes[None] = len(participants)
-    history = _track_items(module, trace, actors, lanes)
+    history = _track_items(module, trace, facts, actors, lanes)
     channel_fields = {each.name for each in module.fields if is_channel_type(each.type)}
     channels = {item.field for item, each in history.consumed if not each.is_lost} | channel_fields
     channels |= {
@@ -129,24 +128,20 @@ def _is_fault(module: Module, step: Step) -> bool:
 def _track_items(
     module: Module,
     trace: Trace,
+    facts: Sequence[StepFacts],
     actors: Sequence[Atom | None],
     lanes: Mapping[Atom | None, int],
 ) -> _ItemHistory:
     history = _ItemHistory()
     writers: dict[StateItem, _SentItem] = {}
-    items, entries = (
-        collection_items(module, trace.steps[0].state),
-        scalar_entries(module, trace.steps[0].state),
-    )
     for number, step in enumerate(trace.steps[1:], 1):
-        before = trace.steps[number - 1].state
-        if before is None or step.state is None:
+        if step.state is None:
             break
-        actor, old_items, old_entries = actors[number], items, entries
-        items, entries = collection_items(module, step.state), scalar_entries(module, step.state)
-        removed = _sort_items(old_items - items)
+        actor, (added, gone) = actors[number], facts[number].item_changes
+        written, replaced = facts[number].entry_changes
+        removed = _sort_items(gone)
         history.emptied.update(each.field for each in removed)
-        changed = [*(items - old_items), *(entries - old_entries)]
+        changed = [*added, *written]
         updated = _filter_processes([(*each.path, each.value)[0] for each in changed], lanes)
         is_fault = _is_fault(module, step)
         for item in removed:
@@ -156,7 +151,7 @@ def _track_items(
             message = _consumed_message(sent, actor, number, updated, lanes, is_fault=is_fault)
             if message is not None:
                 history.consumed.append((item, message))
-        for item in step_read_set(module, before, step):
+        for item in facts[number].read_set:
             sent = writers.get(item) or history.pending.get(item)
             is_itself = item.value == actor and not item.path  # Set membership is not a message.
             if sent is None or sent.source == actor or is_itself:
@@ -168,10 +163,11 @@ def _track_items(
                 )
                 history.consumed.append((item, message))
         history.pending.update(
-            (each, _SentItem(each, actor, number)) for each in _sort_items(items - old_items)
+            (each, _SentItem(each, actor, number)) for each in _sort_items(added)
         )
-        writers = {each: sent for each, sent in writers.items() if each in entries}
-        writers |= {each: _SentItem(each, actor, number) for each in entries - old_entries}
+        for each in replaced:
+            writers.pop(each, None)
+        writers |= {each: _SentItem(each, actor, number) for each in written}
     return history
 
 
@@ -241,6 +237,8 @@ def _message_label(item: StateItem) -> str:
 
 
 def _sort_items(items: Collection[StateItem]) -> list[StateItem]:
+    if len(items) <= 1:
+        return list(items)
     return sorted(
         items, key=lambda each: (each.field, *map(format_value, (*each.path, each.value)))
     )

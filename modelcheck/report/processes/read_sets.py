@@ -32,14 +32,18 @@ from modelcheck.ir.expr import (
 from modelcheck.ir.stmt import Assign, CallStmt, For, If, Require, Return, Stmt
 from modelcheck.ir.traversal import children, is_expr
 from modelcheck.ir.values import Record
-from modelcheck.report.processes.line_coverage import RecordedChoices
 from modelcheck.report.processes.state_flattening import (
     StateItem,
     collection_items,
     is_scalar,
     nested_items,
 )
-from modelcheck.semantics.interpreter.environment import ActionDisabled, Env, EvaluationError
+from modelcheck.semantics.interpreter.environment import (
+    ActionDisabled,
+    Env,
+    EvaluationError,
+    RecordedChoices,
+)
 from modelcheck.semantics.interpreter.expressions import (
     comprehension_envs,
     evaluate,

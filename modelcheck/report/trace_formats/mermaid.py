@@ -10,6 +10,7 @@ from modelcheck.report.phrases import cycle_shift_text
 from modelcheck.report.processes.actors import infer_actors
 from modelcheck.report.processes.lanes import build_lanes, trace_participants
 from modelcheck.report.processes.messages import infer_messages
+from modelcheck.report.processes.step_facts import StepAnalyser
 from modelcheck.report.trace_formats.trace_selection import step_text
 from modelcheck.report.traces.events import event_text
 from modelcheck.semantics.events import process_name
@@ -31,9 +32,11 @@ _WIDTH: Final = 60
 def render_mermaid(selected: SelectedTrace) -> str:
     """Return the trace as a sequence diagram; an arrow is drawn where it arrives or is lost."""
     module, trace = selected.module, selected.trace
-    actors = infer_actors(module, trace)
-    participants = trace_participants(module, trace, actors)
-    messages = infer_messages(module, trace, actors, participants)
+    analyser = StepAnalyser(module)
+    facts = analyser.analyse(trace)
+    actors = infer_actors(module, trace, facts, analyser.threads)
+    participants = trace_participants(module, trace, actors, analyser.threads)
+    messages = infer_messages(module, trace, facts, actors, participants)
     columns = build_lanes(module, trace, actors, participants, selected.binding)
     names = [each.name for each in columns] or ["steps"]
     rows = [f"participant p{number} as {_escape(name)}" for number, name in enumerate(names)]

@@ -12,7 +12,7 @@ from modelcheck.semantics.results.verdict import Violated
 from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:
-    from modelcheck.ir.module import Module
+    from modelcheck.ir.module import Typed
     from modelcheck.report.results.outcome import Outcome
     from modelcheck.semantics.trace import Binding, Step, Trace
 
@@ -25,7 +25,7 @@ class SelectedTrace:
     """
 
     spec: str
-    module: Module
+    module: Typed
     trace: Trace
     name: str
     sentence: str

@@ -12,9 +12,13 @@ from modelcheck.ir.module import Bind
 from modelcheck.ir.traversal import Node, walk
 from modelcheck.ir.values import format_value
 from modelcheck.passes.normal_form import normalise
-from modelcheck.report.processes.line_coverage import RecordedChoices
 from modelcheck.report.traces.choice_targets import ChoiceTarget, choice_targets
-from modelcheck.semantics.interpreter.environment import ActionDisabled, Env, EvaluationError
+from modelcheck.semantics.interpreter.environment import (
+    ActionDisabled,
+    Env,
+    EvaluationError,
+    RecordedChoices,
+)
 from modelcheck.semantics.interpreter.statements import execute
 from modelcheck.semantics.interpreter.transition_system import named_fields
 

@@ -85,6 +85,18 @@ class ChoiceSequence:
         return None
 
 
+class RecordedChoices(ChoiceSequence):
+    """Replays the choices of a recorded step."""
+
+    def __init__(self, taken: Sequence[Value]) -> None:
+        super().__init__()
+        self._remaining = iter(taken)
+
+    def choose(self, options: Sequence[Value]) -> Value:
+        """Return the recorded choice, or the first option if the step failed before it."""
+        return next(self._remaining, options[0])
+
+
 @dataclass(frozen=True, slots=True)
 class Env:
     """An immutable evaluation environment.
@@ -93,6 +105,7 @@ class Env:
     `choices`, a choice is an evaluation error.  `hit_probes` collects the numbers of the coverage
     probes that are hit.  `module` supplies the actions for `happened` and `possible`.
     `assignments` collects every value that is assigned to a field, with the field's name.
+    `probe_envs` collects the number and the environment of each probe that is hit, in order.
     """
 
     fields: Mapping[str, Value]
@@ -102,6 +115,7 @@ class Env:
     hit_probes: set[int] | None = None
     module: Module | None = None
     assignments: list[tuple[str, Value]] | None = None
+    probe_envs: list[tuple[int, Env]] | None = None
 
     def with_field(self, name: str, value: Value) -> Env:
         """Return the environment after `self.name = value`."""
@@ -142,4 +156,5 @@ class Env:
             self.hit_probes,
             self.module,
             self.assignments,
+            self.probe_envs,
         )

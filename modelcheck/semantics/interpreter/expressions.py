@@ -172,6 +172,8 @@ def evaluate(expr: Expr, env: Env) -> Value:  # noqa: PLR0915  # one case per no
             case CoverageProbe(operand, number):
                 if env.hit_probes is not None:
                     env.hit_probes.add(number)
+                if env.probe_envs is not None:
+                    env.probe_envs.append((number, env))
                 return evaluate(operand, env)
             case IsInstance(operand, options):
                 return _is_instance_of_any(evaluate(operand, env), options)

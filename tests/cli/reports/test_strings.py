@@ -12,6 +12,7 @@ from modelcheck.cli.main import run
 from modelcheck.commands.common.loader import prepare_single_spec
 from modelcheck.ir.values import MapValue
 from modelcheck.report.html.state_table import cell_paths
+from modelcheck.semantics.threads import Threads
 
 SPEC = r"""
 from typing import Literal
@@ -91,7 +92,7 @@ def test_a_saved_trace_with_string_parameters_replays(
 
 def test_a_page_gives_no_column_to_a_string_that_is_never_a_key(spec: str) -> None:
     module = prepare_single_spec(spec, ()).loaded.module
-    paths = cell_paths(module, (MapValue([("b", "b")]), "b", ()), ())
+    paths = cell_paths(module, [(MapValue([("b", "b")]), "b", ())], (), Threads(module))
     assert [each.place.column for each in paths] == ["", "", ""]
 
 

@@ -75,6 +75,51 @@ function sourceSnippets(trace, step) {
   });
 }
 
+const note = text => element("span", "note", text);
+
+// The whole text of the messages of a step, which the arrows abbreviate.
+function stepMessages(trace, i) {
+  const number = step => step + (trace.first || 0), rows = [];
+  for (const [what, source, target, sent, taken, isLost] of trace.messages) {
+    if (taken === i) rows.unshift([what, `${isLost ? "lost on its way to " + target : "received"} from ${source}${sent === i ? "" : ", sent in step " + number(sent)}`]);
+    else if (sent === i) rows.push([what, `sent to ${target}`]);
+  }
+  return noteList("messages", rows.map(([what, text]) => element("li", "", element("code", "", what), " ", note(text))));
+}
+
+// The values that a step read; those that explain the violation come first.
+function stepReads(step) {
+  const rows = [...step.reads].sort((a, b) => b[3] - a[3]).map(([text, written, overwritten, isKey]) => {
+    const notes = [written && `since step ${written}`, overwritten && `overwritten in step ${overwritten}`];
+    return element("li", isKey ? "key" : "", element("code", "", text), " ", note(notes.filter(Boolean).join(", ")));
+  });
+  return noteList("values read", rows);
+}
+
+// A list under a heading, of which the first few items are visible.
+function noteList(heading, rows) {
+  if (!rows.length) return [];
+  const more = rows.length > 5 ? rows.splice(4) : [], list = items => element("ul", "noted", ...items);
+  const rest = more.length ? [element("details", "more", element("summary", "", `${more.length} more`), list(more))] : [];
+  return [element("h3", "", heading), list(rows), ...rest];
+}
+
+// The kinds of mark that occur in the claim bars.
+function timelineLegend(trace) {
+  const entry = (name, mark, text) => element("span", name, element("i", mark), text);
+  const occurs = (value, ofCondition) => trace.truths.some(([, held, isCondition]) => isCondition === ofCondition && held.includes(value));
+  const legend = element("p", "legend", element("span", "", "one mark per step:"), ...[
+    occurs(true, false) && entry("", "true", "holds"),
+    occurs(false, false) && entry("", "false", "violated"),
+    occurs(true, true) && entry("condition", "true", "condition true"),
+    occurs(false, true) && entry("condition", "false", "condition false"),
+    (occurs(null, false) || occurs(null, true)) && entry("", "none", "no value"),
+    entry("", "true on", "this step"),
+  ].filter(Boolean));
+  legend.ariaHidden = "true";
+  return legend;
+}
+
 // A mark per claim and step, and the current value as text for screen readers.
 function claimTimelines(trace, i) {
   if (!trace.truths.length) return [];
@@ -93,7 +138,7 @@ function claimTimelines(trace, i) {
     head.scope = "row";
     body.append(element("tr", "", head, element("td", held[i] === false && !isCondition ? "false" : "", here), marks));
   }
-  return [element("h3", "", "claims after this step and along the trace"), element("table", "truths", body)];
+  return [element("h3", "", "claims after this step and along the trace"), element("table", "truths", body), timelineLegend(trace)];
 }
 
 // Make a `trace_frame` interactive.  `onSelect` is called when the user selects a step.
@@ -128,7 +173,7 @@ function mountTrace(panel, {selected, onSelect} = {}) {
       each.classList.toggle("on", +each.dataset.step === i);
       each.classList.toggle("later", +each.dataset.step > i);
     }
-    for (const each of panel.querySelectorAll(".message")) {
+    for (const each of panel.querySelectorAll(".message, .lines .label")) {
       each.classList.toggle("on", +each.dataset.from === i || +each.dataset.to === i);
       each.classList.toggle("later", +each.dataset.from > i);
     }
@@ -140,6 +185,8 @@ function mountTrace(panel, {selected, onSelect} = {}) {
       ...stateTables(trace, states[Math.max(0, i - 1)], states[i]),
       ...(never.length ? [element("p", "never", "always empty: " + never.join(", "))] : []),
       ...claimTimelines(trace, i),
+      ...stepReads(step),
+      ...stepMessages(trace, i),
       ...(step.ran.length ? [element("h3", "", step.ran.some(([, lines]) => lines.length) ? "executed lines" : "source"), ...sourceSnippets(trace, step)] : []));
   };
   const select = i => {

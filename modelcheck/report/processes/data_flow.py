@@ -1,0 +1,119 @@
+"""Relate the values that steps read to the steps that write them, and find the races.
+
+A read is relevant if it is in the dynamic backward slice of the claim (Korel and Laski, "Dynamic
+program slicing", 1988), with whole steps as statements.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from modelcheck.ir.values import Record
+from modelcheck.report.processes.locations import Absent, Location
+from modelcheck.report.processes.state_flattening import is_scalar, nested_items
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Hashable, Sequence
+
+    from modelcheck.ir.module import Module
+    from modelcheck.ir.values import Value
+    from modelcheck.semantics.trace import Trace
+
+
+@dataclass(frozen=True, slots=True)
+class Read:
+    """A location and the value that a step read from it, as `counter = 0`.
+
+    `written` is the step that gave it that value; 0 for the initial state.  `overwritten` is the
+    next step that changes it, if that is a step of another process.  The read `is_key` if it helps
+    to explain the claim's value.
+    """
+
+    text: str
+    written: int
+    overwritten: int | None
+    is_key: bool
+
+
+def trace_reads(
+    module: Module,
+    trace: Trace,
+    locations: Sequence[Collection[Location]],
+    owners: Sequence[Hashable],
+    claim_fields: Collection[str],
+) -> list[tuple[Read, ...]]:
+    """Return the reads of each step, given the `locations` that it reads and its process.
+
+    A relevant read is key if it involves another process: one that wrote the value, overwrites it,
+    or reads it too and finds it overwritten.  The inputs of the last step are also key.  Messages
+    are not, since they are drawn as arrows.  With no `claim_fields`, only a failure is relevant.
+    """
+    history = _History(module, trace)
+    relevant = {each for field in claim_fields for each in history.field_changes.get(field, ())}
+    relevant |= {trace.depth} if claim_fields or trace.steps[-1].error else set()
+    contested: set[tuple[Location, int]] = set()
+    result: list[tuple[Read, ...]] = []
+    for number in reversed(range(len(trace.steps))):
+        reads: list[Read] = []
+        for location in locations[number]:
+            value, changes = history.value(location, number - 1), history.changes(location)
+            if isinstance(value, Absent) and not module.has_bodies:
+                continue  # It may be a property, or an item of a class with `__getitem__`.
+            position = bisect_left(changes, number)
+            written = changes[position - 1] if position else 0
+            later = changes[position : position + 1]
+            overwritten = next((each for each in later if owners[each] != owners[number]), None)
+            is_key = False
+            if number in relevant:
+                relevant.add(written)
+                if overwritten is not None:
+                    contested.add((location, written))
+                is_key = trace.steps[number].error is not None or (
+                    not _is_message(location, value)
+                    and (
+                        (location, written) in contested
+                        or (written > 0 and owners[written] != owners[number])
+                        or (number == trace.depth and later != [number])
+                    )
+                )
+            reads.append(Read(location.describe(value), written, overwritten, is_key))
+        result.append(tuple(reads))
+    return result[::-1]
+
+
+def _is_message(location: Location, value: Value | Absent) -> bool:
+    if location.member is not None:
+        return isinstance(location.member.element, Record)
+    if isinstance(value, Absent) or is_scalar(value):
+        return False
+    return any(isinstance(each, Record) for _, each, _ in nested_items(value))
+
+
+class _History:
+    """The values of locations along a trace, and the steps that change them."""
+
+    def __init__(self, module: Module, trace: Trace) -> None:
+        states = [each.state for each in trace.steps if each.state is not None]
+        self._values = {
+            field.name: [each[index] for each in states]
+            for index, field in enumerate(module.fields)
+        }
+        self.field_changes = {
+            name: [n for n in range(1, len(values)) if values[n] != values[n - 1]]
+            for name, values in self._values.items()
+        }
+        self._changes: dict[Location, list[int]] = {}
+
+    def value(self, location: Location, step: int) -> Value | Absent:
+        return location.value_in(self._values[location.field][step])
+
+    def changes(self, location: Location) -> list[int]:
+        changes = self._changes.get(location)
+        if changes is None:
+            steps = self.field_changes[location.field]
+            values = [self.value(location, each) for each in (0, *steps)]
+            changes = [each for n, each in enumerate(steps) if values[n] != values[n + 1]]
+            self._changes[location] = changes
+        return changes

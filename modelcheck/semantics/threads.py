@@ -1,0 +1,143 @@
+"""Find the threads of a spec that are plain integers, strings or enum members.
+
+A sort declares that its elements are identities.  An `int` may be a thread or an amount, so this is
+a heuristic.  It only affects how steps are presented.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.ir.expr import FieldRead, GetOr, Index, Local, Lookup
+from modelcheck.ir.stmt import FieldPlace, KeyPlace
+from modelcheck.ir.traversal import walk
+from modelcheck.ir.types import EnumType, IntType, StrType
+from modelcheck.ir.values import Atom, format_value
+from modelcheck.semantics.events import process_name
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+    from modelcheck.ir.module import Action, Module
+    from modelcheck.ir.stmt import Parameter
+    from modelcheck.ir.values import Value
+
+_THREAD_NAME: Final = re.compile(
+    r"(t|p|i|me|who|tid|pid|proc|process|thread|task|worker|actor|agent|node|peer|replica|client"
+    r"|server|reader|writer|producer|consumer|philosopher|user|player|cpu|core)(_?id)?",
+    re.IGNORECASE,
+)
+"""The conventional names of a parameter, or an enum, that identifies a thread."""
+
+_DATA_NAME: Final = re.compile(r"k|key|v|val|value|item|index|slot|m|msg|message|amount")
+"""The conventional names of a parameter that indexes a field, but is not a thread."""
+
+_MAX_ABBREVIATION: Final = 3
+_PROCESS: Final = "process "
+
+
+class Threads:
+    """The actions that are taken by a thread, and the names of these threads.
+
+    The thread of an action without an actor is its first parameter, if that has a conventional
+    name, or is the first parameter of several actions and indexes a field.  Parameters of different
+    names are threads of different kinds, such as producers and consumers, unless they index the
+    same field or `by` declares them.
+    """
+
+    def __init__(self, module: Module) -> None:
+        self._is_history = bool(module.histories)
+        declared = {each.by for each in module.actions}
+        firsts = [(a, p) for a in module.actions if (p := _candidate_parameter(a)) is not None]
+        uses = Counter(each.name for _, each in firsts)
+        indexed: dict[str, set[str]] = {each.name: set() for _, each in firsts}
+        for action, each in firsts if module.has_bodies else ():
+            indexed[each.name].update(_indexed_fields(action, each.name))
+        self._parameters = {
+            action.name: each
+            for action, each in firsts
+            if each.name in declared
+            or _has_thread_name(each)
+            or (uses[each.name] > 1 and indexed[each.name] and not _DATA_NAME.fullmatch(each.name))
+        }
+        self._kinds: dict[str, str] = {}
+        self._field_kinds: dict[str, str] = {}
+        names = dict.fromkeys(each.name for each in self._parameters.values())
+        for name in sorted(names, key=lambda each: each not in declared):
+            own = f"{name} " if len(name) > _MAX_ABBREVIATION else f"{name}="
+            shared = (self._field_kinds[x] for x in sorted(indexed[name]) if x in self._field_kinds)
+            kind = _PROCESS if name in declared or self._is_history else next(shared, own)
+            self._kinds[name] = kind
+            self._field_kinds = dict.fromkeys(indexed[name], kind) | self._field_kinds
+
+    def parameter(self, action: Action) -> Parameter | None:
+        """Return the parameter that identifies the thread of `action`, if there is one."""
+        return self._parameters.get(action.name)
+
+    def name(self, action: Action, arguments: Iterable[tuple[str, Value]]) -> str | None:
+        """Return the name of the thread that takes a step, or `None` if it has no plain thread."""
+        parameter = self.parameter(action)
+        if parameter is None:  # `by` may still name a field of a parameter.
+            kind, value = _PROCESS, action.acting_value(arguments)
+            return self._format(kind, value) if isinstance(value, (int, str)) else None
+        value = dict(arguments).get(parameter.name)
+        return None if value is None else self._format(self._kinds[parameter.name], value)
+
+    def key_names(self, field: str, keys: Iterable[Value]) -> dict[Value, str] | None:
+        """Return the thread of each key of a field, or `None` if the keys are not threads."""
+        keys = list(keys)
+        kinds = {
+            self._kinds[each.name]
+            for each in self._parameters.values()
+            if set(keys) == set(plain_values(each, len(keys)))
+        }
+        kind = self._field_kinds.get(field, kinds.pop() if len(kinds) == 1 else None)
+        return None if kind is None else {each: self._format(kind, each) for each in keys}
+
+    def _format(self, kind: str, value: Value) -> str:
+        if self._is_history or isinstance(value, Atom):  # It must match the lane of its events.
+            return process_name(value)
+        return value if isinstance(value, str) and value.strip() else kind + format_value(value)
+
+
+def plain_values(parameter: Parameter, limit: int) -> tuple[Value, ...]:
+    """Return the values that a thread parameter declares; none if there are more than `limit`."""
+    match parameter.type:
+        case IntType(int() as low, int() as high) if high - low < limit:
+            return tuple(range(low, high + 1))
+        case StrType(members=members, is_literal=is_literal):
+            return members if is_literal and len(members) <= limit else ()
+        case EnumType(name, members) if len(members) <= limit:
+            return tuple(Atom(name, each, index) for index, each in enumerate(members))
+        case _:
+            return ()
+
+
+def _candidate_parameter(action: Action) -> Parameter | None:
+    """Return the parameter that `by` names, or else the first, if it has a plain type."""
+    parameters = action.function.parameters
+    named = parameters[:1] if action.by is None else [x for x in parameters if x.name == action.by]
+    plain = (each for each in named if isinstance(each.type, (IntType, EnumType)))
+    return next(plain, None) if action.actor is None else None
+
+
+def _has_thread_name(parameter: Parameter) -> bool:
+    type_name = parameter.type.name if isinstance(parameter.type, EnumType) else ""
+    return any(map(_THREAD_NAME.fullmatch, (parameter.name, type_name)))
+
+
+def _indexed_fields(action: Action, parameter: str) -> Iterator[str]:
+    """Yield each field of which the action reads or writes `field[parameter]`."""
+    for node in (node for each in action.function.body for node in walk(each)):
+        match node:
+            case (
+                Lookup(FieldRead(field), Local(key))
+                | Index(FieldRead(field), Local(key))
+                | GetOr(FieldRead(field), Local(key))
+                | KeyPlace(FieldPlace(field), Local(key))
+            ) if key == parameter:
+                yield field
+            case _:
+                pass
