@@ -88,6 +88,7 @@ def _check_in_child(arguments: Sequence[str], on_import: ProgressCallback) -> It
 
 
 def _describe(paths: list[Path]) -> str:
+    paths = [each for each in paths if each.suffix] or paths  # A deleted file changes its folder.
     first = str(paths[0])
     with suppress(OSError, ValueError):  # The working directory is gone, or on another drive.
         first = os.path.relpath(first)

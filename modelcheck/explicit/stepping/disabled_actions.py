@@ -7,6 +7,7 @@ from collections import defaultdict
 from contextlib import suppress
 from contextvars import copy_context
 from dataclasses import dataclass, replace
+from enum import Enum
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, TypeAlias
 
@@ -23,7 +24,7 @@ from modelcheck.logs.events import ANY
 from modelcheck.semantics.results.stepping import DisabledAction
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Callable, Iterable, Iterator, Sequence
 
     from modelcheck.explicit.cpython.choice_enumeration import InternedState
     from modelcheck.explicit.cpython.loaded_spec import Program
@@ -142,9 +143,19 @@ class _ActionProber:
     def _grouping_position(self) -> int | None:
         if self._action.by is not None:
             return self._names.index(self._action.by.partition(".")[0])
-        scalars = self._parameters[0].scalars if self._parameters else None
-        is_thread = scalars is not None and not self._parameters[0].has_guard_domain
-        return 0 if is_thread and self._action.actor is None and _is_small(scalars) else None
+        if self._action.actor or not self._parameters or self._parameters[0].has_guard_domain:
+            return None
+        threads = self._parameters[0].scalars or self._named_threads()
+        return 0 if threads and _is_small(threads) else None
+
+    def _named_threads(self) -> Sequence[PyObject]:
+        """Return the values of the first parameter, if they are strings or members of one enum."""
+        values: Sequence[PyObject] = ()
+        with suppress(Exception):  # as in `_disabling_error`
+            instance = self._system.instances.instance_over(self._state)
+            values = self._parameters[0].candidates(ANY, instance, ())
+        is_named = len({*map(type, values)}) == 1 and isinstance(values[0], Enum | str)
+        return values if is_named else ()
 
     def _group(
         self, arguments: Arguments, position: int | None, convert: Callable[[PyObject], Value]

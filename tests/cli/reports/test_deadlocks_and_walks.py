@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Callable
 from pathlib import Path
 
@@ -83,6 +84,14 @@ def test_a_deadlock_shows_the_last_state_and_each_false_guard(mc: Command, sourc
         "wake() spec.py:23",
         'require(self.note == "go")',
     ]
+
+
+@pytest.mark.parametrize("source", [WAITING, PYTHON_TIER], ids=["compiled", "python"])
+def test_each_thread_of_an_enum_has_its_own_false_guard(mc: Command, source: str) -> None:
+    source = "import enum\n" + source.replace(
+        "(Symmetric, size=2): ...", "(enum.Enum): A = 1; B = 2"
+    )
+    assert re.findall(r"(\S+)  spec.py:19", mc(source, "check")) == ["wait(A)", "wait(B)"]
 
 
 def test_the_json_and_html_reports_have_the_false_guards(mc: Command) -> None:
