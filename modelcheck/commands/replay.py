@@ -84,7 +84,7 @@ def load_saved_trace(
     The spec is loaded with the report's parameters, overridden by `parameters`.
     Raises: `SpecError`; `ConfigError` if the report has no such trace (MC307, MC330 to MC337).
     """
-    saved, prepared, _ = _load_trace_and_spec(spec, parameters, path, name)
+    saved, prepared, _ = load_trace_and_spec(spec, parameters, path, name)
     return _decode_saved_trace(saved, prepared, parameters)
 
 
@@ -112,22 +112,29 @@ def load_or_cross_replay(
 
     Raises: as `load_saved_trace`, but MC333 only if that class is of another protocol.
     """
-    saved, prepared, file = _load_trace_and_spec(spec, parameters, path, name, of_others=True)
+    saved, prepared, file = load_trace_and_spec(spec, parameters, path, name, of_others=True)
     if saved.spec == prepared.loaded.module.name:
         return _decode_saved_trace(saved, prepared, parameters)
 
     return cross_replay(prepared, saved, file.parameters)
 
 
-def _load_trace_and_spec(
-    spec: str, parameters: RawParameters, path: Path, name: str | None, *, of_others: bool = False
+def load_trace_and_spec(
+    spec: str,
+    parameters: RawParameters,
+    path: Path,
+    name: str | None,
+    *,
+    of_others: bool = False,
+    text: str | None = None,
 ) -> tuple[SavedTrace, PreparedSpec, LoadedFile]:
     """Read a saved trace, and load `spec` with the trace's parameters.
 
     If the trace is of another class, parameters that the spec's file lacks are ignored.
+    `text` replaces the content of `path`.
     """
     target = resolve_single_target(spec)
-    text = read_trace_file(path)
+    text = read_trace_file(path) if text is None else text
     file, (spec_class,) = load_target(target, parameters)
     saved = read_saved_trace(text, str(path), spec_class.name, name, allow_other_specs=of_others)
     saved_parameters = applicable_parameters(saved.parameters, spec_class)

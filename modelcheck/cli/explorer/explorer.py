@@ -1,0 +1,134 @@
+"""Route the page's calls to three workers, and reload the spec when it is saved.
+
+Stepping, searching and marking each have their own process, so that a click never waits for a
+search.  Each save starts a new version of the spec, which a new process loads.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from functools import partial
+from threading import Condition, Thread
+from typing import Final, Self
+
+from modelcheck.cli.explorer.http_server import Endpoint
+from modelcheck.cli.explorer.protocol import (
+    CALLS,
+    Answer,
+    BadRequest,
+    Call,
+    Cancel,
+    ExploreRequest,
+    Loaded,
+    Marks,
+    Search,
+    Wait,
+    error_answer,
+    parse_call,
+)
+from modelcheck.cli.explorer.worker import Abandoned, Worker
+from modelcheck.commands.common.loader import resolve_single_target
+from modelcheck.frontend.loader.input_files import input_files
+from modelcheck.host.file_watcher import FileWatcher
+
+_LONG_POLL_S: Final = 20.0
+
+
+class Explorer:
+    """The state of `mc explore`.  Leaving the `with` block ends its threads and processes."""
+
+    def __init__(self, request: ExploreRequest, on_reload: Callable[[Loaded], None]) -> None:
+        """Take a snapshot of the spec's files.  Raises: `ConfigError` (MC311) for a folder."""
+        path = resolve_single_target(request.spec).path
+        self._watcher = FileWatcher(partial(input_files, path))
+        self._on_reload = on_reload
+        self._version = 1
+        self._is_closed = False
+        self._changed = Condition()
+        self._stepper, self._searcher, self._marker = (
+            Worker(request, lambda: self._version, is_background=each)
+            for each in (False, True, True)
+        )
+        self._latest: dict[Worker, object] = {}
+        """The call that each background worker should answer; earlier ones are superseded."""
+        self._watching = Thread(target=self._watch, daemon=True)
+
+    def __enter__(self) -> Self:
+        """Start watching."""
+        self._watching.start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        """Stop watching, and kill the workers."""
+        with self._changed:
+            self._is_closed = True
+            self._changed.notify_all()
+        for worker in (self._searcher, self._marker, self._stepper):
+            worker.close()
+        self._watching.join()
+
+    def load(self) -> Loaded | None:
+        """Load the current version for stepping; `None` if a later one supersedes it."""
+        with suppress(Abandoned):
+            loaded = self._stepper.load()
+            for path in loaded.imports:
+                self._watcher.add(path)
+            return loaded
+        return None
+
+    def endpoints(self) -> Mapping[str, Endpoint]:
+        """Return the function that answers each call."""
+        return {name: partial(self._respond, kind) for name, kind in CALLS.items()}
+
+    def _respond(self, kind: type[Call], body: Mapping[str, object]) -> Answer:
+        try:
+            answer = self.answer(parse_call(kind, body))
+        except BadRequest as error:
+            answer = error_answer("request", str(error))
+        return {"version": self._version} | answer
+
+    def answer(self, call: Call) -> Answer:
+        """Return the answer to a call.  Any thread may call this."""
+        match call:
+            case Wait(version=version):
+                with self._changed:
+                    self._changed.wait_for(
+                        lambda: self._is_closed or self._version != version, _LONG_POLL_S
+                    )
+                return {}
+            case Cancel():
+                self._latest.pop(self._searcher, None)
+                return {}
+            case Search():
+                return self._answer_latest(self._searcher, call, may_interrupt=True)
+            case Marks():  # They take seconds at most, and a new process would cost as much.
+                return self._answer_latest(self._marker, call, may_interrupt=False)
+            case _:
+                while not self._is_closed:
+                    with suppress(Abandoned):  # The spec was saved: ask its new version.
+                        return self._stepper.call(call)
+                return error_answer("request", "The server is shutting down.")
+
+    def _answer_latest(
+        self, worker: Worker, call: Search | Marks, *, may_interrupt: bool
+    ) -> Answer:
+        self._latest[worker] = call
+        try:
+            return worker.call(
+                call, lambda: self._latest.get(worker) is not call, may_interrupt=may_interrupt
+            )
+        except Abandoned:
+            return {"cancelled": True}
+
+    def _watch(self) -> None:
+        while self._watcher.wait(until=lambda: self._is_closed):
+            with self._changed:
+                self._version += 1
+                self._changed.notify_all()
+            # In another thread, so that a further save can interrupt an import that is stuck.
+            Thread(target=self._reload, daemon=True).start()
+
+    def _reload(self) -> None:
+        if (loaded := self.load()) is not None:
+            self._on_reload(loaded)
