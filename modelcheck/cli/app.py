@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
 _COMMANDS: Final = {
     "init": "Create a starter spec.",
+    "explore": "Step through a spec in the browser.",
     "check": "Check the claims in every reachable state.",
     "classify": "Find the standard guarantees that a spec provides.",
     "prove": "Prove the claims by induction.",

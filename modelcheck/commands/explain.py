@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from modelcheck.commands.classification.errors import CLASSIFY_DIAGNOSTICS
 from modelcheck.commands.common.errors import SWEEP_DIAGNOSTICS, USAGE_DIAGNOSTICS, UnknownCode
+from modelcheck.commands.exploration.server_errors import EXPLORER_DIAGNOSTICS
 from modelcheck.commands.mutants.errors import MUTATION_DIAGNOSTICS
 from modelcheck.commands.proofs.errors import (
     CERTIFICATE_DIAGNOSTICS,
@@ -73,6 +74,7 @@ ALL_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     *READING_DIAGNOSTICS,
     *MAPPING_DIAGNOSTICS,
     *GROWTH_DIAGNOSTICS,
+    *EXPLORER_DIAGNOSTICS,
 )
 
 RETIRED_CODES: tuple[str, ...] = (

@@ -19,6 +19,7 @@ from support.thoroughness import IS_FULL
 from modelcheck.cli.app import mc_group
 from modelcheck.cli.completers import COMPLETERS_BY_OPTION, complete_spec
 from modelcheck.cli.main import run
+from modelcheck.cli.subcommands import explore
 
 COMMANDS = [
     name for name in mc_group.list_commands(click.Context(mc_group)) if name != "completion"
@@ -61,6 +62,8 @@ def check_names(words: list[str]) -> None:
 @pytest.mark.parametrize("name", COMMANDS)
 def test_the_examples_work_in_an_empty_folder(name, tmp_path, monkeypatch, capsys) -> None:
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(explore, "wait_for_interrupt", lambda: None)
+    monkeypatch.setattr("webbrowser.open", lambda _: True)
     for words in examples(name, capsys):
         if words[0] == "echo":
             _, text, _, path = words

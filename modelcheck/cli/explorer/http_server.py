@@ -110,10 +110,10 @@ class _Handler(BaseHTTPRequestHandler):
 
     def _authorise(self, token: str) -> None:
         """Raise `_Refusal` unless the request has the token, and comes from our own origin."""
-        hosts = self.headers.get_all("Host", [])
-        if len(hosts) != 1 or hosts[0] not in self.server.hosts:
+        host = self.headers.get("Host")
+        if host not in self.server.hosts:
             raise _Refusal(HTTPStatus.FORBIDDEN, "the Host header does not name this server")
-        if any(each != f"http://{hosts[0]}" for each in self.headers.get_all("Origin", [])):
+        if self.headers.get("Origin") not in {None, f"http://{host}"}:
             raise _Refusal(HTTPStatus.FORBIDDEN, "the request comes from another site")
         if not secrets.compare_digest(token.encode(), self.server.token.encode()):
             reason = "the token is missing or wrong: open the URL that `mc explore` printed"

@@ -23,14 +23,22 @@ _MAX_RANDOM_STEPS: Final = 1000
 
 
 @dataclass(frozen=True)
+class TraceFile:
+    """The content of a saved report, and optionally the claim or cover whose trace is wanted."""
+
+    path: Path
+    text: str
+    name: str | None = None
+
+
+@dataclass(frozen=True)
 class ExploreRequest:
     """The model to explore, the trace to start with, and the limits on each call."""
 
     spec: str
     parameters: RawParameters = ()
     model: str | None = None
-    trace: Path | None = None
-    trace_name: str | None = None
+    trace: TraceFile | None = None
     step_limit_s: float = 10.0
     step_limit_bytes: int = 2 << 30
 
@@ -78,7 +86,7 @@ class Search:
 
 
 @dataclass(frozen=True)
-class Mark:
+class Marks:
     """Find whether a violation is unavoidable in a trace, and after `steps` from step `at`."""
 
     trace: list[str] = field(default_factory=list)
@@ -117,13 +125,13 @@ class Cancel:
     """Cancel the running search."""
 
 
-WorkerCall: TypeAlias = View | RandomWalk | Search | Mark | Load | Start | Save
+WorkerCall: TypeAlias = View | RandomWalk | Search | Marks | Load | Start | Save
 Call: TypeAlias = WorkerCall | Wait | Cancel
 CALLS: Final[Mapping[str, type[Call]]] = {
     "view": View,
     "random": RandomWalk,
     "search": Search,
-    "marks": Mark,
+    "marks": Marks,
     "load": Load,
     "start": Start,
     "save": Save,
@@ -153,7 +161,7 @@ def parse_call(kind: type[_CallT], body: Mapping[str, object]) -> _CallT:
 
 
 def _type_name(value: object) -> str:
-    if isinstance(value, list) and all(isinstance(each, str) for each in value):
+    if isinstance(value, list) and set(map(type, value)) <= {str}:
         return "list[str]"
     return "None" if value is None else type(value).__name__
 

@@ -39,7 +39,6 @@ class Session:
 
     def __init__(self, request: ExploreRequest) -> None:
         """Load the spec.  Raises: `SpecError` and `ConfigError`."""
-
         self._trace_file = request.trace
         self.stepper = _load_stepper(request)
         self._trace_marks: tuple[list[str], tuple[Mark, ...]] = [], ()
@@ -127,10 +126,7 @@ class Session:
         saved = read_saved_trace(text, _UPLOAD_NAME, module.name, None, allow_other_specs=True)
         note = ""
         if (changes := changed_parameters(saved, module)) is not None:
-            note = (
-                f"It was saved with {changes[0]}, but this model has {changes[1]}; "
-                "`mc explore SPEC TRACE` uses the saved values."
-            )
+            note = f"To explore with {changes[0]}, as it was saved, run mc explore SPEC TRACE."
         traces: list[Answer] = []
         errors: list[ConfigError] = []
         for name in saved.all_names:

@@ -138,7 +138,7 @@ class Worker:
         service = Service(partial(_serve, self._request, is_background=self._is_background))
         target = os.devnull if self._is_background else _STDERR
         try:
-            with open(target, "wb", closefd=self._is_background) as output:  # noqa: PTH123  # may be a descriptor
+            with open(target, "wb", closefd=self._is_background) as output:  # may be a descriptor
                 child = Child(service, is_interruptible=False, output=output)
         except OSError as error:
             raise _WorkerLost(crash_diagnostic(self._request.spec, error)) from error

@@ -65,6 +65,8 @@ class SavedTrace:
     """The claim that raises at the end of the trace, if the report names one."""
     loop: int | None = None
     """The step whose state the last step returns to; the last step itself if the trace stutters."""
+    all_names: tuple[str, ...] = ()
+    """The claims and covers for which the same report has a trace."""
 
 
 def read_saved_trace(
@@ -114,6 +116,7 @@ def read_saved_trace(
         binding if _is_object(binding) else {},
         raiser if isinstance(raiser, str) else None,
         _validate_loop_index(entry.get("loop"), path, steps),
+        tuple(entries),
     )
 
 
