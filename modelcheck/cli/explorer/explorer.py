@@ -27,7 +27,8 @@ from modelcheck.cli.explorer.protocol import (
     error_answer,
     parse_call,
 )
-from modelcheck.cli.explorer.worker import Abandoned, Worker
+from modelcheck.cli.explorer.worker import Worker
+from modelcheck.cli.explorer.worker_process import Abandoned
 from modelcheck.commands.common.loader import resolve_single_target
 from modelcheck.frontend.loader.input_files import input_files
 from modelcheck.host.file_watcher import FileWatcher
@@ -38,17 +39,19 @@ _LONG_POLL_S: Final = 20.0
 class Explorer:
     """The state of `mc explore`.  Leaving the `with` block ends its threads and processes."""
 
-    def __init__(self, request: ExploreRequest, on_reload: Callable[[Loaded], None]) -> None:
-        """Take a snapshot of the spec's files.  Raises: `ConfigError` (MC311) for a folder."""
+    def __init__(self, request: ExploreRequest, report: Callable[[str], None]) -> None:
+        """Take a snapshot of the spec's files; `report` gets lines for the terminal.
+
+        Raises: `ConfigError` (MC311) for a folder.
+        """
         path = resolve_single_target(request.spec).path
         self._watcher = FileWatcher(partial(input_files, path))
-        self._on_reload = on_reload
+        self._spec, self._report = request.spec, report
         self._version = 1
         self._is_closed = False
         self._changed = Condition()
         self._stepper, self._searcher, self._marker = (
-            Worker(request, lambda: self._version, is_background=each)
-            for each in (False, True, True)
+            Worker(request, lambda: self._version, on_output) for on_output in (report, None, None)
         )
         self._latest: dict[Worker, object] = {}
         """The call that each background worker should answer; earlier ones are superseded."""
@@ -131,4 +134,4 @@ class Explorer:
 
     def _reload(self) -> None:
         if (loaded := self.load()) is not None:
-            self._on_reload(loaded)
+            self._report(loaded.error or f"reloaded {self._spec}")

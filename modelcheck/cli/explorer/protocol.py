@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final, Literal, TypeAlias, TypeVar
 
 if TYPE_CHECKING:
     from modelcheck.manifests.parameters import RawParameters
+    from modelcheck.source.span import SourceFile
 
 Answer: TypeAlias = dict[str, object]
 """A JSON object."""
@@ -45,9 +46,10 @@ class ExploreRequest:
 
 @dataclass(frozen=True)
 class Loaded:
-    """A worker's first message: the files that the spec imported, and any diagnostics as text."""
+    """A worker's first message: the files to watch, and the spec's code or its diagnostics."""
 
     imports: tuple[Path, ...] = ()
+    sources: tuple[SourceFile, ...] = ()
     error: str | None = None
     is_usage_error: bool = False
 

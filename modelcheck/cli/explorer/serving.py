@@ -10,7 +10,7 @@ from typing import Final
 
 from modelcheck.cli.explorer.explorer import Explorer
 from modelcheck.cli.explorer.http_server import PageServer
-from modelcheck.cli.explorer.protocol import ExploreRequest, Loaded, Start
+from modelcheck.cli.explorer.protocol import ExploreRequest, Start
 from modelcheck.commands.exploration.server_errors import CannotListen
 from modelcheck.report.explorer.render import explorer_document
 from modelcheck.source.diagnostic import ConfigError
@@ -29,11 +29,7 @@ def serving(request: ExploreRequest, report: Callable[[str], None]) -> Generator
     An error in the spec is reported and served, since the next save may fix it.
     Raises: `UsageError`; `ConfigError` for a folder (MC311) or if there is no socket (MC903).
     """
-
-    def report_reload(loaded: Loaded) -> None:
-        report(loaded.error or f"reloaded {request.spec}")
-
-    explorer = Explorer(request, report_reload)
+    explorer = Explorer(request, report)
     html, policy = explorer_document(Path(request.spec).name)
     try:
         server = PageServer(html, policy, explorer.endpoints())

@@ -37,7 +37,7 @@ def diagnose_exception(
     They point at the innermost frame in user source.  A timeout points at the top-level statement
     instead, which does not depend on timing.
     """
-    source, span = innermost_user_location(error, find_source)
+    source, span = _innermost_user_location(error, find_source)
     match error:
         case ModuleTimeout():
             return [
@@ -89,10 +89,9 @@ def innermost_line(error: BaseException, filename: str) -> int | None:
     return lines[-1] if lines else None
 
 
-def innermost_user_location(
+def _innermost_user_location(
     error: BaseException, find_source: SourceLookup
 ) -> tuple[SourceFile | None, Span]:
-    """Return the file and span of the innermost frame of `error` in the user's source, if any."""
     for frame in reversed(_traceback_frames(error)):
         source = find_source(frame.filename)
         if source is not None and frame.lineno is not None:
