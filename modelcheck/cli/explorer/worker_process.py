@@ -136,7 +136,7 @@ class WorkerProcess:
 def located_text(
     diagnostic: Diagnostic, frames: Iterable[tuple[str, int]], sources: Sequence[SourceFile]
 ) -> str:
-    """Render a diagnostic at the first of `frames`, each a file and a line, that is in `sources`."""
+    """Render a diagnostic at the first of `frames` (file, line) that is in `sources`."""
     by_file = {_ascii(os.path.realpath(each.path)): each for each in sources}
     span = NO_SPAN
     for path, number in frames:
@@ -163,7 +163,7 @@ def _resident_bytes(pid: int) -> int:
 def _serve(
     request: ExploreRequest, calls: Iterable[WorkerCall], *, is_background: bool
 ) -> Iterator[Loaded | Answer]:
-    """The entry point of the process."""
+    """Run in the worker process."""
     faulthandler.enable(all_threads=False)
     if _DUMP_SIGNAL is not None:  # Not on Windows.
         faulthandler.register(_DUMP_SIGNAL, all_threads=False)
