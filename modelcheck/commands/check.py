@@ -41,6 +41,7 @@ from modelcheck.host.supervisor import ProgressCallback
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.holds_within import relative_to_constraints
+from modelcheck.semantics.results.state_graph import StateGraph
 from modelcheck.semantics.results.verdict import Limits, Result, Violated
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
@@ -54,9 +55,26 @@ def check(request: CheckRequest, observer: ProgressObserver | None = None) -> It
     Raises: `ConfigError` if the request itself is invalid.
     """
     validate_sharding(request.engine_options)
+    _validate_graph(request)
     if Path(request.spec).is_dir():
         preload_engines()
     return check_with_search(request, partial(_explicit_search, request), observer)
+
+
+def _validate_graph(request: CheckRequest) -> None:
+    conflicts = (
+        (Path(request.spec).is_dir(), request.spec, "a graph shows one spec, not a folder"),
+        (
+            request.variant is not None,
+            "--variant",
+            "a graph shows one class, as in `spec.py::Name`",
+        ),
+        (request.engine_options.store is not None, "--store", "a graph is built in memory"),
+        (request.engine_options.cluster is not None, "--cluster", "a graph is built in memory"),
+    )
+    for is_present, other, reason in conflicts:
+        if request.has_graph and is_present:
+            raise ConfigError(ExclusiveOptions("--graph", other, reason))
 
 
 def _explicit_search(
@@ -120,10 +138,23 @@ def _check_spec_and_variants(
     )
     variants = select_variants(context.target.path, context.file, context.spec, request.variant)
 
+    graphs: list[StateGraph | None] = []
+
     def engine(spec: PreparedSpec) -> Result:
         validate_claim_names(spec, request.properties)
         validate_constraint_names(spec, request.within)
-        outcome = search(spec, _with_remaining_time(options, context), context.on_progress)
+
+        def run() -> Result:
+            return search(spec, _with_remaining_time(options, context), context.on_progress)
+
+        if (request.has_graph or request.has_dot_report) and not graphs:
+            from modelcheck.commands.state_graph import search_with_graph  # slow to load
+
+            own = _with_remaining_time(options, context)
+            outcome, graph = search_with_graph(spec, request, own, run, context.on_progress)
+            graphs.append(graph)
+        else:
+            outcome = run()
         return relative_to_constraints(outcome, spec.loaded.module, request.within)
 
     if not request.variants_only:
@@ -133,7 +164,7 @@ def _check_spec_and_variants(
         outcome = compute_outcome(
             context, engine, regardless=regardless, lemmas=lemmas, lists_lemmas=request.lists_lemmas
         )
-        outcome = replace(outcome, model=request.model)
+        outcome = replace(outcome, model=request.model, graph=next(iter(graphs), None))
         if request.variant is not None and not (variants or context.target.is_from_folder):
             note = (
                 f"{context.spec.name} declares no variant: nothing shows that its claims can fail"

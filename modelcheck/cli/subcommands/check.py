@@ -44,6 +44,7 @@ Examples:
   mc check specs/isis.py --regardless        even if an assumption is false
   mc check specs/isis.py --model large       a model of specs/isis.toml
   mc check specs/isis.py --store states      on disk; resumes if run again
+  mc check specs/isis.py --graph isis.dot    draw the state graph
   mc check specs --json                      one line of JSON per spec
 
 Exit codes: 0 holds, 2 usage error, 10 assumption is false, 11 deadlock, 12 safety violation,
@@ -89,6 +90,18 @@ Exit codes: 0 holds, 2 usage error, 10 assumption is false, 11 deadlock, 12 safe
 @click.option(
     "--watch", is_flag=True, help="Check again whenever the spec or a module it imports is saved."
 )
+@click.option(
+    "--graph",
+    type=click.Path(path_type=Path),
+    metavar="FILE",
+    help="Also draw the state graph: as SVG to a `.svg` file, with Graphviz, or else as DOT.",
+)
+@click.option(
+    "--show",
+    multiple=True,
+    metavar="FIELD,...",
+    help="Project the graph onto these fields, or entries such as `role[Node1]`.",
+)
 @limit_options
 @engine_options
 @sharding_options
@@ -115,6 +128,8 @@ def command(
     regardless: bool,
     within: tuple[str, ...],
     model: str | None,
+    graph: Path | None,
+    show: tuple[str, ...],
     watch: bool,
     writer: ReportWriter,
 ) -> int:
@@ -125,6 +140,9 @@ def command(
     from modelcheck.cli.result_printer import Reporter
     from modelcheck.commands.check import check
 
+    if show and graph is None:
+        message = "`--show` needs `--graph FILE`"
+        raise click.UsageError(message)
     options = parse_engine_options(engine, symmetry, workers)
     options = replace(options, store=None if store is None else Path(store), cluster=cluster)
     if watch and not (invocation := click.get_current_context().obj).is_watched:
@@ -150,6 +168,9 @@ def command(
         within,
         writer.has_diagrams,
         lists_lemmas=writer.has_json,
+        has_graph=graph is not None,
+        show=",".join(show) if show else None,
+        has_dot_report="dot" in {writer.stdout_format, writer.file_format},
     )
     reporter = Reporter(
         writer,
@@ -157,5 +178,11 @@ def command(
         titled=Path(spec).is_dir() or variant is not None,
         locates_failures=watch,
     )
+    results = check(request, reporter.show_search_progress)
+    if graph is not None:
+        from modelcheck.cli.graph_writer import check_graph_path, write_graphs
+
+        check_graph_path(graph, spec)
+        results = write_graphs(results, graph)
     with sigterm_as_interrupt() if options.is_sharded else nullcontext():
-        return reporter.report_results(check(request, reporter.show_search_progress))
+        return reporter.report_results(results)

@@ -48,3 +48,8 @@ class CheckRequest:
     has_diagrams: bool = False
     variants_only: bool = False
     lists_lemmas: bool = True
+    has_graph: bool = False
+    """Whether to build the state graph, projected onto `show` if that is given."""
+    show: str | None = None
+    has_dot_report: bool = False
+    """Whether to build a small state graph in place of a missing trace."""

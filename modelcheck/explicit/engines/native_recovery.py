@@ -54,7 +54,7 @@ def check_recovery_natively(
     def graph_for(claim: Claim) -> tuple[NativeRecoveryGraph, Sequence[Arguments]]:
         bindings = claim_bindings(claim.function, program)
         bindings, fixed = _representative_bindings(claim, bindings, search.group)
-        return quotient(_stabiliser(search.group, fixed)), bindings
+        return quotient(stabiliser(search.group, fixed)), bindings
 
     claims = program.module.recoverable_claims(names)
     return check_recovery(search.system, claims, graph_for, stopped, search.monitor)
@@ -69,13 +69,13 @@ def _representative_bindings(
     """
     compound = (e.type for e in claim.function.parameters if not isinstance(e.type, SortType))
     fixed = {(s.name, n) for each in compound for s in sorts_in(each) for n in range(s.size)}
-    group = _stabiliser(group, fixed)
+    group = stabiliser(group, fixed)
     chosen = [each for each in bindings if is_orbit_minimum(tuple(map(to_value, each)), group)]
     values = (to_value(argument) for each in chosen for argument in each)
     return chosen, fixed | {(e.type_name, e.index) for e in values if isinstance(e, Atom)}
 
 
-def _stabiliser(group: SymmetryGroup, fixed: AbstractSet[tuple[str, int]]) -> SymmetryGroup:
+def stabiliser(group: SymmetryGroup, fixed: AbstractSet[tuple[str, int]]) -> SymmetryGroup:
     """Return the subgroup that fixes each of these elements."""
     partitions: list[SortPartition] = []
     for each in group.sorts:

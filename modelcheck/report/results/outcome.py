@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from enum import Enum
 
 from modelcheck.ir.module import Typed
+from modelcheck.semantics.results.state_graph import StateGraph
 from modelcheck.semantics.results.verdict import PropertyResult, Result
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import SourceFile
@@ -84,6 +85,8 @@ class Outcome:
     """Verdicts on a variant's lemmas, which are listed in JSON and affect nothing else."""
     not_compiled: tuple[Diagnostic, ...] = ()
     """Why the spec is outside the compiled subset, in source order; empty if it is not."""
+    graph: StateGraph | None = field(default=None, repr=False)
+    """The state graph, if it was requested."""
 
     @property
     def differs_from_declaration(self) -> bool:

@@ -34,7 +34,7 @@ def render_dot(selected: SelectedTrace) -> str:
     for number, step in enumerate(steps[:-1] if has_loop else steps):
         last = ", peripheries=2" if number == depth else ""
         rows.append(
-            f"{number} [label={_quote_label(_state_label_lines(names, before, step))}{last}];"
+            f"{number} [label={quote_label(_state_label_lines(names, before, step))}{last}];"
         )
         before = step.state
     for number, step in enumerate(steps[1:], 1):
@@ -42,21 +42,21 @@ def render_dot(selected: SelectedTrace) -> str:
         end = f"{number}" if back is None else f"{back}"
         style = "" if back is None else ", style=bold"
         rows.append(
-            f"{number - 1} -> {end} [label={_quote_label([step_text(number, step)])}{style}];"
+            f"{number - 1} -> {end} [label={quote_label([step_text(number, step)])}{style}];"
         )
     if selected.loop == depth:
         rows.append(f'{depth} -> {depth} [label="forever", style=dashed];')
-    return _digraph_source([selected.title, *wrap(selected.sentence, _WIDTH)], rows)
+    return digraph_source([selected.title, *wrap(selected.sentence, _WIDTH)], rows)
 
 
 def dot_placeholder(text: str) -> str:
     """Return a graph with `text` as its label and no nodes."""
-    return _digraph_source(text.split("\n"), [])
+    return digraph_source(text.split("\n"), [])
 
 
-def _digraph_source(title: Iterable[str], rows: Sequence[str]) -> str:
+def digraph_source(title: Iterable[str], rows: Sequence[str]) -> str:
     head = [
-        f"label={_quote_label(title)};",
+        f"label={quote_label(title)};",
         "labelloc=t;",
         'node [shape=box, fontname="monospace"];',
     ]
@@ -74,7 +74,7 @@ def _state_label_lines(names: Sequence[str], before: State | None, step: Step) -
         yield f"error: {step.error}"
 
 
-def _quote_label(lines: Iterable[str]) -> str:
+def quote_label(lines: Iterable[str]) -> str:
     r"""Return a quoted label with left-aligned lines.
 
     In a label, `\N` and `&lt;` are special, so backslashes and ampersands are escaped.

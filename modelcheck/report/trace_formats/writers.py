@@ -8,6 +8,7 @@ from modelcheck.report.no_verdict import no_verdict_object, no_verdict_text
 from modelcheck.report.trace_formats.dot import dot_placeholder, render_dot
 from modelcheck.report.trace_formats.itf import itf_placeholder, render_itf
 from modelcheck.report.trace_formats.mermaid import mermaid_placeholder, render_mermaid
+from modelcheck.report.trace_formats.state_graph import render_state_graph
 from modelcheck.report.trace_formats.trace_selection import select_trace
 from modelcheck.source.quoting import escape_controls
 
@@ -28,22 +29,25 @@ _WRITERS: Final[Mapping[str, Callable[[SelectedTrace], str]]] = {
 
 
 def render_trace(outcome: Outcome, form: str) -> str:
-    """Return the outcome's selected trace, or a placeholder if it has none.
+    """Return the outcome's selected trace, or else its state graph in DOT, or a placeholder.
 
     Requires: `form` is `render_itf`, `render_mermaid` or `render_dot`.
     """
     selected = select_trace(outcome)
     if selected is not None:
         return _WRITERS[form](selected)
+    if form == "dot" and outcome.graph is not None:
+        return render_state_graph(outcome, outcome.graph)
     verdict = outcome.verdict.value
     metadata: dict[str, Json] = {
         "source": outcome.spec,
         "status": verdict,
         "reason": outcome.reason,
     }
-    return _render_placeholder(
-        metadata, f"{escape_controls(outcome.spec)}: {verdict} (no trace to show)", form
-    )
+    text = f"{escape_controls(outcome.spec)}: {verdict} (no trace to show)"
+    if form == "dot":
+        text += "\n`mc check --graph FILE --show FIELD` draws a projection of the state graph"
+    return _render_placeholder(metadata, text, form)
 
 
 def render_no_verdict_trace(

@@ -1,0 +1,187 @@
+"""Implementation of `mc check --graph`: choose an engine, and build the graph or refuse it."""
+
+from __future__ import annotations
+
+import time
+from contextlib import suppress
+from dataclasses import replace
+from itertools import pairwise
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.commands.common.engine_options import Engine
+from modelcheck.commands.common.engines import native_options, native_unavailable_reason
+from modelcheck.explicit.abi.claim_bits import spec_to_compile
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
+from modelcheck.explicit.cpython.spec_model import spec_model
+from modelcheck.explicit.graph.builder import GraphBuilder, TooManyNodes
+from modelcheck.explicit.graph.errors import GraphTooLarge, InvalidShow
+from modelcheck.explicit.graph.projection import ABSENT, key_names, parse_projection
+from modelcheck.explicit.limits import (
+    LimitMonitor,
+    MemoryLimitExceeded,
+    TimeLimitExceeded,
+    stop_reason,
+)
+from modelcheck.explicit.options import Options
+from modelcheck.explicit.traces.shifted_traces import NormalisedProgram
+from modelcheck.ir.monotonic import monotonic_sorts
+from modelcheck.ir.types import BoolType, EnumType, MapType
+from modelcheck.semantics.results.state_graph import MAX_NODES, GraphMark
+from modelcheck.semantics.results.verdict import Reason, Violated
+from modelcheck.semantics.shifts import shift_state, state_base
+from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.quoting import shell_quote
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from modelcheck.commands.common.check_request import CheckRequest
+    from modelcheck.commands.common.engine_options import EngineOptions
+    from modelcheck.commands.common.loader import PreparedSpec
+    from modelcheck.explicit.graph.projection import Projection
+    from modelcheck.explicit.limits import ProgressObserver
+    from modelcheck.ir.module import Field, Module
+    from modelcheck.semantics.results.state_graph import StateGraph
+    from modelcheck.semantics.results.verdict import Result
+    from modelcheck.semantics.trace import State
+
+_PYTHON_STATES: Final = 1000
+"""CPython projects this many states before the spec is compiled."""
+
+
+def search_with_graph(
+    spec: PreparedSpec,
+    request: CheckRequest,
+    options: Options,
+    search: Callable[[], Result],
+    observer: ProgressObserver | None,
+) -> tuple[Result, StateGraph | None]:
+    """Return the result of `search`, and the graph that `--graph` or `--report dot` needs.
+
+    For `--graph`, the graph comes first, so that a refusal is quick, and has half of the time.
+    Raises: `ConfigError`, as `build_state_graph` does.
+    """
+    start, limits, engine_options = time.monotonic(), options.limits, request.engine_options
+    if request.has_graph:
+        half = replace(options, limits=limits.remaining_after((limits.seconds or 0) / 2))
+        graph = build_state_graph(spec, request.show, half, engine_options, observer)
+        result = search()
+        return result, _mark_liveness_violations(graph, spec.loaded.module, request.show, result)
+    result = search()
+    has_trace = any(isinstance(each.verdict, Violated) for each in result.properties) or any(
+        each.witness is not None for each in result.covers
+    )
+    is_small = result.is_exhaustive_within_constraints and result.statistics.distinct <= MAX_NODES
+    if is_small and not has_trace:
+        rest = replace(options, limits=limits.remaining_after(time.monotonic() - start))
+        with suppress(ConfigError):  # too large without symmetry reduction
+            return result, build_state_graph(spec, None, rest, engine_options)
+    return result, None
+
+
+def build_state_graph(
+    spec: PreparedSpec,
+    show: str | None,
+    options: Options,
+    engine_options: EngineOptions,
+    observer: ProgressObserver | None = None,
+) -> StateGraph:
+    """Return the reachable graph, projected onto `show` if given; a limit leaves it incomplete.
+
+    Raises: `ConfigError` if it is too large (MC920) or `show` is invalid (MC921).
+    """
+    program, module = spec.program, spec.loaded.module
+    projection = parse_projection(module.fields, show)
+    if monotonic_sorts(module):
+        program = NormalisedProgram(program).program
+    can_compile = not (
+        projection.is_whole or spec.loaded.reasons or engine_options.engine is Engine.PYTHON
+    )
+    if can_compile:
+        program = replace(program, module=spec_to_compile(program.module, options.properties))
+    builder = GraphBuilder(spec_model(program), projection, options.properties)
+    try:
+        with builder.model.activate():
+            stopped = _search(builder, options, engine_options if can_compile else None, observer)
+    except (TimeLimitExceeded, MemoryLimitExceeded) as limit:
+        stopped = stop_reason(limit)
+    except TooManyNodes:
+        advice = _advice(module, projection)
+        raise ConfigError(GraphTooLarge(module.name, f"{MAX_NODES:,}", advice)) from None
+    graph = builder.build(stopped)
+    if graph.nodes and stopped in {None, Reason.CONSTRAINT}:
+        for index, text in enumerate(graph.columns):
+            if all(each.values[index] == ABSENT for each in graph.nodes):
+                advice = "write keys as the reports print them, or show the whole field"
+                raise ConfigError(InvalidShow(text, "no reachable state has this entry", advice))
+    return graph
+
+
+def _search(
+    builder: GraphBuilder,
+    options: Options,
+    engine_options: EngineOptions | None,
+    observer: ProgressObserver | None,
+) -> Reason | None:
+    """Search in CPython; with `engine_options`, go on natively if there are many states."""
+    start, limits = time.monotonic(), options.limits
+    monitor = LimitMonitor(limits, None)
+    if engine_options is not None and (limits.states is None or limits.states > _PYTHON_STATES):
+        brief = replace(limits, states=_PYTHON_STATES)
+        stopped = monitor.run_with_limits(lambda: builder.search(brief))
+        if stopped is not Reason.STATES:
+            return stopped
+        if native_unavailable_reason() is None:
+            from modelcheck.explicit.graph.native_scan import project_natively  # slow to load
+
+            remaining = limits.remaining_after(time.monotonic() - start)
+            own = Options(remaining, keep_going=True, properties=options.properties)
+            try:
+                return project_natively(builder, own, native_options(engine_options), observer)
+            except Unsupported:
+                pass  # Fall back to CPython.
+    return monitor.run_with_limits(lambda: builder.search(limits))
+
+
+def _advice(module: Module, projection: Projection) -> str:
+    smaller = "or make the model smaller with `-p` or `--max-depth`"
+    shown = [module.fields[each.field] for each in projection.columns if not each.path]
+    parts = [part for _, part in sorted(map(_small_part, shown), key=lambda each: each[0])]
+    parts = [each for each in parts if [each] != [column.text for column in projection.columns]]
+    example = f", as in `--show {shell_quote(parts[0])}`" if parts else ""
+    return f"show {'some' if projection.is_whole else 'fewer'} fields{example}, {smaller}"
+
+
+def _small_part(field: Field) -> tuple[tuple[bool, ...], str]:
+    """Return the field, or its first entry, with a rank that is low if that has few values."""
+    type_, text = field.type, field.name
+    while isinstance(type_, MapType) and (keys := key_names(type_.key)):
+        type_, text = type_.value, f"{text}[{keys[0]}]"
+    return (field.ghost, not isinstance(type_, EnumType), not isinstance(type_, BoolType)), text
+
+
+def _mark_liveness_violations(
+    graph: StateGraph, module: Module, show: str | None, result: Result
+) -> StateGraph:
+    """Mark the cycle of each lasso, or the last state of a counterexample without such edges."""
+    projection = parse_projection(module.fields, show)
+    ids = {each.values: index for index, each in enumerate(graph.nodes)}
+    nodes, edges = list(graph.nodes), {(e.source, e.target): e for e in graph.edges}
+    for claim in result.properties:
+        verdict, mark = claim.verdict, GraphMark(claim.kind, claim.name)
+        if not isinstance(verdict, Violated) or (claim.kind.is_safety and verdict.loop is None):
+            continue
+        steps = verdict.trace.steps[-1 if verdict.loop is None else verdict.loop.start :]
+        states = (_normalised(module, each.state) for each in steps if each.state is not None)
+        path = [ids.get(projection.project(each), -1) for each in states]
+        cycle = [each for each in dict.fromkeys(pairwise(path)) if each in edges]
+        for each in cycle:
+            edges[each] = replace(edges[each], marks=(*edges[each].marks, mark))
+        if not cycle and (last := path[-1]) >= 0:
+            nodes[last] = replace(nodes[last], marks=(mark, *nodes[last].marks))
+    return replace(graph, nodes=tuple(nodes), edges=tuple(edges.values()))
+
+
+def _normalised(module: Module, state: State) -> State:
+    amounts = {each: -state_base(module, state, each) for each in monotonic_sorts(module)}
+    return shift_state(module, state, amounts) if amounts else state

@@ -1,0 +1,245 @@
+"""Build the projection of a state graph from the states that it is given, run in CPython."""
+
+from __future__ import annotations
+
+import math
+from collections import deque
+from dataclasses import dataclass, field
+from itertools import pairwise
+from typing import TYPE_CHECKING, TypeAlias
+
+from modelcheck.explicit.model import StepError
+from modelcheck.explicit.symmetry.value_permutation import permute_state
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.values import canonical_key, format_value
+from modelcheck.semantics.results.state_graph import (
+    MAX_NODES,
+    GraphEdge,
+    GraphMark,
+    GraphNode,
+    StateGraph,
+)
+from modelcheck.semantics.results.verdict import Reason
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+    from modelcheck.explicit.claim_hits import Hit
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
+    from modelcheck.explicit.cpython.spec_model import SpecModel
+    from modelcheck.explicit.cpython.transition_system import Transition
+    from modelcheck.explicit.graph.projection import Projection
+    from modelcheck.explicit.symmetry.permutations import SymmetryGroup
+    from modelcheck.explicit.symmetry.value_permutation import Permutation
+    from modelcheck.ir.values import Value
+    from modelcheck.semantics.results.verdict import Limits
+
+_Values: TypeAlias = "tuple[Value, ...]"
+
+
+class TooManyNodes(Exception):  # control flow, not an error
+    """The graph has more than `MAX_NODES` nodes."""
+
+
+@dataclass(slots=True)
+class _Facts:
+    """What is true of some state of a node, or of some step of an edge."""
+
+    marks: set[GraphMark] = field(default_factory=set[GraphMark])
+    labels: set[tuple[int, str]] = field(default_factory=set[tuple[int, str]])
+    """The action index and text of each step."""
+    is_initial: bool = False
+    is_final: bool = False
+    is_expanded: bool = False
+
+    def merge(self, other: _Facts) -> bool:
+        """Add the facts of `other`; return whether any is new."""
+        before = self._count()
+        self.marks |= other.marks
+        self.labels |= other.labels
+        self.is_initial |= other.is_initial
+        self.is_final |= other.is_final
+        self.is_expanded |= other.is_expanded
+        return self._count() > before
+
+    def _count(self) -> int:
+        flags = self.is_initial + self.is_final + self.is_expanded
+        return len(self.marks) + len(self.labels) + flags
+
+
+class GraphBuilder:
+    """Collects nodes and edges.  Adding a state twice changes nothing.
+
+    Requires: the model is active.
+    Raises: `TooManyNodes`, from any method that adds to the graph.
+    """
+
+    def __init__(
+        self, model: SpecModel, projection: Projection, names: frozenset[str] | None
+    ) -> None:
+        """Mark the claims and covers in `names`, or all."""
+        self.model, self.projection = model, projection
+        self._claims = model.claims(names)
+        self._ids: dict[_Values, int] = {}
+        self._nodes: list[_Facts] = []
+        self._edges: dict[tuple[int, int], _Facts] = {}
+
+    def search(self, limits: Limits) -> Reason | None:
+        """Add the reachable states by BFS; return why that is incomplete, or `None`.
+
+        Only the limits on states and depth are observed.
+        """
+        queue: deque[tuple[InternedState, int]] = deque()
+        seen: set[InternedState] = set()
+        stopped: Reason | None = None
+        max_states = math.inf if limits.states is None else limits.states
+
+        def discover(before: InternedState | None, state: InternedState, depth: int) -> None:
+            nonlocal stopped
+            if state not in seen:
+                self.add_state(state, is_initial=before is None)
+            if self._claims.excludes_step_or_state(before, state):
+                stopped = stopped or Reason.CONSTRAINT
+            elif state not in seen:
+                seen.add(state)
+                queue.append((state, depth))
+
+        for *_, first in self.model.initial_transitions():
+            if not isinstance(first, StepError):
+                discover(None, first, 0)
+            if len(seen) > max_states:
+                return Reason.STATES
+        while queue:
+            if len(seen) > max_states:
+                return Reason.STATES
+            state, depth = queue.popleft()
+            if depth == limits.depth:
+                return Reason.DEPTH
+            for after in self.add_steps(state):
+                discover(state, after, depth + 1)
+        return stopped
+
+    def add_state(self, state: InternedState, *, is_initial: bool) -> None:
+        """Add a state with the invariants that it violates and the covers that it reaches."""
+        claims, node = self._claims, self._nodes[self._node_of(state)]
+        hits = claims.check_state(state) + claims.check_state_constraints(state)[1]
+        if is_initial:
+            hits += claims.check_initial_state(state)
+        node.marks.update(map(_to_mark, hits))
+        node.is_initial |= is_initial
+        node.is_final |= claims.is_final(state)
+
+    def add_steps(self, state: InternedState) -> list[InternedState]:
+        """Add the edges from a state, and return its successors."""
+        claims, source = self._claims, self._node_of(state)
+        node, transitions = self._nodes[source], list(self.model.successors(state))
+        if not transitions:
+            node.marks.update(map(_to_mark, claims.check_deadlock(state)))
+        successors: list[InternedState] = []
+        for each in transitions:
+            if isinstance(after := each[3], StepError):
+                action = self.model.signature.actions[each[0]]
+                node.marks.add(GraphMark(ClaimKind.EVALUATION, action.name))
+                continue
+            successors.append(after)
+            target = self._node_of(after)
+            hits = claims.check_step(state, after) if claims.checks_steps else []
+            if hits or target != source or self.projection.is_whole:
+                edge = self._edges.setdefault((source, target), _Facts())
+                edge.labels.add((each[0], self._label(each)))
+                edge.marks.update(map(_to_mark, hits))
+        node.is_expanded = True
+        return successors
+
+    def _label(self, transition: Transition) -> str:
+        name = self.model.signature.actions[transition[0]].name
+        if not self.projection.is_whole:
+            return name
+        step = self.model.to_step(transition)
+        arguments = ", ".join(format_value(value) for _, value in step.arguments)
+        return f"{name}({arguments})" if arguments else name
+
+    def _node_of(self, state: InternedState) -> int:
+        return self._node_with(
+            self.projection.project(self.model.system.instances.to_values(state))
+        )
+
+    def _node_with(self, values: _Values) -> int:
+        if values not in self._ids:
+            if len(self._nodes) == MAX_NODES:
+                raise TooManyNodes
+            self._nodes.append(_Facts())
+            self._ids[values] = len(self._nodes) - 1
+        return self._ids[values]
+
+    def close_under(self, group: SymmetryGroup) -> None:
+        """Add the images of all nodes and edges under the group.
+
+        Requires: the group is a symmetry of the model that fixes the keys of the projection.
+        """
+        swaps = list(_generators(group))
+        nodes = deque(self._ids)
+        images: dict[int, list[int]] = {}
+        while nodes:
+            values = nodes.popleft()
+            node, permuted = self._ids[values], [permute_state(values, each) for each in swaps]
+            for each in permuted:
+                is_new = each not in self._ids
+                if self._nodes[self._node_with(each)].merge(self._nodes[node]) or is_new:
+                    nodes.append(each)
+            images[node] = [self._ids[each] for each in permuted]
+        edges = deque(self._edges)
+        while edges:
+            source, target = edge = edges.popleft()
+            for image in zip(images[source], images[target], strict=True):
+                if self._edges.setdefault(image, _Facts()).merge(self._edges[edge]):
+                    edges.append(image)
+
+    def build(self, stopped: Reason | None) -> StateGraph:
+        """Return the graph, in an order that does not depend on how it was searched."""
+        ordered = sorted(
+            self._ids, key=lambda e: (not self._nodes[self._ids[e]].is_initial, canonical_key(e))
+        )
+        numbers = {self._ids[values]: number for number, values in enumerate(ordered)}
+        nodes = (
+            GraphNode(values, _sorted(e.marks), e.is_initial, e.is_final, e.is_expanded)
+            for values in ordered
+            for e in [self._nodes[self._ids[values]]]
+        )
+        actions = self.model.signature.actions
+        edges = (
+            GraphEdge(
+                numbers[source],
+                numbers[target],
+                tuple(text for _, text in sorted(each.labels)),
+                _sorted(each.marks),
+                all(actions[index].is_fault for index, _ in each.labels),
+            )
+            for (source, target), each in self._edges.items()
+        )
+        return StateGraph(
+            tuple(each.text for each in self.projection.columns),
+            tuple(nodes),
+            tuple(sorted(edges, key=lambda each: (each.source, each.target))),
+            not self.projection.is_whole,
+            bool(self.model.system.program.module.normalised),
+            stopped,
+        )
+
+
+def _to_mark(hit: Hit) -> GraphMark:
+    return GraphMark(hit.kind, hit.raiser or hit.name)
+
+
+def _sorted(marks: Iterable[GraphMark]) -> tuple[GraphMark, ...]:
+    return tuple(sorted(marks, key=lambda each: (each.kind is ClaimKind.COVER, each.name)))
+
+
+def _generators(group: SymmetryGroup) -> Iterator[Permutation]:
+    """Yield the transpositions of neighbours in each class, which generate the group."""
+    for each in group.sorts:
+        for members in each.classes:
+            for first, second in pairwise(members):
+                images = list(range(each.sort.size))
+                images[first], images[second] = second, first
+                yield {each.sort.name: tuple(images)}

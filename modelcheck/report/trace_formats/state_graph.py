@@ -1,0 +1,136 @@
+"""Write a state graph in Graphviz DOT.  Every mark has a text as well as a colour."""
+
+from __future__ import annotations
+
+from textwrap import wrap
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.values import format_value
+from modelcheck.report.phrases import inconclusive_reason_text, parameters_text
+from modelcheck.report.trace_formats.dot import digraph_source, quote_label
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from modelcheck.report.results.outcome import Outcome
+    from modelcheck.semantics.results.state_graph import (
+        GraphEdge,
+        GraphMark,
+        GraphNode,
+        StateGraph,
+    )
+
+_NODE_WIDTH: Final = 48
+_CAPTION_WIDTH: Final = 80
+_MAX_VALUE_LINES: Final = 8
+_MAX_EDGE_LABELS: Final = 4
+
+_MAX_CURVED_EDGES: Final = 400
+"""Above this, edges are straight and their labels are tooltips, or the layout takes minutes."""
+
+_VIOLATION_COLOURS: Final = "#b3261e", "#fde3e1"
+_COVER_COLOURS: Final = "#1b6e34", "#ddf3e2"
+
+
+def graph_summary(graph: StateGraph) -> str:
+    """Return the size of the graph, and why it is incomplete if it is."""
+    nodes, edges = len(graph.nodes), len(graph.edges)
+    size = f"{nodes:,} node{'s' * (nodes != 1)}, {edges:,} edge{'s' * (edges != 1)}"
+    if graph.stopped is None:
+        return size
+    return f"{size}; incomplete: {inconclusive_reason_text(graph.stopped)}"
+
+
+def render_state_graph(outcome: Outcome, graph: StateGraph) -> str:
+    """Return the graph with a caption.  Values that all states share are in the caption only."""
+    columns = range(len(graph.columns))
+    varying = [n for n in columns if len({each.values[n] for each in graph.nodes}) > 1]
+    shown = varying if varying and not graph.is_projection else list(columns)
+    is_large = len(graph.edges) > _MAX_CURVED_EDGES
+    rows = [
+        'graph [fontname="sans-serif", fontsize=11, labeljust=l];',
+        'node [fontsize=10, style="rounded,filled", fillcolor=white];',
+        'edge [fontname="sans-serif", fontsize=10];',
+        *(["graph [splines=line, nslimit=2, mclimit=0.2, ranksep=1.5];"] if is_large else []),
+    ]
+    for number, node in enumerate(graph.nodes):
+        rows.append(f"{number} [{', '.join(_node_attributes(graph, node, shown))}];")
+        if node.is_initial:
+            rows.append(f"start{number} [shape=point, fillcolor=black]; start{number} -> {number};")
+    rows += (
+        f"{each.source} -> {each.target} [{', '.join(_edge_attributes(each, is_large=is_large))}];"
+        for each in graph.edges
+    )
+    constant = [n for n in columns if n not in shown]
+    caption = (wrap(line, _CAPTION_WIDTH) for line in _caption(outcome, graph, constant))
+    return digraph_source([line for lines in caption for line in lines], rows)
+
+
+def _caption(outcome: Outcome, graph: StateGraph, constant: Sequence[int]) -> Iterator[str]:
+    yield f"{outcome.spec}: {outcome.verdict.value}"
+    yield parameters_text(outcome.module)
+    yield graph_summary(graph)
+    if graph.is_projection:
+        yield "A node stands for all states with its values, and has the marks of any of them."
+    if graph.is_modulo_shifts:
+        yield "Monotonic values are shown modulo shifts."
+    for index in constant:
+        value = format_value(graph.nodes[0].values[index])
+        yield f"In every state, {graph.columns[index]} = {value}"
+    styles = (
+        ("double border: final", any(each.is_final for each in graph.nodes)),
+        ("dashed border: not expanded", not all(each.is_expanded for each in graph.nodes)),
+        ("dashed arrow: fault", any(each.is_fault for each in graph.edges)),
+    )
+    yield "; ".join(text for text, is_used in styles if is_used)
+
+
+def _node_attributes(graph: StateGraph, node: GraphNode, shown: Sequence[int]) -> Iterator[str]:
+    lines: list[str] = []
+    for index in shown:
+        text = f"{graph.columns[index]} = {format_value(node.values[index])}"
+        lines += wrap(text, _NODE_WIDTH, subsequent_indent="  ", max_lines=_MAX_VALUE_LINES)
+    yield f"label={quote_label([*lines, *map(_mark_text, node.marks)])}"
+    if node.marks:
+        line, fill = _colours(node.marks)
+        yield f'color="{line}", fillcolor="{fill}", penwidth=2'
+    if node.is_final:
+        yield "peripheries=2"
+    if not node.is_expanded:
+        yield 'style="rounded,filled,dashed"'
+
+
+def _edge_attributes(edge: GraphEdge, *, is_large: bool) -> Iterator[str]:
+    lines = list(edge.labels)
+    if is_large and not edge.marks:
+        yield f'tooltip={quote_label(lines)}, color="#777777"'
+    else:
+        if len(lines) > _MAX_EDGE_LABELS:
+            kept = _MAX_EDGE_LABELS - 1
+            yield f"labeltooltip={quote_label(lines)}"
+            lines[kept:] = [f"and {len(lines) - kept} more"]
+        label = quote_label(f" {each}" for each in (*lines, *map(_mark_text, edge.marks)))
+        yield f"{'xlabel' if is_large else 'label'}={label}"
+    if edge.marks:
+        line, _ = _colours(edge.marks)
+        yield f'color="{line}", fontcolor="{line}", penwidth=2'
+    if edge.is_fault:
+        yield "style=dashed"
+
+
+def _colours(marks: Sequence[GraphMark]) -> tuple[str, str]:
+    is_violated = any(each.kind is not ClaimKind.COVER for each in marks)
+    return _VIOLATION_COLOURS if is_violated else _COVER_COLOURS
+
+
+def _mark_text(mark: GraphMark) -> str:
+    match mark.kind:
+        case ClaimKind.COVER:
+            return f"reaches {mark.name}"
+        case ClaimKind.DEADLOCK:
+            return "deadlock"
+        case ClaimKind.EVALUATION:
+            return f"evaluation error in {mark.name}"
+        case _:
+            return f"violates {mark.name}"
