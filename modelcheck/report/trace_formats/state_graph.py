@@ -25,6 +25,7 @@ _NODE_WIDTH: Final = 48
 _CAPTION_WIDTH: Final = 80
 _MAX_VALUE_LINES: Final = 8
 _MAX_EDGE_LABELS: Final = 4
+_MAX_TOOLTIP_LABELS: Final = 30
 
 _MAX_CURVED_EDGES: Final = 400
 """Above this, edges are straight and their labels are tooltips, or the layout takes minutes."""
@@ -63,8 +64,12 @@ def render_state_graph(outcome: Outcome, graph: StateGraph) -> str:
         for each in graph.edges
     )
     constant = [n for n in columns if n not in shown]
-    caption = (wrap(line, _CAPTION_WIDTH) for line in _caption(outcome, graph, constant))
-    return digraph_source([line for lines in caption for line in lines], rows)
+    caption = [
+        line
+        for text in _caption(outcome, graph, constant)
+        for line in wrap(text, _CAPTION_WIDTH, max_lines=_MAX_VALUE_LINES, break_on_hyphens=False)
+    ]
+    return digraph_source(caption, rows)
 
 
 def _caption(outcome: Outcome, graph: StateGraph, constant: Sequence[int]) -> Iterator[str]:
@@ -73,6 +78,7 @@ def _caption(outcome: Outcome, graph: StateGraph, constant: Sequence[int]) -> It
     yield graph_summary(graph)
     if graph.is_projection:
         yield "A node stands for all states with its values, and has the marks of any of them."
+        yield "Steps that change none of these values are left out."
     if graph.is_modulo_shifts:
         yield "Monotonic values are shown modulo shifts."
     for index in constant:
@@ -102,21 +108,25 @@ def _node_attributes(graph: StateGraph, node: GraphNode, shown: Sequence[int]) -
 
 
 def _edge_attributes(edge: GraphEdge, *, is_large: bool) -> Iterator[str]:
-    lines = list(edge.labels)
+    tooltip = quote_label(_abbreviated(edge.labels, _MAX_TOOLTIP_LABELS))
     if is_large and not edge.marks:
-        yield f'tooltip={quote_label(lines)}, color="#777777"'
+        yield f'tooltip={tooltip}, color="#777777"'
     else:
-        if len(lines) > _MAX_EDGE_LABELS:
-            kept = _MAX_EDGE_LABELS - 1
-            yield f"labeltooltip={quote_label(lines)}"
-            lines[kept:] = [f"and {len(lines) - kept} more"]
-        label = quote_label(f" {each}" for each in (*lines, *map(_mark_text, edge.marks)))
-        yield f"{'xlabel' if is_large else 'label'}={label}"
+        lines = (*_abbreviated(edge.labels, _MAX_EDGE_LABELS), *map(_mark_text, edge.marks))
+        yield f"{'xlabel' if is_large else 'label'}={quote_label(f' {each}' for each in lines)}"
+        if len(edge.labels) > _MAX_EDGE_LABELS:
+            yield f"labeltooltip={tooltip}"
     if edge.marks:
         line, _ = _colours(edge.marks)
         yield f'color="{line}", fontcolor="{line}", penwidth=2'
     if edge.is_fault:
         yield "style=dashed"
+
+
+def _abbreviated(labels: Sequence[str], count: int) -> Sequence[str]:
+    if len(labels) <= count:
+        return labels
+    return [*labels[: count - 1], f"and {len(labels) - count + 1} more"]
 
 
 def _colours(marks: Sequence[GraphMark]) -> tuple[str, str]:

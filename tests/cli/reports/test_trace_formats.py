@@ -281,7 +281,6 @@ def test_spec_text_is_escaped_in_dot() -> None:
     [
         ("check room.py", 0, "light is reached"),
         ("check room.py --max-depth 0", 20, "inconclusive (no trace to show)"),
-        ("check post.py::Post --property deadlock", 0, "holds (no trace to show)"),
         ("check none.py", 2, "no verdict (refused)"),
         ("bmc room.py::Bright --max-depth 3", 12, "one_lamp is violated"),
         ("simulate room.py::Bright --runs 20", 12, "one_lamp is violated"),
@@ -292,6 +291,15 @@ def test_every_outcome_has_a_report_in_each_format(words: str, code: int, expect
     read_itf(report("itf", *words.split(), code=code))
     assert expected in read_mermaid(report("mermaid", *words.split(), code=code))[0]
     assert expected in report("dot", *words.split(), code=code)
+
+
+def test_without_a_trace_only_dot_has_the_state_graph() -> None:
+    words = ["check", "post.py::Post", "--property", "deadlock"]
+    read_itf(report("itf", *words, code=0))
+    assert "holds (no trace to show)" in read_mermaid(report("mermaid", *words, code=0))[0]
+    drawn = read_dot(report("dot", *words, code=0))
+    assert drawn[0] == "post.py::Post: holds"
+    assert "bag = {}" in drawn
 
 
 def test_several_specs_get_one_trace_each(capsys: pytest.CaptureFixture[str]) -> None:
