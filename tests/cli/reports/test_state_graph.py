@@ -41,6 +41,9 @@ class Tally(Component):
     def __init__(self) -> None:
         self.count = 0
 
+    def add(self) -> None:
+        self.count += 1
+
 class Work(Spec):
     mode: dict[Node, Mode]
     last: Node | None = None
@@ -61,7 +64,7 @@ class Work(Spec):
         require(self.mode[n] == Mode.BUSY)
         self.mode[n] = Mode.DONE
         self.last = n
-        self.tally.count += 1
+        self.tally.add()
 
     @invariant
     def one_busy(self) -> bool:
