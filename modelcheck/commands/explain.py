@@ -17,6 +17,7 @@ from modelcheck.commands.proofs.errors import (
 )
 from modelcheck.explicit.checkpoints.errors import STORE_DIAGNOSTICS
 from modelcheck.explicit.cluster.errors import CLUSTER_DIAGNOSTICS
+from modelcheck.explicit.graph.errors import GRAPH_DIAGNOSTICS
 from modelcheck.explicit.python_tier.errors import RUN_TIME_DIAGNOSTICS
 from modelcheck.export.tla.errors import EXPORT_DIAGNOSTICS
 from modelcheck.frontend.errors.calls import CALL_DIAGNOSTICS
@@ -74,6 +75,7 @@ ALL_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     *READING_DIAGNOSTICS,
     *MAPPING_DIAGNOSTICS,
     *GROWTH_DIAGNOSTICS,
+    *GRAPH_DIAGNOSTICS,
     *EXPLORER_DIAGNOSTICS,
 )
 

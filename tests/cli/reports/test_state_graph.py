@@ -233,7 +233,7 @@ def test_monotonic_values_are_drawn_modulo_shifts() -> None:
 def test_values_stay_text_in_an_svg_of_the_python_tier() -> None:
     assert run(["check", "s.py::Plain", "--graph", "g.svg", "--show", "table[key]"]) == 0
     drawn = "".join(ET.parse("g.svg").getroot().itertext())  # noqa: S314  # our own output
-    assert r'<b>\"&amp;\\N\x1b' in drawn
+    assert r"<b>\"&amp;\\N\x1b" in drawn
 
 
 def test_a_large_graph_is_refused_before_the_check_with_a_field_to_show(
