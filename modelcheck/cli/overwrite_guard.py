@@ -37,7 +37,7 @@ class GeneratedFileKind(Enum):
     GATE_PAGE = (
         (
             r"(?s)\A(# What holds|<!doctype html>.*<h1>What holds</h1>)\s+(<p>)?"
-            r"Each claim was (checked|looked)"
+            r"(Each claim was (checked|looked)|(<strong>)?Verdict:\S* \d+ of \d+ model)"
         ),
         "move that file, or set `pages` to another name in `modelcheck.toml`",
     )

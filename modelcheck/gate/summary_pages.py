@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.manifests.errors import StaleSummaryPage
+from modelcheck.manifests.manifest import ResultKind
 from modelcheck.manifests.parser import DEFAULT_MODEL
 from modelcheck.report.markdown.summary_page import (
     GENERATED_NOTICE,
@@ -37,6 +38,9 @@ _RELEASED_WORDING: Final = {
 }
 """How earlier releases worded a page, and the current wording.  Such a page is not stale."""
 
+_VERDICT: Final = re.compile(r"^(Verdict: .*\n|<p><strong>Verdict:.*)\n", re.MULTILINE)
+"""The paragraph with the overall verdict, which earlier releases did not write."""
+
 
 def stale_pages(
     manifest: FolderManifest, runs: Iterable[tuple[Job, GateRow]]
@@ -52,6 +56,8 @@ def _is_current(page: str, expected: str) -> bool:
     """Return whether a page says what is expected, apart from released wording and padding."""
     if page == expected:
         return True
+    if not _VERDICT.search(page):
+        expected = _VERDICT.sub("", expected, count=1)
     for released, current in _RELEASED_WORDING.items():
         page = re.sub(released, current, page, flags=re.MULTILINE)
     return _strip_padding(page) == _strip_padding(expected)
@@ -132,7 +138,8 @@ def _describe_proof(main: Sequence[tuple[Job, GateRow]], name: str) -> str:
 
 def _model_summary(job: Job, row: GateRow) -> ModelSummary:
     parameters = ", ".join(f"{name}={text}" for name, text in job.parameters)
-    return ModelSummary(job.model, parameters, 0 if row.figures is None else row.figures.distinct)
+    states = 0 if row.figures is None else row.figures.distinct
+    return ModelSummary(job.model, parameters, states, row.result == ResultKind.SUCCESS.value)
 
 
 def _variant_summary(job: Job, row: GateRow) -> VariantSummary:

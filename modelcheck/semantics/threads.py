@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from modelcheck.ir.expr import FieldRead, GetOr, Index, Local, Lookup
+from modelcheck.ir.opaque import OpaqueType
 from modelcheck.ir.stmt import FieldPlace, KeyPlace
 from modelcheck.ir.traversal import walk
 from modelcheck.ir.types import EnumType, IntType, StrType
@@ -31,20 +32,27 @@ _THREAD_NAME: Final = re.compile(
 )
 """The conventional names of a parameter, or an enum, that identifies a thread."""
 
-_DATA_NAME: Final = re.compile(r"k|key|v|val|value|item|index|slot|m|msg|message|amount")
+_DATA_NAME: Final = re.compile(r"k|key|v|x|n|val|value|item|index|slot|m|msg|message|amount")
 """The conventional names of a parameter that indexes a field, but is not a thread."""
 
 _MAX_ABBREVIATION: Final = 3
 _PROCESS: Final = "process "
 
 
+class Thread(NamedTuple):
+    """A thread; `kind` is the prefix of its name, if it is a number."""
+
+    kind: str
+    value: Value
+
+
 class Threads:
     """The actions that are taken by a thread, and the names of these threads.
 
     The thread of an action without an actor is its first parameter, if that has a conventional
-    name, or is the first parameter of several actions and indexes a field.  Parameters of different
-    names are threads of different kinds, such as producers and consumers, unless they index the
-    same field or `by` declares them.
+    name, or is the first parameter of several actions and indexes a field (which is assumed if the
+    module has no bodies).  Parameters of different names are threads of different kinds, such as
+    producers and consumers, unless they index the same field or `by` declares them.
     """
 
     def __init__(self, module: Module) -> None:
@@ -55,12 +63,17 @@ class Threads:
         indexed: dict[str, set[str]] = {each.name: set() for _, each in firsts}
         for action, each in firsts if module.has_bodies else ():
             indexed[each.name].update(_indexed_fields(action, each.name))
+        repeated = {
+            name
+            for name, count in uses.items()
+            if count > 1
+            and (indexed[name] or not module.has_bodies)
+            and not _DATA_NAME.fullmatch(name)
+        }
         self._parameters = {
             action.name: each
             for action, each in firsts
-            if each.name in declared
-            or _has_thread_name(each)
-            or (uses[each.name] > 1 and indexed[each.name] and not _DATA_NAME.fullmatch(each.name))
+            if each.name in declared or each.name in repeated or _has_thread_name(each)
         }
         self._kinds: dict[str, str] = {}
         self._field_kinds: dict[str, str] = {}
@@ -76,27 +89,28 @@ class Threads:
         """Return the parameter that identifies the thread of `action`, if there is one."""
         return self._parameters.get(action.name)
 
-    def name(self, action: Action, arguments: Iterable[tuple[str, Value]]) -> str | None:
-        """Return the name of the thread that takes a step, or `None` if it has no plain thread."""
+    def thread(self, action: Action, arguments: Iterable[tuple[str, Value]]) -> Thread | None:
+        """Return the thread that takes a step, or `None` if it has no plain thread."""
         parameter = self.parameter(action)
         if parameter is None:  # `by` may still name a field of a parameter.
-            kind, value = _PROCESS, action.acting_value(arguments)
-            return self._format(kind, value) if isinstance(value, (int, str)) else None
+            value = action.acting_value(arguments)
+            return Thread(_PROCESS, value) if isinstance(value, (int, str)) else None
         value = dict(arguments).get(parameter.name)
-        return None if value is None else self._format(self._kinds[parameter.name], value)
+        is_plain = isinstance(value, (int, str, Atom)) and not isinstance(value, bool)
+        return Thread(self._kinds[parameter.name], value) if is_plain else None
 
-    def key_names(self, field: str, keys: Iterable[Value]) -> dict[Value, str] | None:
-        """Return the thread of each key of a field, or `None` if the keys are not threads."""
-        keys = list(keys)
-        kinds = {
-            self._kinds[each.name]
-            for each in self._parameters.values()
-            if set(keys) == set(plain_values(each, len(keys)))
-        }
-        kind = self._field_kinds.get(field, kinds.pop() if len(kinds) == 1 else None)
-        return None if kind is None else {each: self._format(kind, each) for each in keys}
+    def name(self, action: Action, arguments: Iterable[tuple[str, Value]]) -> str | None:
+        """Return the name of the thread that takes a step, or `None` if it has no plain thread."""
+        thread = self.thread(action, arguments)
+        return None if thread is None else self.format(thread)
 
-    def _format(self, kind: str, value: Value) -> str:
+    def indexing_kind(self, field: str) -> str | None:
+        """Return the kind of the threads by which actions index a field, if any."""
+        return self._field_kinds.get(field)
+
+    def format(self, thread: Thread) -> str:
+        """Return a name such as `t=0`, `reader 1` or `alice`."""
+        kind, value = thread
         if self._is_history or isinstance(value, Atom):  # It must match the lane of its events.
             return process_name(value)
         return value if isinstance(value, str) and value.strip() else kind + format_value(value)
@@ -116,10 +130,10 @@ def plain_values(parameter: Parameter, limit: int) -> tuple[Value, ...]:
 
 
 def _candidate_parameter(action: Action) -> Parameter | None:
-    """Return the parameter that `by` names, or else the first, if it has a plain type."""
+    """Return the parameter that `by` names, or else the first, if its type may be plain."""
     parameters = action.function.parameters
     named = parameters[:1] if action.by is None else [x for x in parameters if x.name == action.by]
-    plain = (each for each in named if isinstance(each.type, (IntType, EnumType)))
+    plain = (each for each in named if isinstance(each.type, (IntType, EnumType, OpaqueType)))
     return next(plain, None) if action.actor is None else None
 
 

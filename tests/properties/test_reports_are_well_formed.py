@@ -102,9 +102,9 @@ def test_an_annotation_is_one_command(name: str, message: str) -> None:
 @given(ANY, ANY)
 @example(NASTY, NASTY)
 def test_a_table_has_one_line_per_row(name: str, message: str) -> None:
-    table, _, last = gate_markdown(failing_gate_result(name, message)).partition("\n\n")
-    assert last == "1 run, 1 not as declared\n"
-    head, _, row = table.split("\n")
+    first, _, table = gate_markdown(failing_gate_result(name, message)).partition("\n\n")
+    assert first == "### The gate did not pass: 1 run, 1 not as declared"
+    head, _, row = table.removesuffix("\n").split("\n")
     borders = [line.replace("\\|", "").count("|") for line in (head, row)]
     assert borders == [6, 6]
     assert len(gate_text(failing_gate_result(name, message), RenderOptions()).split("\n")) == 5

@@ -23,7 +23,13 @@ from modelcheck.report.html.truncation import (
     step_change_labels,
     step_read_label,
 )
-from modelcheck.report.markdown.summary_page import INTRODUCTION, TITLE, holds_in_text, totals_text
+from modelcheck.report.markdown.summary_page import (
+    INTRODUCTION,
+    TITLE,
+    holds_in_text,
+    totals_text,
+    verdict_text,
+)
 from modelcheck.report.text.sweep import legend_lines
 from modelcheck.source.quoting import escape_controls_multiline
 
@@ -90,6 +96,7 @@ def summary_document(specs: Sequence[SpecSummary]) -> str:
     return render_template(
         "verified.html",
         title=TITLE,
+        verdict=verdict_text(specs),
         about=INTRODUCTION,
         counted=totals_text(specs),
         specs=specs,

@@ -61,8 +61,9 @@ class Arrow:
 
 @dataclass(frozen=True, slots=True)
 class ArrowLabel:
-    """The center of an arrow's label.  Unless it `is_shown`, only selecting the arrow shows it."""
+    """An arrow's label and its center.  Unless it `is_shown`, only selecting the arrow shows it."""
 
+    text: str
     x: float
     y: float
     is_shown: bool
@@ -119,19 +120,27 @@ def layout_diagram(view: TraceView) -> Diagram:
 
 
 def _label_arrows(arrows: Sequence[Arrow], placer: LabelPlacer) -> dict[int, ArrowLabel]:
-    """Label one arrow of each multicast, and then the others where there is room."""
-    order = sorted(
-        (number for number, each in enumerate(arrows) if each.status != "lost"),
-        key=lambda number: (not arrows[number].is_relevant, arrows[number].status != "got"),
-    )
+    """Label one arrow of each multicast, and then the others where there is room.
+
+    Arrows that coincide share a label, such as `Vote +2`.
+    """
+    coinciding: dict[tuple[Point, ...], list[int]] = {}
+    for number, each in enumerate(arrows):
+        if each.status != "lost":
+            coinciding.setdefault(each.points, []).append(number)
+    texts = {
+        number: arrows[number].name + (f" +{len(others)}" if others else "")
+        for number, *others in coinciding.values()
+    }
+    order = sorted(texts, key=lambda n: (not arrows[n].is_relevant, arrows[n].status != "got"))
     first: dict[tuple[int, str], int] = {}
     for number in order:
-        first.setdefault((arrows[number].sent, arrows[number].name), number)
+        first.setdefault((arrows[number].sent, texts[number]), number)
     required, labels = {*first.values()}, dict[int, ArrowLabel]()
     for number in sorted(order, key=lambda each: each not in required):
-        name, is_optional = arrows[number].name, number not in required
-        point, is_shown = placer.place_arrow_label(name, number, is_optional=is_optional)
-        labels[number] = ArrowLabel(*point, is_shown)
+        text, is_optional = texts[number], number not in required
+        point, is_shown = placer.place_arrow_label(text, number, is_optional=is_optional)
+        labels[number] = ArrowLabel(text, *point, is_shown)
     return labels
 
 

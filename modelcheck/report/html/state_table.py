@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from itertools import pairwise
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.ir.types import EnumType, ListType, MapType, SortType, StrType, Type
@@ -15,6 +16,7 @@ from modelcheck.report.processes.lanes import MAX_THREADS
 from modelcheck.report.processes.locations import Absent, Location
 from modelcheck.report.processes.state_flattening import is_channel_type, nested_items
 from modelcheck.semantics.interpreter.domains import enumerate_type
+from modelcheck.semantics.threads import Thread
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence
@@ -40,11 +42,15 @@ class CellPath:
 
 
 def cell_paths(
-    module: Module, states: Sequence[State], read: Collection[str], threads: Threads
+    module: Module,
+    states: Sequence[State],
+    read: Collection[str],
+    threads: Threads,
+    acting: Sequence[Thread | None] = (),
 ) -> tuple[CellPath, ...]:
     """Return the cells of the state tables for a trace with these `states`, at least one.
 
-    `read` names the fields that the claim reads.
+    `read` names the fields that the claim reads.  `acting` has the thread of each step.
     """
     paths: list[CellPath] = []
     for number, (each, value) in enumerate(zip(module.fields, states[0], strict=True)):
@@ -54,7 +60,7 @@ def cell_paths(
             continue
         cells = [*_expand_map(each.name, each.type, value, ())]
         if len(cells) == 1 and not cells[0][1]:
-            cells = _thread_columns(each, [x[number] for x in states], threads) or cells
+            cells = _thread_columns(each, [x[number] for x in states], threads, acting) or cells
         for row, column, sort, inner, path in cells:
             empty = "[]" if isinstance(inner, ListType) else "{}"
             place = CellPosition(each.name, row, column, sort, empty, each.name in read)
@@ -63,7 +69,7 @@ def cell_paths(
 
 
 def _thread_columns(
-    field: Field, values: Sequence[Value], threads: Threads
+    field: Field, values: Sequence[Value], threads: Threads, acting: Sequence[Thread | None]
 ) -> list[tuple[str, str, str, Type, _Path]]:
     """Spread a map, or a list of constant length, over columns if threads are its keys."""
     match field.type, values[0]:
@@ -76,9 +82,27 @@ def _thread_columns(
             return []
     if len(keys) > MAX_THREADS:
         return []
-    names = threads.key_names(field.name, sorted_canonically(keys)) or {}
+    kind = threads.indexing_kind(field.name) or _owning_kind(field.name, keys, values, acting)
+    if kind is None:
+        return []
+    names = {each: threads.format(Thread(kind, each)) for each in sorted_canonically(keys)}
     table = ", ".join(names.values())
     return [(field.name, name, table, inner, (key,)) for key, name in names.items()]
+
+
+def _owning_kind(
+    field: str, keys: Collection[Value], values: Sequence[Value], acting: Sequence[Thread | None]
+) -> str | None:
+    """Return the kind of the threads that change the field, if each changes only its own entry."""
+    kinds: set[str] = set()
+    for (before, after), thread in zip(pairwise(values), acting[1:], strict=False):
+        for key in keys if before != after else ():
+            entry = Location(field, (key,))
+            if entry.value_in(before) != entry.value_in(after):
+                if thread is None or thread.value != key:
+                    return None
+                kinds.add(thread.kind)
+    return kinds.pop() if len(kinds) == 1 else None
 
 
 def _expand_map(

@@ -113,7 +113,11 @@ def build_trace_view(
         if module.has_bodies
         else (x for each in context.functions for x in mentioned_fields(each, module, sources))
     )
-    paths = cell_paths(module, states, read, threads) if states else ()
+    acting = [
+        None if x.action is None else threads.thread(module.action(x.action), x.arguments)
+        for x in trace.steps
+    ]
+    paths = cell_paths(module, states, read, threads, acting) if states else ()
     hidden = hidden_fields(module, trace.steps[0]) - read
     paths = tuple(each for each in paths if each.place.field not in hidden)
     claims = module.evaluated_claims()
@@ -138,7 +142,8 @@ def build_trace_view(
         for step, fact in zip(trace.steps, facts, strict=True)
     ]
     owners = [actor or step.action for step, actor in zip(trace.steps, actors, strict=True)]
-    reads = trace_reads(module, trace, locations, owners, read if context.violating_steps else ())
+    is_safety_violation = context.violating_steps and context.loop is None
+    reads = trace_reads(module, trace, locations, owners, read if is_safety_violation else ())
     for number, (step, actor) in enumerate(zip(trace.steps, actors, strict=True)):
         action = None if step.action is None else module.action(step.action)
         function, by = (module.init, None) if action is None else (action.function, action.by)

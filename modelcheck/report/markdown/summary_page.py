@@ -1,7 +1,7 @@
 """Markdown summary of the verified specs, claims and models in a folder.
 
 Users commit these pages and `mc gate` compares them byte for byte, so any change to the text, here
-or in `verified.html`, fails their gates.
+or in `verified.html`, fails their gates unless `gate/summary_pages.py` allows for it.
 """
 
 from __future__ import annotations
@@ -33,6 +33,7 @@ class ModelSummary:
     name: str
     parameters: str
     states: int
+    is_passing: bool
 
 
 @dataclass(frozen=True)
@@ -68,7 +69,13 @@ GENERATED_NOTICE: Final = "`mc gate` generates this page, and fails if it is out
 
 def summary_page(specs: Sequence[SpecSummary]) -> str:
     """Return the Markdown page. The output is deterministic."""
-    blocks = [f"# {TITLE}", INTRODUCTION, GENERATED_NOTICE, totals_text(specs)]
+    blocks = [
+        f"# {TITLE}",
+        f"Verdict: {escape(verdict_text(specs))}",
+        INTRODUCTION,
+        GENERATED_NOTICE,
+        totals_text(specs),
+    ]
     for each in specs:
         blocks += [f"## {escape(each.name)}", f"{code_span(each.file)}: {escape(each.description)}"]
         claims = [
@@ -100,6 +107,19 @@ def summary_page(specs: Sequence[SpecSummary]) -> str:
         ]
         blocks += _table_if_nonempty(("variant", "what it does", "breaks"), variants)
     return "\n\n".join(blocks) + "\n"
+
+
+def verdict_text(specs: Sequence[SpecSummary]) -> str:
+    """Return how many models pass, and name those whose manifests record a failure."""
+    models = [(spec, model) for spec in specs for model in spec.models]
+    failing = [f"{spec.name} ({model.name})" for spec, model in models if not model.is_passing]
+    passing = len(models) - len(failing)
+    text = f"{passing} of {len(models)} {'model passes' if len(models) == 1 else 'models pass'}."
+    if failing:
+        text += f" Declared to fail: {', '.join(failing)}."
+    if any(each.variants for each in specs):
+        text += " Every variant violates the claims that it declares."
+    return text
 
 
 def totals_text(specs: Sequence[SpecSummary]) -> str:

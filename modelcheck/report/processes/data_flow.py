@@ -46,9 +46,10 @@ def trace_reads(
 ) -> list[tuple[Read, ...]]:
     """Return the reads of each step, given the `locations` that it reads and its process.
 
-    A relevant read is key if it involves another process: one that wrote the value, overwrites it,
-    or reads it too and finds it overwritten.  The inputs of the last step are also key.  Messages
-    are not, since they are drawn as arrows.  With no `claim_fields`, only a failure is relevant.
+    A relevant read is key if it races: another process overwrites the value that it, or a later
+    reader, has seen.  The values from which the last step computes its result are also key.
+    Messages are not, since they are drawn as arrows.  With no `claim_fields`, only the reads of a
+    step that fails are key.
     """
     history = _History(module, trace)
     relevant = {each for field in claim_fields for each in history.field_changes.get(field, ())}
@@ -56,7 +57,8 @@ def trace_reads(
     contested: set[tuple[Location, int]] = set()
     result: list[tuple[Read, ...]] = []
     for number in reversed(range(len(trace.steps))):
-        reads: list[Read] = []
+        step, reads = trace.steps[number], list[Read]()
+        is_fault = step.action is not None and module.action(step.action).fault
         for location in locations[number]:
             value, changes = history.value(location, number - 1), history.changes(location)
             if isinstance(value, Absent) and not module.has_bodies:
@@ -70,17 +72,17 @@ def trace_reads(
                 relevant.add(written)
                 if overwritten is not None:
                     contested.add((location, written))
-                is_key = trace.steps[number].error is not None or (
-                    not _is_message(location, value)
-                    and (
-                        (location, written) in contested
-                        or (written > 0 and owners[written] != owners[number])
-                        or (number == trace.depth and later != [number])
-                    )
-                )
+                is_input = number == trace.depth and later != [number] and _is_datum(value)
+                is_race = (location, written) in contested and not _is_message(location, value)
+                is_key = step.error is not None or is_input or (is_race and not is_fault)
             reads.append(Read(location.describe(value), written, overwritten, is_key))
         result.append(tuple(reads))
     return result[::-1]
+
+
+def _is_datum(value: Value | Absent) -> bool:
+    """Return whether a value is a scalar that says more than the outcome of a guard."""
+    return not isinstance(value, (Absent, bool)) and is_scalar(value)
 
 
 def _is_message(location: Location, value: Value | Absent) -> bool:

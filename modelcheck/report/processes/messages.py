@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.values import Atom, Record, Value, format_value
 from modelcheck.report.processes.lanes import external_sender
-from modelcheck.report.processes.state_flattening import StateItem, is_channel_type
+from modelcheck.report.processes.state_flattening import StateItem, is_channel_type, is_scalar
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -88,6 +88,7 @@ def infer_messages(
         for item, each in history.consumed
         if each.taken is not None and _is_fault(module, trace.steps[each.taken])
     }
+    channels -= _array_fields(module, trace)
     already_read = {sent for sent, _ in history.readers}
     in_flight = [
         (sent.item, Message(_message_label(sent.item), lanes[sent.source], target, sent.step, None))
@@ -104,6 +105,24 @@ def infer_messages(
     return tuple(
         sorted(shown, key=lambda each: (each.sent, each.taken or end, each.target, each.what))
     )
+
+
+def _array_fields(module: Module, trace: Trace) -> set[str]:
+    """Return the lists that are never empty, and whose elements are only ever replaced."""
+    states = [each.state for each in trace.steps if each.state is not None]
+    return {
+        field.name
+        for index, field in enumerate(module.fields)
+        if states
+        and isinstance(first := states[0][index], tuple)
+        and first
+        and all(_is_full_array(each[index], len(first)) for each in states)
+    }
+
+
+def _is_full_array(value: Value, length: int) -> bool:
+    items = value if isinstance(value, tuple) else ()
+    return len(items) == length and all(each is not None and is_scalar(each) for each in items)
 
 
 def _external_messages(

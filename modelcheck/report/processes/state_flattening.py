@@ -38,7 +38,10 @@ def collection_items(module: Module, state: State | None) -> Counter[StateItem]:
 def nested_items(
     value: Value, path: tuple[Value, ...] = ()
 ) -> Iterator[tuple[tuple[Value, ...], Value, int]]:
-    """Yield the keys, value and count of each element of a collection or a map of collections."""
+    """Yield the keys, value and count of each element of a collection.
+
+    A map or a list of collections has the elements of these, under its keys or indexes.
+    """
     match value:
         case MapValue(pairs):
             for key, inner in pairs:
@@ -48,7 +51,11 @@ def nested_items(
         case frozenset():
             yield from ((path, item, 1) for item in sorted_canonically(value))
         case tuple() if not isinstance(value, Text):
-            yield from ((path, item, 1) for item in value)
+            for index, item in enumerate(value):
+                if is_scalar(item) or isinstance(item, Text):
+                    yield path, item, 1
+                else:
+                    yield from nested_items(item, (*path, index))
         case _:
             pass
 

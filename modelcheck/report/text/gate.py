@@ -78,17 +78,16 @@ def skipped_models_note(gate: GateResult) -> list[str]:
 
 
 def gate_markdown(gate: GateResult, limit: int = COMMENT_LIMIT) -> str:
-    """Return the table and the totals as GitHub Flavored Markdown.
+    """Return the overall verdict and the table as GitHub Flavored Markdown.
 
     If that exceeds `limit` characters, failing jobs come first and the last rows are omitted.
     """
     header = ("run", "result", "states", "orbits", "not as declared")
     runs = _pluralize(len(gate.rows), "run")
-    last = [
-        f"{runs}, {len(gate.failed_rows)} not as declared",
-        *map(escape, skipped_models_note(gate)),
-    ]
-    budget = limit - sum(map(len, last)) - _NOTE_RESERVE
+    verdict = "did not pass" if gate.exit_code else "passed"
+    first = f"### The gate {verdict}: {runs}, {len(gate.failed_rows)} not as declared"
+    last = [*map(escape, skipped_models_note(gate))]
+    budget = limit - sum(map(len, [first, *last])) - _NOTE_RESERVE
     text = markdown_table(header, map(_markdown_cells, gate.rows))
     if len(text) > budget:
         rows = map(_markdown_cells, sorted(gate.rows, key=lambda row: not row.findings))
@@ -98,7 +97,7 @@ def gate_markdown(gate: GateResult, limit: int = COMMENT_LIMIT) -> str:
         if omitted := len(gate.rows) + len(head) - len(lines):
             count = f"{_pluralize(omitted, 'more run')} {'is' if omitted == 1 else 'are'}"
             last.append(f"{count} not shown, to fit GitHub's size limit")
-    return "\n".join([text, "", *last, ""])
+    return "\n\n".join([first, text, *last]) + "\n"
 
 
 def _markdown_cells(row: GateRow) -> tuple[str, ...]:

@@ -207,6 +207,21 @@ def test_summary_pages_in_the_released_wording_are_not_stale(tmp_path: Path) -> 
     assert "Each claim was checked" in (folder / "verified.md").read_text(encoding="utf-8")
 
 
+def test_summary_pages_start_with_the_overall_verdict(tmp_path: Path) -> None:
+    (tmp_path / "modelcheck.toml").write_text('[folder]\npages = "verified"\n', encoding="utf-8")
+    write_room_spec(tmp_path)
+    bright = replace_once(SPEC, "require(len(self.on) == 0)", "require(len(self.on) <= 1)")
+    (tmp_path / "attic.py").write_text(bright.replace("Room", "Attic"), encoding="utf-8")
+    assert run_gate_write(tmp_path, "--yes") == 0
+    verdict = "1 of 2 models pass. Declared to fail: Attic (default). Every variant violates"
+    page, html = (tmp_path / "verified.md", tmp_path / "verified.html")
+    assert page.read_text().startswith(f"# What holds\n\nVerdict: {verdict}")
+    assert f"</h1>\n<p><strong>Verdict:</strong> {verdict}" in html.read_text()
+    assert run_gate(tmp_path) == 0
+    html.write_text(replace_once(html.read_text(), "1 of 2", "2 of 2"))
+    assert run_gate(tmp_path) == 14
+
+
 def test_summary_pages_include_specs_with_cached_verdicts(tmp_path: Path) -> None:
     folder = tmp_path / "house"
     folder.mkdir()

@@ -192,3 +192,18 @@ def test_the_diagram_has_a_text_alternative_for_screen_readers(browser_tab: Page
 def test_a_step_adds_little_to_the_page() -> None:
     text = html_report(f"check {SPECS / 'isis.py'}::WithoutTieBreak")
     assert len(text.encode()) / text.count("<li data-step=") * 60 < 1_000_000
+
+
+def test_the_page_labels_its_arrows_and_explains_its_bars(browser_tab: Page) -> None:
+    html_report(f"check {SPECS / 'leases.py'}::WithoutFencing")
+    browser_tab.goto(Path("run.html").absolute().as_uri())
+    assert browser_tab.locator(".lines .label:visible").all_text_contents() == ["Write"] * 2
+    assert "the claim is violated" in browser_tab.inner_text(".run .legend")
+    legend = browser_tab.locator(".side .legend span").all_inner_texts()
+    assert legend == ["one mark per step:", "holds", "violated", "no value", "this step"]
+    assert "Write(Client1, 1) received from Client1, sent in step 2" in browser_tab.inner_text(
+        ".side"
+    )
+    browser_tab.click('li[data-step="2"]')
+    assert "read hour = 0" in browser_tab.inner_text("li.on")
+    assert "hour = 0 overwritten in step 3" in browser_tab.inner_text(".side")

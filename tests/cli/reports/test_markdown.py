@@ -187,7 +187,7 @@ def test_a_gate_over_the_limit_lists_its_failures_first() -> None:
     report = gate_markdown(GateResult("specs", (*[green] * 3000, red), 0.0, 14))
     assert len(report) <= GITHUB_LIMIT
     blocks = rendered(report)
-    assert blocks[5].startswith("broken.py::Lease")
-    assert blocks[9].startswith(f"there is no result: {TEXT}")
+    assert blocks[6].startswith("broken.py::Lease")
+    assert blocks[10].startswith(f"there is no result: {TEXT}")
     assert f"{3000 - report.count('specs/lease.py'):,} more runs are not shown" in blocks[-1]
-    assert "3,001 runs, 1 not as declared" in blocks[-1]
+    assert blocks[0] == "The gate did not pass: 3,001 runs, 1 not as declared"
