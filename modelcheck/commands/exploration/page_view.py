@@ -6,6 +6,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from modelcheck.commands.exploration.goals import list_goals
+from modelcheck.commands.exploration.trace_document import claim_timelines
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.report.docstring_summaries import claim_docstring, first_paragraph
 from modelcheck.report.explanations.violations import (
@@ -17,8 +18,8 @@ from modelcheck.report.explorer.render import state_fragments, trace_fragments
 from modelcheck.report.explorer.step_list import StepPager
 from modelcheck.report.explorer.view_model import ModelView, StatusView, ViolationView
 from modelcheck.report.html.trace_view import plain_trace_view
-from modelcheck.report.html.view_model import ClaimTimeline
 from modelcheck.report.phrases import parameters_text
+from modelcheck.report.processes.step_facts import StepAnalyser
 from modelcheck.semantics.results.verdict import PropertyResult, Violated
 
 if TYPE_CHECKING:
@@ -36,6 +37,7 @@ class PageRenderer:
         self._stepper, self._module = stepper, stepper.module
         self._sources = stepper.spec.loaded.sources
         self._pager = StepPager(stepper.module)
+        self._analyser = StepAnalyser(stepper.module)
 
     def render(
         self,
@@ -71,16 +73,10 @@ class PageRenderer:
         )
 
     def _trace(self, position: Position) -> TraceView:
-        rows = [{each.name: each for each in step.claims} for step in position.path]
-        timelines = tuple(
-            ClaimTimeline(
-                name,
-                tuple(row[name].value if name in row else None for row in rows),
-                is_condition=not claim.kind.has_counterexamples,
-            )
-            for name, claim in rows[0].items()
+        trace, timelines = position.trace_with_events, claim_timelines(position)
+        return plain_trace_view(
+            self._module, self._sources, trace, timelines, analyser=self._analyser
         )
-        return plain_trace_view(self._module, self._sources, position.trace_with_events, timelines)
 
     def _status(self, position: Position) -> StatusView:
         claims = position.claims

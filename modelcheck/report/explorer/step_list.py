@@ -10,6 +10,7 @@ from modelcheck.ir.values import format_value
 from modelcheck.report.docstring_summaries import first_paragraph
 from modelcheck.report.explorer.view_model import StepButton, StepListView
 from modelcheck.report.traces.choice_labels import ChoiceLabeler, choice_lines
+from modelcheck.semantics.threads import Threads
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -33,6 +34,7 @@ class StepPager:
     def __init__(self, module: Typed) -> None:
         self._module = module
         self._labeler = ChoiceLabeler(module)
+        self._threads = Threads(module)
 
     def page(
         self,
@@ -80,6 +82,8 @@ class StepPager:
         step = enabled.step
         action = None if step.action is None else self._module.action(step.action)
         function, by = (self._module.init, None) if action is None else (action.function, action.by)
+        if action is not None and (thread := self._threads.parameter(action)) is not None:
+            by = thread.name
         tags = {
             "fault": enabled.is_fault,
             "changes nothing": enabled.is_stuttering,
