@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
@@ -73,9 +74,19 @@ class PageRenderer:
         )
 
     def _trace(self, position: Position) -> TraceView:
-        trace, timelines = position.trace_with_events, claim_timelines(position)
+        module = self._module
+        lemmas = {each.name for each in module.claims if each.lemma}
+        timelines = tuple(
+            replace(each, name=f"{each.name} (cover)") if each.name in self._model.covers else each
+            for each in claim_timelines(position)
+            if each.name not in lemmas or False in each.held
+        )
+        claims = tuple(
+            each.function for each in module.claims if each.kind.is_safety and not each.lemma
+        )
+        trace = position.trace_with_events
         return plain_trace_view(
-            self._module, self._sources, trace, timelines, analyser=self._analyser
+            module, self._sources, trace, timelines, analyser=self._analyser, claims=claims
         )
 
     def _status(self, position: Position) -> StatusView:

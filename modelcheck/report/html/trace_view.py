@@ -76,10 +76,12 @@ def plain_trace_view(
     lost: int | None = None,
     *,
     analyser: StepAnalyser | None = None,
+    claims: tuple[Function, ...] = (),
 ) -> TraceView:
     """Return the view model of a trace that is not shown for any one claim.
 
-    `timelines` defaults to those of the invariants.  `lost` is as in `TraceView`.
+    `timelines` defaults to those of the invariants.  `lost` is as in `TraceView`.  Steps are
+    labelled with their changes to the fields that `claims` read.
     """
     if timelines is None:
         timelines = claim_timelines(module, sources, trace, None)
@@ -89,7 +91,7 @@ def plain_trace_view(
         if step.error is not None
         or any(each.held[number] is False for each in timelines if not each.is_condition)
     )
-    context = TraceContext((), (), timelines, violating_steps, lost=lost)
+    context = TraceContext(claims, (), timelines, violating_steps, lost=lost)
     return build_trace_view(module, sources, trace, context, analyser)
 
 

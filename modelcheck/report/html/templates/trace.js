@@ -142,7 +142,8 @@ function claimTimelines(trace, i) {
 }
 
 // Make a `trace_frame` interactive.  `onSelect` is called when the user selects a step.
-function mountTrace(panel, {selected, onSelect} = {}) {
+// A trace that `canGrow` shows its empty fields too, if they are few.
+function mountTrace(panel, {selected, onSelect, canGrow} = {}) {
   const trace = JSON.parse(panel.querySelector(":scope > script").textContent);
   const slider = panel.querySelector(".chart input"), side = panel.querySelector(".side"), bar = panel.querySelector(".bar");
   const last = trace.steps.length - 1, states = [];
@@ -150,6 +151,7 @@ function mountTrace(panel, {selected, onSelect} = {}) {
   const isFilled = value => Array.isArray(value) ? value.length : value;
   const rows = trace.places.map(([, row]) => row);
   trace.filled = new Set(trace.steps.flatMap(step => Object.keys(step.set).filter(n => isFilled(step.set[n])).map(n => rows[n])));
+  if (canGrow && new Set(rows).size <= 16) trace.filled = new Set(rows);
   const never = [...new Set(rows.filter(row => !trace.filled.has(row)))];
   const loops = trace.loop !== null && trace.loop < last;
   // Stepping past the end of a lasso wraps around to the start of its loop.
@@ -183,7 +185,7 @@ function mountTrace(panel, {selected, onSelect} = {}) {
       ...(step.error ? [element("p", "false", step.error)] : []),
       element("h3", "", i ? "state and changes" : trace.first ? "state" : "initial state"),
       ...stateTables(trace, states[Math.max(0, i - 1)], states[i]),
-      ...(never.length ? [element("p", "never", "always empty: " + never.join(", "))] : []),
+      ...(never.length ? [element("p", "never", (canGrow ? "empty so far: " : "always empty: ") + never.join(", "))] : []),
       ...claimTimelines(trace, i),
       ...stepReads(step),
       ...stepMessages(trace, i),

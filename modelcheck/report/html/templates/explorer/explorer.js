@@ -90,19 +90,23 @@ function enqueue(task) {
 
 // --- The view
 
+const isOpen = new Map();
+
 // Replace the fragments, keeping the focus, the scroll positions and the user's choices.
 function swap(fragments) {
   const active = document.activeElement, index = stepButtons().indexOf(active);
   const selector = active.id ? `#${active.id}` : [".chart input", ".side", "[data-by='1']", "[data-by='-1']", ".disabled summary"].find(each => active.matches(each));
   const scrolled = [".history", ".details"].map(each => [each, document.querySelector(each)?.scrollTop]);
-  const target = byId("target").value, isCollapsed = document.querySelector(".disabled")?.open === false;
+  const target = byId("target").value;
+  const foldable = () => document.querySelectorAll("details[data-name]");
+  for (const each of foldable()) isOpen.set(each.dataset.name, each.open);
   for (const [id, html] of Object.entries(fragments)) byId(id).innerHTML = html;
-  if (isCollapsed) document.querySelector(".disabled")?.removeAttribute("open");
+  for (const each of foldable()) each.open = isOpen.get(each.dataset.name) ?? each.open;
   byId("target").value = target;
   if (byId("target").selectedIndex < 0) byId("target").value = "";
   if ("trace" in fragments) {
     const frame = document.querySelector(".body");
-    diagram = frame && mountTrace(frame, {selected: shown.at, onSelect: () => enqueue(showSelected)});
+    diagram = frame && mountTrace(frame, {selected: shown.at, canGrow: true, onSelect: () => enqueue(showSelected)});
     for (const [each, top] of scrolled) document.querySelector(each)?.scrollTo(0, top ?? 0);
     revealSelectedStep();
   }
@@ -151,7 +155,7 @@ async function visit(trace, ...notice) {
 async function showUrl(lead = "") {
   const trace = traceInUrl(), answer = await show(trace, {at: history.state?.at});
   const kept = Math.max(0, answer.trace.length - 1);
-  if (answer.dropped) notify(`${lead} Kept ${kept} of ${stepCount(trace.length - 1)}. ${answer.dropped}`.trim());
+  if (answer.dropped) notify(`${lead} Kept ${kept} of ${stepCount(trace.length - 1)}: ${answer.dropped}`.trim());
   else if (lead) notify(kept ? `${lead} The whole trace is still possible.` : lead);
   else notify();
 }
@@ -164,28 +168,47 @@ async function showSelected() {
 
 const showPage = page => show(shown.trace, {at: shown.at < 0 ? null : shown.at, page, withTrace: false});
 
+// --- Marks
+
+const MARK_SYMBOLS = {unavoidable: "⚠", violated: "✗"};
+
 // Marks need a search, so they arrive after the view, and only the latest request counts.
 let markRequests = 0;
 async function showMarks() {
   const request = ++markRequests, buttons = stepButtons(), {trace, at} = shown;
   const answer = await post("marks", {trace, at: at < 0 ? null : at, steps: buttons.map(keyOf)}).catch(() => null);
-  if (request !== markRequests || !answer?.steps) return;
-  const isDoomed = mark => ["unavoidable", "violated"].includes(mark?.outlook);
-  let unknown = 0;
+  if (request !== markRequests) return;
+  markSteps(buttons, answer?.steps ?? {}, answer?.trace?.[at]);
+  markTrace(answer?.trace ?? []);
+}
+
+// Mark the steps that make the `current` outlook worse, and explain the marks below the list.
+function markSteps(buttons, marks, current) {
+  const legend = new Set(current?.outlook === "unavoidable" ? [`Already here, ${current.text}`] : []);
+  let undecided = 0;
   for (const each of buttons) {
-    const mark = answer.steps[keyOf(each)];
-    if (isDoomed(mark)) each.append(" ", element("span", "outlook", `${mark.outlook === "violated" ? "✗" : "⚠"} ${mark.text}`));
-    else if (mark?.outlook !== "avoidable") unknown++;
+    const {outlook = "unknown", text} = marks[keyOf(each)] ?? {}, symbol = MARK_SYMBOLS[outlook];
+    if (outlook === "unknown") undecided++;
+    if (!symbol || text === current?.text) continue;
+    const badge = element("span", "outlook", symbol, element("span", "who", ` ${text}`));
+    badge.title = text;
+    each.append(" ", badge);
+    legend.add(`${symbol} After such a step, ${text}`);
   }
-  byId("marks").textContent = unknown ? `The search did not decide whether a violation is unavoidable after ${unknown === buttons.length ? "these steps" : unknown + " of these steps"}.` : "";
+  const which = undecided === buttons.length ? "these steps" : `${undecided} of these steps`;
+  byId("marks").replaceChildren(
+    ...[...legend].map(each => element("p", "false", each)),
+    ...(undecided ? [element("p", "", `Not known: whether a violation is unavoidable after ${which}.`)] : []));
   byId("marks").dataset.done = "";
-  const first = answer.trace.findIndex(isDoomed);
+}
+
+function markTrace(marks) {
+  const first = marks.findIndex(each => each.outlook in MARK_SYMBOLS);
+  if (first < 0) return;
   document.querySelectorAll(".chart li").forEach((row, i) => {
-    if (first < 0 || i < first || !row.classList.contains("holds")) return;
-    row.classList.replace("holds", i === first ? "turn" : "lost");
-    if (i > first) return;
+    if (i < first || !row.classList.replace("holds", i === first ? "turn" : "lost") || i > first) return;
     const label = element("strong", "", "point of no return");
-    label.title = `After this step, ${answer.trace[i].text}.`;
+    label.title = `After this step, ${marks[i].text}`;
     row.querySelector(".call").after(label);
   });
 }
