@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from base64 import b64encode
+from dataclasses import replace
 from hashlib import sha256
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from markupsafe import Markup
 
@@ -15,6 +16,8 @@ if TYPE_CHECKING:
 
     from modelcheck.report.explorer.view_model import ModelView, StatusView, StepListView
     from modelcheck.report.html.view_model import TraceView
+
+_LABEL_WIDTH: Final = 28
 
 
 class Document(NamedTuple):
@@ -61,5 +64,14 @@ def trace_fragments(model: ModelView, trace: TraceView | None) -> dict[str, str]
     return {
         "model": render_template("explorer/model.html", model=model),
         "target": render_template("explorer/targets.html", model=model),
-        "trace": render_template("explorer/trace.html", trace=trace),
+        "trace": render_template("explorer/trace.html", trace=trace and _with_short_labels(trace)),
     }
+
+
+def _with_short_labels(trace: TraceView) -> TraceView:
+    """Drop the changes that do not fit beside the diagram; the state table has them in full."""
+    steps = tuple(
+        replace(each, other_changes=tuple(x for x in each.other_changes if len(x) <= _LABEL_WIDTH))
+        for each in trace.steps
+    )
+    return replace(trace, steps=steps)
