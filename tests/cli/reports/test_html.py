@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
-from collections.abc import Iterator
 from html.parser import HTMLParser
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -15,7 +13,7 @@ from support.special_text import HOSTILE, VISIBLE
 from modelcheck.cli.main import run
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Browser, Page
+    from playwright.sync_api import Page
 
 SPECS = Path(__file__).parents[3] / "specs"
 
@@ -101,32 +99,6 @@ def test_all_specs_of_a_folder_are_on_one_page(capsys: pytest.CaptureFixture[str
     assert text.count("<!doctype html>") == 1
     assert "hostile.py::Room" in text
     assert "room.py::Room" in text
-
-
-@pytest.fixture(scope="module")
-def browser() -> Iterator[Browser]:
-    api = pytest.importorskip("playwright.sync_api", reason="playwright is not installed")
-    path = shutil.which("chromium") or shutil.which("google-chrome")
-    if path is None:
-        pytest.skip("there is no Chromium: the page was not opened in a browser")
-    quiet = ["--disable-quic", "--disable-background-networking", "--disable-component-update"]
-    with api.sync_playwright() as playwright:
-        started = playwright.chromium.launch(executable_path=path, args=[*quiet, "--disable-sync"])
-        yield started
-        started.close()
-
-
-@pytest.fixture
-def browser_tab(browser: Browser) -> Iterator[Page]:
-    """A blank browser tab; the test fails on any console message, error or dialog."""
-    tab = browser.new_page(viewport={"width": 1280, "height": 900})
-    problems: list[str] = []
-    tab.on("console", lambda message: problems.append(message.text))
-    tab.on("pageerror", lambda error: problems.append(str(error)))
-    tab.on("dialog", lambda dialog: problems.append(dialog.message))
-    yield tab
-    tab.close()
-    assert problems == []
 
 
 def test_a_browser_shows_hostile_markup_as_text(browser_tab: Page) -> None:
