@@ -28,12 +28,15 @@ from modelcheck.cli.explorer.protocol import (
     parse_call,
 )
 from modelcheck.cli.explorer.worker import Worker
-from modelcheck.cli.explorer.worker_process import Abandoned
+from modelcheck.cli.explorer.worker_process import Abandoned, CallLimits
 from modelcheck.commands.common.loader import resolve_single_target
 from modelcheck.frontend.loader.input_files import input_files
 from modelcheck.host.file_watcher import FileWatcher
 
 _LONG_POLL_S: Final = 20.0
+# Searches stop themselves much earlier, unless the spec's code cannot be interrupted.
+_SEARCH_LIMIT_S: Final = 120.0
+_MARK_LIMIT_S: Final = 20.0
 
 
 class Explorer:
@@ -50,9 +53,10 @@ class Explorer:
         self._version = 1
         self._is_closed = False
         self._changed = Condition()
-        self._stepper, self._searcher, self._marker = (
-            Worker(request, lambda: self._version, on_output) for on_output in (report, None, None)
-        )
+        worker = partial(Worker, request, lambda: self._version)
+        self._stepper = worker(CallLimits(request.step_limit_s, request.step_limit_bytes), report)
+        self._searcher = worker(CallLimits(_SEARCH_LIMIT_S))
+        self._marker = worker(CallLimits(_MARK_LIMIT_S, request.step_limit_bytes))
         self._latest: dict[Worker, object] = {}
         """The call that each background worker should answer; earlier ones are superseded."""
         self._watching = Thread(target=self._watch, daemon=True)

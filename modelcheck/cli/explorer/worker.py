@@ -24,8 +24,6 @@ from modelcheck.cli.explorer.worker_process import (
 from modelcheck.report.saved_traces.errors import crash_diagnostic
 
 _LOAD_LIMITS: Final = CallLimits(120.0)
-_SEARCH_LIMITS: Final = CallLimits(120.0)
-"""A search stops itself much earlier, unless the spec's code cannot be interrupted."""
 
 
 class Worker:
@@ -35,12 +33,15 @@ class Worker:
         self,
         request: ExploreRequest,
         version: Callable[[], int],
-        on_output: Callable[[str], None] | None,
+        limits: CallLimits,
+        on_output: Callable[[str], None] | None = None,
     ) -> None:
-        """Start no process yet.  `on_output` gets what the spec prints; `None` is for searches."""
+        """Start no process yet.  `on_output` gets what the spec prints.
+
+        A worker without it is in the background.
+        """
         self._request, self._current_version, self._on_output = request, version, on_output
-        step_limits = CallLimits(request.step_limit_s, request.step_limit_bytes)
-        self._limits = _SEARCH_LIMITS if on_output is None else step_limits
+        self._limits = limits
         self._lock = Lock()
         self._is_closed = False
         self._process: WorkerProcess | None = None

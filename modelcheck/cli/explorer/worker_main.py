@@ -19,6 +19,7 @@ from modelcheck.cli.explorer.worker_process import TEXT_WIDTH, located_text
 from modelcheck.commands.common.loader import read_diagnostic_sources
 from modelcheck.commands.exploration.server_errors import StepOutOfMemory
 from modelcheck.frontend.loader.import_hooks import observe_imports
+from modelcheck.host.runtime_tuning import tune_runtime
 from modelcheck.report.saved_traces.errors import NoResult
 from modelcheck.source.diagnostic import ConfigError, ModelcheckError
 from modelcheck.source.quoting import escape_controls_multiline
@@ -36,6 +37,7 @@ def serve_calls(request: ExploreRequest, calls: Iterable[WorkerCall]) -> Iterato
         yield Loaded(tuple(imports), (), _error_text(error, ()), isinstance(error, ConfigError))
         return
     sources = tuple(session.stepper.spec.loaded.sources.values())
+    tune_runtime()  # A collection that scanned the loaded spec would delay a step.
     yield Loaded(tuple(imports), sources)
     for call in calls:
         try:

@@ -39,6 +39,9 @@ _MAX_OUTPUT_BYTES: Final = 1 << 16
 """How much is kept of what the spec prints during one call."""
 _DUMP_SIGNAL: Final[int | None] = getattr(signal, "SIGUSR1", None)
 _DUMP_WAIT_S: Final = 0.2
+_ORPHAN_LIMIT_S: Final = 180.0
+"""Above all of the server's limits: it ends a stuck worker whose server has been killed."""
+_STDERR: Final = 2
 _FRAME: Final = re.compile(r'^  File "(.*)", line (\d+) in ', re.MULTILINE)
 
 
@@ -170,4 +173,11 @@ def _serve(
         os.nice(_BACKGROUND_NICENESS if is_background else 0)
     from modelcheck.cli.explorer.worker_main import serve_calls  # The server needs no engine.
 
-    return serve_calls(request, calls)
+    return serve_calls(request, _with_orphan_limit(calls))
+
+
+def _with_orphan_limit(calls: Iterable[WorkerCall]) -> Iterator[WorkerCall]:
+    for call in calls:
+        faulthandler.dump_traceback_later(_ORPHAN_LIMIT_S, file=_STDERR, exit=True)
+        yield call
+        faulthandler.cancel_dump_traceback_later()

@@ -1,0 +1,194 @@
+"""What the explorer's calls answer, without a server or a worker process."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from modelcheck.cli.explorer.protocol import (
+    CALLS,
+    BadRequest,
+    ExploreRequest,
+    TraceFile,
+    parse_call,
+)
+from modelcheck.cli.explorer.session import Session
+from modelcheck.cli.explorer.worker_main import serve_calls
+from modelcheck.source.diagnostic import ConfigError
+
+SPEC = """\
+from modelcheck.lang import Spec, action, cover, init, invariant, oneof, require
+
+TOP = 3
+
+
+class Stairs(Spec):
+    n: int
+    is_slipping: bool
+
+    @init
+    def start(self) -> None:
+        self.n = 0
+        self.is_slipping = False
+
+    @action
+    def up(self) -> None:
+        require(0 <= self.n < TOP and not self.is_slipping)
+        self.n += 1
+
+    @action
+    def rest(self) -> None:
+        require(self.n == TOP)
+
+    @action
+    def slip(self) -> None:
+        require(self.n == 1 and not self.is_slipping)
+        self.is_slipping = True
+
+    @action
+    def fall(self) -> None:
+        require(self.is_slipping)
+        self.n = -1
+
+    @invariant
+    def above_ground(self) -> bool:
+        return self.n >= 0
+
+    @cover
+    def at_top(self) -> bool:
+        return self.n == TOP
+"""
+UP = ["init", "up()"]
+FALL = [*UP, "slip()", "fall()"]
+
+
+def ask(session: Session, name: str, /, **body: object) -> Any:
+    return json.loads(json.dumps(session.answer(parse_call(CALLS[name], body))))
+
+
+@pytest.fixture(scope="module")
+def path(tmp_path_factory) -> Path:
+    path = tmp_path_factory.mktemp("stairs") / "stairs.py"
+    path.write_text(SPEC)
+    return path
+
+
+@pytest.fixture(scope="module")
+def session(path: Path) -> Session:
+    return Session(ExploreRequest(str(path)))
+
+
+@pytest.mark.parametrize(
+    ("name", "body", "message"),
+    [
+        ("view", {"trace": "init"}, "`trace` must be of type list[str]"),
+        ("view", {"trace": [["init"]]}, "`trace` must be of type list[str]"),
+        ("view", {"at": True}, "`at` must be of type int | None"),
+        ("view", {"page": 1.0}, "`page` must be of type int"),
+        ("search", {"target": None}, "`target` must be of type str"),
+        ("load", {"path": "run.json"}, "the request has the unknown key 'path'"),
+        ("random", {"count": 1001}, "`count` must be between 0 and 1000"),
+    ],
+)
+def test_a_malformed_call_is_rejected(name: str, body: dict[str, object], message: str) -> None:
+    with pytest.raises(BadRequest) as raised:
+        parse_call(CALLS[name], body)
+    assert str(raised.value) == message
+
+
+def test_a_view_keeps_the_possible_prefix_and_says_why(session: Session) -> None:
+    view = ask(session, "view", trace=[*UP, "fall()", "up()"])
+    assert view["trace"] == UP
+    assert "require(self.is_slipping)" in view["dropped"]
+    for trace in ([], ["init[7]", "up()"]):
+        assert ask(session, "view", trace=trace)["trace"] == ["init"]
+
+
+@pytest.mark.parametrize("number", [-(10**30), -1, 10**30])
+def test_a_step_or_page_number_out_of_range_is_clamped(session: Session, number: int) -> None:
+    assert "up" in ask(session, "view", trace=UP, at=number, page=number)["fragments"]["steps"]
+    assert len(ask(session, "marks", trace=UP, at=number)["trace"]) == 2
+
+
+def test_text_in_a_call_is_not_evaluated(session: Session, tmp_path: Path) -> None:
+    code = f"open({str(tmp_path / 'made')!r}, 'w')"
+    view = ask(session, "view", trace=["init", f"up({code})"], query=code)
+    assert view["trace"] == ["init"]
+    assert ask(session, "marks", steps=[code])["steps"] == {}
+    with pytest.raises(ConfigError):
+        ask(session, "search", target=code)
+    assert not [*tmp_path.iterdir()]
+
+
+@pytest.mark.parametrize("name", ["random", "search", "marks", "save"])
+def test_other_calls_refuse_an_impossible_trace(session: Session, name: str) -> None:
+    with pytest.raises(BadRequest, match=r"not possible: fall\(\) is disabled"):
+        ask(session, name, trace=["init", "fall()"])
+
+
+def test_the_seed_determines_the_random_steps(session: Session) -> None:
+    walks = [ask(session, "random", count=2, seed=seed)["trace"] for seed in [*range(8)] * 2]
+    assert walks[:8] == walks[8:]
+    assert {tuple(each) for each in walks} == {(*UP, "up()"), (*UP, "slip()")}
+
+
+def test_a_search_extends_the_trace_or_says_why_not(session: Session) -> None:
+    assert ask(session, "search", trace=UP)["trace"] == FALL
+    assert ask(session, "search", target="at_top")["trace"] == [*UP, "up()", "up()"]
+    answer = ask(session, "search", trace=[*UP, "up()"])
+    assert "trace" not in answer
+    assert answer["message"].startswith("No safety violation")
+
+
+def test_marks_cover_the_whole_trace_and_the_steps_from_the_selected_state(session) -> None:
+    marks = ask(session, "marks", trace=FALL, at=1, steps=["up()", "slip()"])
+    outlooks = {key: mark["outlook"] for key, mark in marks["steps"].items()}
+    assert outlooks == {"up()": "avoidable", "slip()": "unavoidable"}
+    expected = ["avoidable", "avoidable", "unavoidable", "violated"]
+    assert [each["outlook"] for each in marks["trace"]] == expected
+
+
+def test_each_trace_of_a_report_is_loaded(session: Session) -> None:
+    top = [*UP, "up()", "up()"]
+    fall, climb = (json.loads(ask(session, "save", trace=each)["text"]) for each in (FALL, top))
+    assert ask(session, "load", text=json.dumps(fall | climb))["traces"] == [
+        {"name": "above_ground", "trace": FALL, "dropped": ""},
+        {"name": "at_top", "trace": top, "dropped": ""},
+    ]
+
+
+def test_only_a_trace_on_the_command_line_sets_the_parameters(session, path: Path) -> None:
+    trace = [*UP, "rest()"]
+    text = ask(Session(ExploreRequest(str(path), (("TOP", "1"),))), "save", trace=trace)["text"]
+    (uploaded,) = ask(session, "load", text=text)["traces"]
+    assert uploaded["trace"] == UP
+    assert "TOP=1" in uploaded["dropped"]
+    started = Session(ExploreRequest(str(path), trace=TraceFile(Path("gone.json"), text)))
+    assert ask(started, "start")["trace"] == trace
+    assert ask(session, "start")["trace"] == []
+
+
+def test_nothing_is_saved_before_an_initial_state_is_chosen(tmp_path: Path) -> None:
+    path = tmp_path / "choice.py"
+    path.write_text(SPEC.replace("self.n = 0", "self.n = oneof([0, 1])"))
+    session = Session(ExploreRequest(str(path)))
+    assert ask(session, "view")["trace"] == []
+    assert ask(session, "search")["trace"] == ["init[1]", "slip()", "fall()"]
+    with pytest.raises(BadRequest, match="choose an initial state"):
+        ask(session, "save")
+
+
+def test_a_worker_answers_whatever_is_raised(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setattr("modelcheck.cli.explorer.worker_main.tune_runtime", lambda: None)
+    path = tmp_path / "raises.py"
+    raising = SPEC.replace("self.n = -1", "raise KeyboardInterrupt")
+    path.write_text(raising.replace("self.n == TOP)", "1 // (self.n - 2) == 9)"))
+    calls = [CALLS["view"](FALL), CALLS["load"]("{"), CALLS["view"]([*UP, "up()", "rest()"])]
+    _, interrupted, upload, failing = serve_calls(ExploreRequest(str(path)), calls)
+    assert (interrupted["kind"], upload["kind"]) == ("step", "request")
+    assert "raises.py:32:9" in interrupted["error"]
+    assert upload["error"].startswith("error[MC330]")
+    assert "ZeroDivisionError" in failing["fragments"]["status"]
