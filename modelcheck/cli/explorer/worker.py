@@ -6,6 +6,7 @@ from collections.abc import Callable
 from threading import Lock
 from typing import Final
 
+from modelcheck.cli.explorer.error_text import located_text
 from modelcheck.cli.explorer.protocol import (
     Answer,
     ExploreRequest,
@@ -19,7 +20,6 @@ from modelcheck.cli.explorer.worker_process import (
     CallLimits,
     WorkerLost,
     WorkerProcess,
-    located_text,
 )
 from modelcheck.report.saved_traces.errors import crash_diagnostic
 

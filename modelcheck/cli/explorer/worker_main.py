@@ -6,6 +6,7 @@ import traceback
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
+from modelcheck.cli.explorer.error_text import TEXT_WIDTH, located_text
 from modelcheck.cli.explorer.protocol import (
     Answer,
     BadRequest,
@@ -15,7 +16,6 @@ from modelcheck.cli.explorer.protocol import (
     error_answer,
 )
 from modelcheck.cli.explorer.session import Session
-from modelcheck.cli.explorer.worker_process import TEXT_WIDTH, located_text
 from modelcheck.commands.common.loader import read_diagnostic_sources
 from modelcheck.commands.exploration.server_errors import StepOutOfMemory
 from modelcheck.frontend.loader.import_hooks import observe_imports

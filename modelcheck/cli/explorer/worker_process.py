@@ -13,7 +13,7 @@ import signal
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
 from multiprocessing.connection import wait
 from tempfile import TemporaryFile
@@ -21,6 +21,7 @@ from typing import Any, Final
 
 import psutil
 
+from modelcheck.cli.explorer.error_text import located_text
 from modelcheck.cli.explorer.protocol import Answer, ExploreRequest, Loaded, WorkerCall
 from modelcheck.commands.exploration.server_errors import StepOutOfMemory, StepTimeout
 from modelcheck.host.resources import available_bytes
@@ -28,11 +29,9 @@ from modelcheck.host.supervisor import Child, ChildCrash, Service
 from modelcheck.report.saved_traces.errors import crash_diagnostic
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.exit_codes import ExitCode
-from modelcheck.source.render import render_diagnostics
-from modelcheck.source.span import NO_SPAN, SourceFile, Span
+from modelcheck.source.span import SourceFile
 
 POLL_INTERVAL_S: Final = 0.02
-TEXT_WIDTH: Final = 80
 
 _BACKGROUND_NICENESS: Final = 10
 _MAX_OUTPUT_BYTES: Final = 1 << 16
@@ -134,27 +133,6 @@ class WorkerProcess:
     def _lost(self, diagnostic: Diagnostic) -> WorkerLost:
         frames = [(path, int(line)) for path, line in _FRAME.findall(self.take_output())]
         return WorkerLost(located_text(diagnostic, frames, self._sources))
-
-
-def located_text(
-    diagnostic: Diagnostic, frames: Iterable[tuple[str, int]], sources: Sequence[SourceFile]
-) -> str:
-    """Render a diagnostic at the first of `frames` (file, line) that is in `sources`."""
-    by_file = {_ascii(os.path.realpath(each.path)): each for each in sources}
-    span = NO_SPAN
-    for path, number in frames:
-        if (source := by_file.get(_ascii(path))) is not None:
-            line = source.line(number)
-            indent = len(line) - len(line.lstrip())
-            span = Span(source.path, number, indent + 1, number, len(line) + 1)
-            break
-    files = {each.path: each for each in sources}
-    return render_diagnostics([replace(diagnostic, span=span)], files, TEXT_WIDTH)
-
-
-def _ascii(path: str) -> bytes:
-    """Escape a path as `faulthandler` does."""
-    return path.encode("ascii", "backslashreplace")
 
 
 def _resident_bytes(pid: int) -> int:

@@ -166,12 +166,12 @@ def test_a_step_that_never_ends_is_stopped_as_documented(tmp_path: Path, monkeyp
     monkeypatch.chdir(tmp_path)
     text, output = documented("MC901")
     Path("spec.py").write_text(text)
-    with running(Path("spec.py"), step_limit_s=0.5) as server:
+    with running(Path("spec.py"), step_limit_s=0.2) as server:
         for _ in range(20):  # On a busy machine, the time may be up before the loop starts.
             answer = server.client.call("view", trace=["init", "up()"])
             if "sum(range" in answer["error"]:
                 break
-        assert (answer["kind"], answer["error"]) == ("step", output.replace("10 s", "0.5 s"))
+        assert (answer["kind"], answer["error"]) == ("step", output.replace("10 s", "0.2 s"))
         assert server.workers() == []
 
 
