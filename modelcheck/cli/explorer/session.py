@@ -22,7 +22,7 @@ from modelcheck.cli.explorer.protocol import (
 from modelcheck.commands.exploration.goals import find_path
 from modelcheck.commands.exploration.marks import Mark, mark_steps
 from modelcheck.commands.exploration.page_view import PageRenderer
-from modelcheck.commands.exploration.stepper import Followed, Stepper, load_stepper
+from modelcheck.commands.exploration.stepper import Followed, Stepper, load_stepper, make_stepper
 from modelcheck.commands.exploration.trace_files import load_trace, save_trace
 from modelcheck.report.saved_traces.reader import changed_parameters, read_saved_trace
 from modelcheck.source.diagnostic import ConfigError
@@ -162,10 +162,10 @@ def _load_stepper(request: ExploreRequest) -> Stepper:
         return load_stepper(request.spec, request.parameters, request.model)
     from modelcheck.commands.replay import load_trace_and_spec
 
-    _, prepared, _ = load_trace_and_spec(
+    saved, prepared, _ = load_trace_and_spec(
         request.spec, request.parameters, file.path, file.name, of_others=True, text=file.text
     )
-    return Stepper(prepared)
+    return make_stepper(prepared, saved.name)
 
 
 def _followed_answer(followed: Followed) -> Answer:

@@ -11,6 +11,7 @@ from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.model import INIT_ACTION, StepError
 from modelcheck.explicit.stepping.claim_values import ClaimValuator
 from modelcheck.explicit.stepping.disabled_actions import (
+    acting_process,
     explain_missing_step,
     explain_missing_steps,
 )
@@ -19,7 +20,9 @@ from modelcheck.explicit.traces.event_recorder import EventRecorder
 from modelcheck.frontend.histories import event_methods
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.values import format_value
+from modelcheck.report.processes.actors import fixed_actor
 from modelcheck.semantics.results.stepping import EnabledStep, Status
+from modelcheck.semantics.threads import Threads
 from modelcheck.semantics.trace import Trace
 
 if TYPE_CHECKING:
@@ -57,6 +60,7 @@ class SteppedModel:
         """Prepare the spec without running it."""
         self.spec, self.module = spec, spec.loaded.module
         self.model = spec_model(spec.program)
+        self.threads = Threads(self.module)
         self.action_indexes = {each.name: n for n, each in enumerate(self.module.actions)}
 
     @cached_property
@@ -69,13 +73,19 @@ class SteppedModel:
         """The recorder of the events of histories."""
         return EventRecorder(self.model.system.program, event_methods(self.spec.loaded))
 
+    @cached_property
+    def fixed_processes(self) -> dict[str, str]:
+        """The process that takes every step of an action, where there is one."""
+        actors = {each: fixed_actor(self.module, each) for each in self.action_indexes}
+        return {action: each.name for action, each in actors.items() if each is not None}
+
     def process(self, step: Step) -> str | None:
-        """Return the name of the process that takes a step."""
+        """Return the name of the process that takes a step, as a diagram shows it."""
         if step.action is None:
             return None
-        action = self.module.action(step.action)
-        value = action.acting_value(step.arguments)
-        return action.actor if value is None else format_value(value)
+        action = self.module.actions[self.action_indexes[step.action]]
+        named = acting_process(self.threads, action, step.arguments)
+        return named or self.fixed_processes.get(step.action)
 
 
 class Position:
@@ -221,7 +231,12 @@ class Position:
         if self.parent is None or self._has_failed:
             return ()
         transitions = (each for _, each in self._all_outcomes())
-        return explain_missing_steps(self.shared.model.system, self.model_state, transitions)
+        shared = self.shared
+        found = explain_missing_steps(
+            shared.model.system, shared.threads, self.model_state, transitions
+        )
+        fixed = shared.fixed_processes
+        return tuple(replace(e, process=e.process or fixed.get(e.action)) for e in found)
 
     def why_disabled(self, action: str, matches: ArgumentTest) -> DisabledAction | None:
         """Explain the calls of an action whose arguments `matches` accepts, if any.

@@ -13,6 +13,7 @@ from modelcheck.commands.common.loader import (
     load_target,
     merge_model_parameters,
     prepare_spec,
+    relevant_lemmas,
     resolve_single_target,
 )
 from modelcheck.commands.exploration.position import Position, SteppedModel, format_call, step_key
@@ -47,7 +48,13 @@ def load_stepper(spec: str, parameters: RawParameters = (), model: str | None = 
     merged = merge_model_parameters(target, parameters, model)
     file, (spec_class,) = load_target(target, merged, parameters)
     overrides = applicable_parameters(merged, spec_class, parameters)
-    return Stepper(prepare_spec(target, overrides, file, spec_class))
+    return make_stepper(prepare_spec(target, overrides, file, spec_class))
+
+
+def make_stepper(spec: PreparedSpec, claim: str | None = None) -> Stepper:
+    """Return a stepper with the lemmas that `mc check` checks, and `claim` if that is one."""
+    lemmas = relevant_lemmas(spec.loaded.file.get_spec(spec.loaded.module.name))
+    return Stepper(spec if lemmas is None else spec.with_lemmas({*lemmas, claim or ""}))
 
 
 class Stepper(SteppedModel):

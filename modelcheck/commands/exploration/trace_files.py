@@ -17,7 +17,6 @@ from modelcheck.source.diagnostic import ConfigError
 if TYPE_CHECKING:
     from modelcheck.commands.exploration.position import Position
     from modelcheck.commands.exploration.stepper import Followed, Stepper
-    from modelcheck.manifests.parameters import RawParameters
     from modelcheck.report.json_values import Json
     from modelcheck.report.saved_traces.reader import SavedTrace
     from modelcheck.semantics.trace import Binding
@@ -65,11 +64,6 @@ def _subject(position: Position) -> tuple[str, dict[str, Json]]:
 
 def _binding_json(binding: Binding) -> dict[str, Json]:
     return {name: encode(value) for name, value in binding}
-
-
-def saved_parameters(text: str, path: str, name: str | None = None) -> RawParameters:
-    """Return the parameters with which a trace was saved.  Raises: `ConfigError`."""
-    return read_saved_trace(text, path, "", name, allow_other_specs=True).parameters
 
 
 def load_trace(

@@ -9,7 +9,7 @@ from contextvars import copy_context
 from dataclasses import dataclass, replace
 from enum import Enum
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final, TypeAlias, TypeVar
 
 from modelcheck.explicit.conformance.blame.formatter import ObjectFormatter
 from modelcheck.explicit.conformance.blame.guards import explain_disabled, guard_progress
@@ -22,6 +22,7 @@ from modelcheck.lang import Disabled
 from modelcheck.lang.intrinsics import current_run
 from modelcheck.logs.events import ANY
 from modelcheck.semantics.results.stepping import DisabledAction
+from modelcheck.semantics.threads import Threads
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -31,11 +32,13 @@ if TYPE_CHECKING:
     from modelcheck.explicit.cpython.parameter_domains import Arguments
     from modelcheck.explicit.cpython.transition_system import Transition
     from modelcheck.explicit.cpython.value_conversion import PyObject
-    from modelcheck.ir.module import Module
+    from modelcheck.ir.module import Action, Module
     from modelcheck.ir.values import Value
-    from modelcheck.semantics.trace import State
+    from modelcheck.semantics.trace import Binding, State
 
 ArgumentTest: TypeAlias = "Callable[[tuple[Value, ...]], bool]"
+
+_T = TypeVar("_T")
 
 _MAX_TRIED: Final = 64
 """The most bindings that are run for one action and process."""
@@ -44,17 +47,27 @@ _MAX_THREADS: Final = 16
 _TIMEOUT_NOTE: Final = "a timeout waits until no other action can change the state"
 
 
+def acting_process(threads: Threads, action: Action, arguments: Binding) -> str | None:
+    """Return the name of the process that the action or its arguments identify, if any."""
+    value = action.acting_value(arguments)
+    declared = action.actor if value is None else format_value(value)
+    return threads.name(action, arguments) or declared
+
+
 def disabled_actions(program: Program, state: State) -> tuple[DisabledAction, ...]:
     """Return each action of which some process has no step from `state`, in source order."""
     system = TransitionSystem(program)
     with use_context(system.context):
         interned = system.instances.intern_values(state)
         transitions = [*system.successors(interned)]
-    return explain_missing_steps(system, interned, transitions)
+    return explain_missing_steps(system, Threads(program.module), interned, transitions)
 
 
 def explain_missing_steps(
-    system: TransitionSystem, state: InternedState, transitions: Iterable[Transition]
+    system: TransitionSystem,
+    threads: Threads,
+    state: InternedState,
+    transitions: Iterable[Transition],
 ) -> tuple[DisabledAction, ...]:
     """Like `disabled_actions`, given all `transitions` of the state."""
     enabled: defaultdict[int, list[Arguments]] = defaultdict(list)
@@ -64,7 +77,7 @@ def explain_missing_steps(
         lambda: tuple(
             each
             for index in range(len(system.program.module.actions))
-            for each in _ActionProber(system, index, state).disabled(enabled[index])
+            for each in _ActionProber(system, index, state).disabled(threads, enabled[index])
         )
     )
 
@@ -76,12 +89,10 @@ def explain_missing_step(
 
     Return `None` if there is no such call.  Requires: they are all disabled.
     """
-    return _without_choices(lambda: (*_ActionProber(system, index, state).matching(matches), None))[
-        0
-    ]
+    return _without_choices(lambda: _ActionProber(system, index, state).matching(matches))
 
 
-def _without_choices(work: Callable[[], PyObject]) -> PyObject:
+def _without_choices(work: Callable[[], _T]) -> _T:
     """Run `work` in a context in which `oneof` takes its first option and `print` is silent."""
     context = copy_context()
     context.run(current_run.set, LoggedChoices(()))
@@ -117,7 +128,7 @@ class _ActionProber:
         )
         self._show = _Formatter({})
 
-    def disabled(self, enabled: Iterable[Arguments]) -> Iterator[DisabledAction]:
+    def disabled(self, threads: Threads, enabled: Iterable[Arguments]) -> Iterator[DisabledAction]:
         """Yield an explanation for each process that has none of the `enabled` arguments."""
         position = self._grouping_position()
         taken = {self._group(each, position, to_value) for each in enabled}
@@ -131,14 +142,16 @@ class _ActionProber:
         if None in groups and (taken or len(groups) > 1):  # These have no value for the process.
             del groups[None]
         for group, bindings in groups.items():
-            is_process = self._action.by is not None and group is not None
-            yield self._explain(bindings, format_value(group) if is_process else self._action.actor)
+            binding: Binding = ()
+            if group is not None and position is not None:
+                binding = ((self._names[position], self._to_value(bindings[0][position])),)
+            yield self._explain(bindings, acting_process(threads, self._action, binding))
 
-    def matching(self, matches: ArgumentTest) -> Iterator[DisabledAction]:
-        """Yield an explanation for the calls that `matches` accepts, if there are any."""
+    def matching(self, matches: ArgumentTest) -> DisabledAction | None:
+        """Explain the calls that `matches` accepts, if there are any."""
         complete = (each for each in self._bindings() if _Unbound not in map(type, each))
-        if bindings := [each for each in complete if matches(tuple(map(self._to_value, each)))]:
-            yield self._explain(bindings, None)
+        bindings = [each for each in complete if matches(tuple(map(self._to_value, each)))]
+        return self._explain(bindings, None) if bindings else None
 
     def _grouping_position(self) -> int | None:
         if self._action.by is not None:

@@ -36,7 +36,7 @@ def infer_actors(
     senders: dict[StateItem, Atom | None] = {}
     items: Counter[StateItem] = Counter()
     process_parameters = _process_parameters(trace)
-    declared = cache(partial(_fixed_actor, module))
+    declared = cache(partial(fixed_actor, module))
     for step, fact in zip(trace.steps, facts, strict=True):
         actor = None
         if step.action is not None:
@@ -84,7 +84,7 @@ def _process_parameters(trace: Trace) -> set[str]:
     return {name for name, is_process in matches.items() if is_process}
 
 
-def _fixed_actor(module: Module, name: str) -> Atom | None:
+def fixed_actor(module: Module, name: str) -> Atom | None:
     """Return the process that takes every step of the action `name`, if there is one."""
     action = module.action(name)
     if action.actor is not None:

@@ -111,6 +111,19 @@ def test_a_deadlock_has_the_last_false_clause_of_each_integer_thread(table: Step
     ]
 
 
+def test_enabled_and_disabled_actions_name_an_integer_thread_alike(table: Stepper) -> None:
+    position = table.follow(["init", "grab(0, 0)"]).position
+    assert [each.process for each in position.steps_of("grab")] == ["philosopher 1"]
+    assert [each.process for each in position.disabled] == ["philosopher 0"]
+
+
+def test_a_variant_does_not_show_the_lemmas_that_it_inherits() -> None:
+    path = next(each for each in SPECS if each.stem == "isis")
+    names = {each.name for each in load_stepper(f"{path}::WithoutTieBreak").start.claims}
+    assert "total_order" in names
+    assert "one_agreed_priority" not in names
+
+
 def test_a_claim_that_raises_has_no_value(table: Stepper) -> None:
     (claim,) = table.follow(["init", "grab(0, 0)", "grab(1, 1)"]).position.claims
     assert (claim.value, claim.is_violated) == (None, False)
