@@ -170,10 +170,17 @@ def _track_items(
             message = _consumed_message(sent, actor, number, updated, lanes, is_fault=is_fault)
             if message is not None:
                 history.consumed.append((item, message))
+        # A step that takes from a queue does not receive the other messages in it.
+        queues = {(each.field, each.path) for each in removed if each.path}
         for item in facts[number].read_set:
             sent = writers.get(item) or history.pending.get(item)
             is_itself = item.value == actor and not item.path  # Set membership is not a message.
-            if sent is None or sent.source == actor or is_itself:
+            if (
+                sent is None
+                or sent.source == actor
+                or is_itself
+                or (item.field, item.path) in queues
+            ):
                 continue
             if (sent, lanes[actor]) not in history.readers:
                 history.readers.add((sent, lanes[actor]))

@@ -231,6 +231,22 @@ def test_numbered_processes_exchange_messages_through_a_list_of_inboxes() -> Non
     assert view.messages == (Message("Ping(0)", 0, 1, 1, 3), Message("Ping(1)", 0, 1, 2, 4))
 
 
+def test_a_message_that_is_overtaken_in_a_queue_is_not_received() -> None:
+    spec = INBOXES.replace("list[list[Ping]]", "dict[Two, list[Ping]]").replace("pop(0)", "pop()")
+    view = view_after(spec.replace("[[], []]", "{0: [], 1: []}"), *["send(0)"] * 2, "receive(1)")
+    assert view.messages == (Message("Ping(1)", 0, 1, 2, 3),)
+
+
+def test_an_initialiser_that_raises_has_a_view() -> None:
+    Path("spec.py").write_text(
+        HEAD + spec_with("go(self): pass").replace("n = 0", "n = 1 // len([1][1:])")
+    )
+    stepper = load_stepper("spec.py")
+    trace = stepper.root.take(stepper.root.steps[0]).trace
+    view = plain_trace_view(stepper.module, stepper.spec.loaded.sources, trace)
+    assert (view.violating_steps, view.places) == ((0,), ())
+
+
 def test_an_analyser_that_has_seen_other_traces_gives_the_same_view() -> None:
     Path("spec.py").write_text(HEAD + INBOXES, encoding="utf-8")
     stepper = load_stepper("spec.py")
