@@ -15,7 +15,7 @@ from support.special_text import HOSTILE, VISIBLE
 from modelcheck.cli.main import run
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Locator, Page
+    from playwright.sync_api import Locator, Page, Route
 
 ISIS = ROOT / "specs" / "isis.py"
 EXAMPLE = ROOT / "specs" / "traces" / "isis_lecture_example.json"
@@ -135,16 +135,21 @@ def isis(browser_tab: Page, isis_url: str) -> Explorer:
 
 
 @pytest.fixture(scope="module")
-def lock_url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+def lock_file(tmp_path_factory: pytest.TempPathFactory) -> Path:
     path = tmp_path_factory.mktemp("lock") / "lock.py"
     path.write_text(LOCK, encoding="utf-8")
-    with serve(path) as url:
+    return path
+
+
+@pytest.fixture(scope="module")
+def lock_url(lock_file: Path) -> Iterator[str]:
+    with serve(lock_file) as url:
         yield url
 
 
 def saved_steps(path: Path) -> list[dict[str, Any]]:
     report = json.loads(path.read_text(encoding="utf-8"))
-    (trace,) = (each["trace"] for each in report["covers"] + report["properties"] if each["trace"])
+    (trace,) = (each["trace"] for each in report["covers"] if each["trace"])
     return [{key: each[key] for key in ("action", "arguments", "state")} for each in trace]
 
 
@@ -219,12 +224,26 @@ def test_a_file_that_is_not_a_trace_gives_an_error_and_keeps_the_trace(isis: Exp
     assert isis.actions == ["multicast"]
 
 
-@pytest.mark.parametrize("width", [360, 800, 1280])
-def test_the_page_never_scrolls_sideways(isis: Explorer, width: int) -> None:
-    isis.tab.set_viewport_size({"width": width, "height": 800})
+def test_the_page_never_scrolls_sideways(isis: Explorer) -> None:
     isis.click("10 random")
     assert len(isis.actions) == 10
-    assert isis.tab.evaluate("document.documentElement.scrollWidth") == width
+    for width in (360, 800, 1280):
+        isis.tab.set_viewport_size({"width": width, "height": 800})
+        assert isis.tab.evaluate("document.documentElement.scrollWidth") == width
+
+
+def test_a_search_does_not_block_stepping_and_can_be_cancelled(isis: Explorer) -> None:
+    held: list[Route] = []
+    isis.tab.route("**/search", lambda route: held.append(route))  # noqa: PLW0108  # needs a function
+    isis.tab.select_option("#target", "done")
+    isis.click("Go")
+    isis.take(LECTURE[0])
+    assert held[0].request.post_data_json == {"trace": ["init"], "target": "done"}
+    with isis.tab.expect_response("**/cancel"):
+        isis.click("Cancel")
+    held[0].fulfill(json={"cancelled": True})
+    isis.wait_for("#notice", "cancelled")
+    assert (isis.actions, isis.text("#search")) == (["multicast"], "Go")
 
 
 def test_the_page_shows_what_the_tutorial_says(browser_tab: Page, lock_url: str) -> None:
@@ -247,8 +266,10 @@ def test_the_page_shows_what_the_tutorial_says(browser_tab: Page, lock_url: str)
 def test_steps_are_marked_once_a_violation_is_unavoidable(
     browser_tab: Page, tmp_path: Path
 ) -> None:
-    # Without `leave`, and with fair entry, a second grant is fatal.
-    text = LOCK.replace("require(c in self.inside)", "require(False)")
+    # Both clients must enter after a second grant, if neither can leave before the other enters.
+    text = LOCK.replace(
+        "require(c in self.inside)", "require(c in self.inside and not self.granted)"
+    )
     text = text.replace("@action\n    def enter", '@action(fair="weak")\n    def enter')
     (tmp_path / "lock.py").write_text(text, encoding="utf-8")
     with serve(tmp_path / "lock.py") as url:
@@ -261,20 +282,18 @@ def test_steps_are_marked_once_a_violation_is_unavoidable(
         browser_tab.goto("about:blank")
 
 
-def test_saving_the_spec_keeps_what_it_can_of_the_trace(browser_tab: Page, tmp_path: Path) -> None:
-    path = tmp_path / "lock.py"
-    path.write_text(LOCK, encoding="utf-8")
-    with serve(path) as url:
-        page = Explorer(browser_tab, f"{url}#init/ask(Client1)/grant(Client1)/enter(Client1)")
-        path.write_text(LOCK.replace("and self.free", "and not self.free"), encoding="utf-8")
-        page.wait_for("#notice", "Kept 1 of 3 steps: grant(Client1) is disabled")
-        assert page.actions == ["ask"]
-        path.write_text(LOCK.replace("def ask(", "def ask(("), encoding="utf-8")
-        page.wait_for("#error", "lock.py:")
-        path.write_text(LOCK, encoding="utf-8")
-        page.wait_for("#notice", "The whole trace is still possible")
-        assert (page.actions, page.text("#error")) == (["ask", "grant", "enter"], "")
-        browser_tab.goto("about:blank")
+def test_saving_the_spec_keeps_what_it_can_of_the_trace(
+    browser_tab: Page, lock_file: Path, lock_url: str
+) -> None:
+    page = Explorer(browser_tab, f"{lock_url}#init/ask(Client1)/grant(Client1)/enter(Client1)")
+    lock_file.write_text(LOCK.replace("and self.free", "and not self.free"), encoding="utf-8")
+    page.wait_for("#notice", "Kept 1 of 3 steps: grant(Client1) is disabled")
+    assert page.actions == ["ask"]
+    lock_file.write_text(LOCK.replace("def ask(", "def ask(("), encoding="utf-8")
+    page.wait_for("#error", "lock.py:")
+    lock_file.write_text(LOCK, encoding="utf-8")
+    page.wait_for("#notice", "The whole trace is still possible")
+    assert (page.actions, page.text("#error")) == (["ask", "grant", "enter"], "")
 
 
 @pytest.fixture(scope="module")

@@ -2,12 +2,13 @@
 // initial state.  The URL has the trace; the server renders the fragments and escapes their text.
 const byId = id => document.getElementById(id);
 const token = new URLSearchParams(location.search).get("token");
-const RANDOM_WALK_STEPS = 10, BUSY_DELAY_MS = 400, RECONNECT_DELAY_MS = 2000;
+const RANDOM_WALK_STEPS = 10, BUSY_DELAY_MS = 400, MARKS_DELAY_MS = 120, RECONNECT_DELAY_MS = 2000;
 
 // What is on the screen: the trace, the selected step, and the mounted diagram.
 let shown = {trace: [], at: -1}, diagram = null, version = null, isSearching = false;
 const selectedPrefix = () => shown.trace.slice(0, shown.at + 1);
 const stepCount = n => `${n} step${n === 1 ? "" : "s"}`;
+const sleep = ms => new Promise(resolve => setTimeout(resolve, ms));
 const keyOf = button => JSON.parse(button.dataset.key);
 const stepButtons = () => [...document.querySelectorAll(".step")];
 
@@ -176,6 +177,8 @@ const MARK_SYMBOLS = {unavoidable: "⚠", violated: "✗"};
 let markRequests = 0;
 async function showMarks() {
   const request = ++markRequests, buttons = stepButtons(), {trace, at} = shown;
+  await sleep(MARKS_DELAY_MS);  // no search for the states that the user only passes through
+  if (request !== markRequests) return;
   const answer = await post("marks", {trace, at: at < 0 ? null : at, steps: buttons.map(keyOf)}).catch(() => null);
   if (request !== markRequests) return;
   markSteps(buttons, answer?.steps ?? {}, answer?.trace?.[at]);
@@ -349,7 +352,7 @@ async function watch() {
     } catch (error) {
       showError(error);
       wasConnected = false;
-      await new Promise(resolve => setTimeout(resolve, RECONNECT_DELAY_MS));
+      await sleep(RECONNECT_DELAY_MS);
     }
   }
 }
