@@ -40,7 +40,7 @@ ArgumentTest: TypeAlias = "Callable[[tuple[Value, ...]], bool]"
 
 _T = TypeVar("_T")
 
-_MAX_TRIED: Final = 64
+_MAX_TRIED: Final = 512
 """The most bindings that are run for one action and process."""
 _MAX_THREADS: Final = 16
 """An action without a process is explained for each first argument, if there are so few."""
@@ -198,7 +198,7 @@ class _ActionProber:
 
     def _explain(self, bindings: list[Arguments], process: str | None) -> DisabledAction:
         stride = -(-len(bindings) // _MAX_TRIED)
-        runs = [(each, self._disabling_error(each)) for each in bindings[::stride]]
+        runs = ((each, self._disabling_error(each)) for each in bindings[::stride])
         arguments, error = max(runs, key=lambda run: self._progress(*run))
         shown = tuple(zip(self._names, map(self._show, arguments), strict=True))
         guard = None if error is None else explain_disabled(error, self._show)
