@@ -37,7 +37,7 @@ const notify = (...parts) => byId("notice").replaceChildren(...parts);
 
 const ERROR_TITLES = {
   spec: "The spec has an error. Fix it and save, and this page continues.",
-  step: "The spec's code did not finish.",
+  step: "The spec's code failed, so the trace is unchanged.",
   request: "That did not work.",
   server: "The server has ended. Run mc explore again; the trace is in this URL, after the #.",
 };
@@ -187,7 +187,7 @@ async function showMarks() {
 
 // Mark the steps that make the `current` outlook worse, and explain the marks below the list.
 function markSteps(buttons, marks, current) {
-  const legend = new Set(current?.outlook === "unavoidable" ? [`Already here, ${current.text}`] : []);
+  const legend = new Set(current?.outlook === "unavoidable" ? [`In this state, ${current.text}.`] : []);
   let undecided = 0;
   for (const each of buttons) {
     const {outlook = "unknown", text} = marks[keyOf(each)] ?? {}, symbol = MARK_SYMBOLS[outlook];
@@ -196,7 +196,7 @@ function markSteps(buttons, marks, current) {
     const badge = element("span", "outlook", symbol, element("span", "who", ` ${text}`));
     badge.title = text;
     each.append(" ", badge);
-    legend.add(`${symbol} After such a step, ${text}`);
+    legend.add(`${symbol} after a marked step, ${text}.`);
   }
   const which = undecided === buttons.length ? "these steps" : `${undecided} of these steps`;
   byId("marks").replaceChildren(
@@ -211,7 +211,7 @@ function markTrace(marks) {
   document.querySelectorAll(".chart li").forEach((row, i) => {
     if (i < first || !row.classList.replace("holds", i === first ? "turn" : "lost") || i > first) return;
     const label = element("strong", "", "point of no return");
-    label.title = `After this step, ${marks[i].text}`;
+    label.title = `After this step, ${marks[i].text}.`;
     row.querySelector(".call").after(label);
   });
 }
@@ -244,7 +244,8 @@ async function search() {
   const from = selectedPrefix(), before = fragmentOf(shown.trace);
   notify(`Searching for ${byId("target").selectedOptions[0]?.text ?? "a violation"} from step ${Math.max(0, shown.at)}…`);
   try {
-    const {trace, message = "", cancelled} = await post("search", {trace: from, target: byId("target").value});
+    const {trace, message: result, cancelled} = await post("search", {trace: from, target: byId("target").value});
+    const message = from.length > 1 ? `From step ${from.length - 1}: ${result}` : result;
     const go = () => enqueue(() => visit(trace, message));
     if (cancelled) notify("The search was cancelled.");
     else if (!trace) notify(message);
