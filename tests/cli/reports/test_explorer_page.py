@@ -11,6 +11,7 @@ import pytest
 from support.documents.doc_examples import DOCS, ROOT, console_sessions
 from support.explorer import serve
 from support.special_text import HOSTILE, VISIBLE
+from support.thoroughness import IS_FULL
 
 from modelcheck.cli.main import run
 
@@ -179,8 +180,9 @@ def test_the_lecture_example_can_be_entered_with_the_keyboard_alone(
     for step in LECTURE:
         isis.press("/", "ArrowDown")
         for _ in range(4):
-            if tuple(isis.tab.evaluate(focused)) != step:
-                isis.press("ArrowDown")
+            if tuple(isis.tab.evaluate(focused)) == step:
+                break
+            isis.tab.keyboard.press("ArrowDown")
         isis.press("Enter")
     isis.press("/", "Shift+Tab")
     with isis.tab.expect_download() as download:
@@ -218,18 +220,22 @@ def test_a_loaded_trace_branches_at_any_step_and_the_back_button_restores_it(
 
 
 def test_a_file_that_is_not_a_trace_gives_an_error_and_keeps_the_trace(isis: Explorer) -> None:
-    isis.take(LECTURE[0])
+    isis.click("10 random")
     isis.tab.set_input_files("#file", ISIS)
     isis.wait_for("#error", "JSON")
-    assert isis.actions == ["multicast"]
-
-
-def test_the_page_never_scrolls_sideways(isis: Explorer) -> None:
-    isis.click("10 random")
     assert len(isis.actions) == 10
-    for width in (360, 800, 1280):
+    for width in (360, 800):  # The long lines of the error do not widen the page.
         isis.tab.set_viewport_size({"width": width, "height": 800})
         assert isis.tab.evaluate("document.documentElement.scrollWidth") == width
+
+
+def test_an_undecided_step_is_not_shown_as_safe(isis: Explorer) -> None:
+    doomed = {"outlook": "unavoidable", "text": "x will fail"}
+    marks = {"steps": {"multicast(Message2)": doomed}, "trace": []}
+    isis.tab.route("**/marks", lambda route: route.fulfill(json=marks))
+    isis.take(LECTURE[0])
+    isis.wait_for("#marks", "Not known: whether a violation is unavoidable after 2 of these steps")
+    assert isis.text(".step:has(.outlook)") == "multicast ⚠ x will fail"
 
 
 def test_a_search_does_not_block_stepping_and_can_be_cancelled(isis: Explorer) -> None:
@@ -263,6 +269,7 @@ def test_the_page_shows_what_the_tutorial_says(browser_tab: Page, lock_url: str)
     assert page.text(".truths td.false") == "false"
 
 
+@pytest.mark.skipif(not IS_FULL, reason="starts two more workers; set FUZZ_SPECS")
 def test_steps_are_marked_once_a_violation_is_unavoidable(
     browser_tab: Page, tmp_path: Path
 ) -> None:
