@@ -26,6 +26,7 @@ from modelcheck.explicit.options import Options
 from modelcheck.explicit.traces.shifted_traces import NormalisedProgram
 from modelcheck.ir.monotonic import monotonic_sorts
 from modelcheck.ir.types import BoolType, EnumType, MapType
+from modelcheck.ir.values import canonical_key
 from modelcheck.semantics.results.state_graph import MAX_NODES, GraphMark
 from modelcheck.semantics.results.verdict import Reason, Violated
 from modelcheck.semantics.shifts import shift_state, state_base
@@ -148,7 +149,7 @@ def _advice(module: Module, projection: Projection) -> str:
     shown = [module.fields[each.field] for each in projection.columns if not each.path]
     parts = [part for _, part in sorted(map(_small_part, shown), key=lambda each: each[0])]
     parts = [each for each in parts if [each] != [column.text for column in projection.columns]]
-    example = f", as in `--show {shell_quote(parts[0])}`" if parts else ""
+    example = f", as in `--show {shell_quote(parts[0])}`" if parts else " with `--show`"
     return f"show {'some' if projection.is_whole else 'fewer'} fields{example}, {smaller}"
 
 
@@ -165,7 +166,7 @@ def _mark_liveness_violations(
 ) -> StateGraph:
     """Mark the cycle of each lasso, or the last state of a counterexample without such edges."""
     projection = parse_projection(module.fields, show)
-    ids = {each.values: index for index, each in enumerate(graph.nodes)}
+    ids = {canonical_key(each.values): index for index, each in enumerate(graph.nodes)}
     nodes, edges = list(graph.nodes), {(e.source, e.target): e for e in graph.edges}
     for claim in result.properties:
         verdict, mark = claim.verdict, GraphMark(claim.kind, claim.name)
@@ -173,7 +174,7 @@ def _mark_liveness_violations(
             continue
         steps = verdict.trace.steps[-1 if verdict.loop is None else verdict.loop.start :]
         states = (_normalised(module, each.state) for each in steps if each.state is not None)
-        path = [ids.get(projection.project(each), -1) for each in states]
+        path = [ids.get(canonical_key(projection.project(each)), -1) for each in states]
         cycle = [each for each in dict.fromkeys(pairwise(path)) if each in edges]
         for each in cycle:
             edges[each] = replace(edges[each], marks=(*edges[each].marks, mark))

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from modelcheck.explicit.graph.projection import Projection
     from modelcheck.explicit.symmetry.permutations import SymmetryGroup
     from modelcheck.explicit.symmetry.value_permutation import Permutation
-    from modelcheck.ir.values import Value
+    from modelcheck.ir.values import Key, Value
     from modelcheck.semantics.results.verdict import Limits
 
 _Values: TypeAlias = "tuple[Value, ...]"
@@ -80,7 +80,10 @@ class GraphBuilder:
         """Mark the claims and covers in `names`, or all."""
         self.model, self.projection = model, projection
         self._claims = model.claims(names)
-        self._ids: dict[_Values, int] = {}
+        self._ids: dict[Key, int] = {}
+        """The number of each node, by canonical key: as values, `True` and `1` are equal."""
+        self._state_ids: dict[InternedState, int] = {}
+        self._values: list[_Values] = []
         self._nodes: list[_Facts] = []
         self._edges: dict[tuple[int, int], _Facts] = {}
 
@@ -132,7 +135,11 @@ class GraphBuilder:
     def add_steps(self, state: InternedState) -> list[InternedState]:
         """Add the edges from a state, and return its successors."""
         claims, source = self._claims, self._node_of(state)
-        node, transitions = self._nodes[source], list(self.model.successors(state))
+        node, transitions = self._nodes[source], list["Transition"]()
+        for each in self.model.successors(state):
+            transitions.append(each)
+            if not isinstance(each[3], StepError):
+                self._node_of(each[3])  # Refuse early: there may be millions of successors.
         if not transitions:
             node.marks.update(map(_to_mark, claims.check_deadlock(state)))
         successors: list[InternedState] = []
@@ -160,17 +167,19 @@ class GraphBuilder:
         return f"{name}({arguments})" if arguments else name
 
     def _node_of(self, state: InternedState) -> int:
-        return self._node_with(
-            self.projection.project(self.model.system.instances.to_values(state))
-        )
+        if state not in self._state_ids:
+            values = self.model.system.instances.to_values(state)
+            self._state_ids[state] = self._node_with(self.projection.project(values))
+        return self._state_ids[state]
 
     def _node_with(self, values: _Values) -> int:
-        if values not in self._ids:
+        if (key := canonical_key(values)) not in self._ids:
             if len(self._nodes) == MAX_NODES:
                 raise TooManyNodes
             self._nodes.append(_Facts())
-            self._ids[values] = len(self._nodes) - 1
-        return self._ids[values]
+            self._values.append(values)
+            self._ids[key] = len(self._nodes) - 1
+        return self._ids[key]
 
     def close_under(self, group: SymmetryGroup) -> None:
         """Add the images of all nodes and edges under the group.
@@ -178,16 +187,14 @@ class GraphBuilder:
         Requires: the group is a symmetry of the model that fixes the keys of the projection.
         """
         swaps = list(_generators(group))
-        nodes = deque(self._ids)
+        nodes = deque(self._ids.values())
         images: dict[int, list[int]] = {}
         while nodes:
-            values = nodes.popleft()
-            node, permuted = self._ids[values], [permute_state(values, each) for each in swaps]
-            for each in permuted:
-                is_new = each not in self._ids
-                if self._nodes[self._node_with(each)].merge(self._nodes[node]) or is_new:
+            node, known = nodes.popleft(), len(self._nodes)
+            images[node] = [self._node_with(permute_state(self._values[node], e)) for e in swaps]
+            for each in images[node]:
+                if self._nodes[each].merge(self._nodes[node]) or each >= known:
                     nodes.append(each)
-            images[node] = [self._ids[each] for each in permuted]
         edges = deque(self._edges)
         while edges:
             source, target = edge = edges.popleft()
@@ -197,14 +204,12 @@ class GraphBuilder:
 
     def build(self, stopped: Reason | None) -> StateGraph:
         """Return the graph, in an order that does not depend on how it was searched."""
-        ordered = sorted(
-            self._ids, key=lambda e: (not self._nodes[self._ids[e]].is_initial, canonical_key(e))
-        )
-        numbers = {self._ids[values]: number for number, values in enumerate(ordered)}
+        ordered = sorted((not self._nodes[n].is_initial, key, n) for key, n in self._ids.items())
+        numbers = {node: number for number, (*_, node) in enumerate(ordered)}
         nodes = (
-            GraphNode(values, _sorted(e.marks), e.is_initial, e.is_final, e.is_expanded)
-            for values in ordered
-            for e in [self._nodes[self._ids[values]]]
+            GraphNode(self._values[n], _sorted(e.marks), e.is_initial, e.is_final, e.is_expanded)
+            for n in numbers
+            for e in [self._nodes[n]]
         )
         actions = self.model.signature.actions
         edges = (

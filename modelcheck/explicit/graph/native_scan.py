@@ -20,12 +20,14 @@ from modelcheck.explicit.abi.packing import unpack
 from modelcheck.explicit.capacities.widening import Capacities
 from modelcheck.explicit.engines.native_recovery import stabiliser
 from modelcheck.explicit.engines.native_search import NativeSearch
+from modelcheck.explicit.graph.builder import TooManyNodes
 from modelcheck.explicit.graph.projection import key_names
 from modelcheck.explicit.limits import LimitMonitor
 from modelcheck.explicit.search.python_fallback import SymmetryUnsound
 from modelcheck.explicit.store.worker_buffers import WORD_BYTES
 from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP
+from modelcheck.semantics.results.state_graph import MAX_NODES
 from modelcheck.semantics.results.verdict import Reason
 
 if TYPE_CHECKING:
@@ -40,6 +42,9 @@ if TYPE_CHECKING:
 
 _FIRST_ROUND_STATES: Final = 100_000
 """A projection that is too large mostly shows it within this many states."""
+
+_ROUND_GROWTH: Final = 8
+"""Each further round searches this many times more states, so an infinite projection is refused."""
 
 _MAX_SUCCESSORS: Final = 1 << 12
 """A state with more successors is left to CPython."""
@@ -80,23 +85,31 @@ def project_natively(
 def _search_in_rounds(builder: GraphBuilder, search: NativeSearch) -> Reason | None:
     limits = search.options.limits
     capacities = Capacities(search.system.program, limits.depth)
-    if limits.states is None or limits.states > _FIRST_ROUND_STATES:
-        brief = replace(search.options, limits=replace(limits, states=_FIRST_ROUND_STATES))
-        stopped = _scan(builder, replace(search, options=brief), capacities)
+    states = _FIRST_ROUND_STATES
+    while limits.states is None or limits.states > states:
+        brief = replace(search.options, limits=replace(limits, states=states))
+        is_probe = states > _FIRST_ROUND_STATES
+        stopped = _scan(builder, replace(search, options=brief), capacities, is_probe=is_probe)
         if stopped is not Reason.STATES:
             return stopped
-    return _scan(builder, search, capacities)
+        states *= _ROUND_GROWTH
+    return _scan(builder, search, capacities, is_probe=False)
 
 
-def _scan(builder: GraphBuilder, search: NativeSearch, capacities: Capacities) -> Reason | None:
+def _scan(
+    builder: GraphBuilder, search: NativeSearch, capacities: Capacities, *, is_probe: bool
+) -> Reason | None:
+    """Search and add the states; a probe that reaches its limit on states only counts nodes."""
     safety = search.run(capacities)
-    if safety.result.stopped is Reason.INTERRUPTED:
+    stopped, scanner = safety.result.stopped, _Scanner(builder, safety)
+    if stopped is Reason.INTERRUPTED:
         raise KeyboardInterrupt
     try:
-        search.monitor.run_with_time_limit(_Scanner(builder, safety).run)
+        only_counts = is_probe and stopped is Reason.STATES
+        search.monitor.run_with_time_limit(scanner.check_size if only_counts else scanner.run)
     finally:
         builder.close_under(search.group)
-    return safety.result.stopped
+    return stopped
 
 
 class _Scanner:
@@ -132,6 +145,12 @@ class _Scanner:
 
     def _repeat_mask(self, count: int) -> int:
         return int.from_bytes(self._mask.to_bytes(self._size, "little") * count, "little")
+
+    def check_size(self) -> None:
+        store = self._safety.result.store
+        for state_id in range(store.stored_count):
+            if self._node(store.state(state_id) & self._mask) >= MAX_NODES:
+                raise TooManyNodes
 
     def run(self) -> None:
         result, builder = self._safety.result, self._builder

@@ -20,6 +20,7 @@ from modelcheck.ir.types import (
     RecordType,
     SetType,
     SortType,
+    StrType,
 )
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Text, format_value
 from modelcheck.source.diagnostic import ConfigError
@@ -36,9 +37,10 @@ if TYPE_CHECKING:
 ABSENT: Final = Atom("", "(absent)", 0)
 """The value of an entry that a state lacks."""
 
-_PART: Final = re.compile(r"(?:[^,\[]|\[[^\]]*\]?)+")
-_PATH: Final = re.compile(r"\w+(?:\.\w+|\[[^\]]+\])*")
-_ACCESSOR: Final = re.compile(r"\.(\w+)|\[([^\]]+)\]")
+_KEY: Final = r'(?:"(?:[^"\\]|\\.)*"|[^\]])++'
+_PART: Final = re.compile(rf"(?:[^,\[]|\[(?:{_KEY})?\]?)+")
+_PATH: Final = re.compile(rf"\w+(?:\.\w+|\[{_KEY}\])*")
+_ACCESSOR: Final = re.compile(rf"\.(\w+)|\[({_KEY})\]")
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,7 +112,7 @@ def _check_path(text: str, type_: Type, path: Sequence[str]) -> None:
         match type_:
             case MapType(key=key) | BagType(element=key):
                 known = key_names(key)
-                if known and name not in known:
+                if known and not any(name in _spellings(each) for each in known):
                     _unknown(text, name, "key", known)
                 type_ = type_.value if isinstance(type_, MapType) else IntType()
             case RecordType(fields=fields):
@@ -126,7 +128,9 @@ def _check_path(text: str, type_: Type, path: Sequence[str]) -> None:
 
 
 def key_names(type_: Type) -> list[str]:
-    """Return the names of the values of a sort or enum, and nothing for other types."""
+    """Return the names of the values of a sort, enum or `Literal`; nothing for other types."""
+    if isinstance(type_, StrType) and not type_.is_literal:
+        return []  # Its members are all strings of the spec.
     if isinstance(type_, SortType):
         return [f"{type_.name}{each + 1}" for each in range(type_.size)]
     return list(type_.members) if isinstance(type_, EnumType) else []

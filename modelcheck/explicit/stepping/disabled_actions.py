@@ -130,7 +130,7 @@ class _ActionProber:
 
     def disabled(self, threads: Threads, enabled: Iterable[Arguments]) -> Iterator[DisabledAction]:
         """Yield an explanation for each process that has none of the `enabled` arguments."""
-        position = self._grouping_position()
+        position = self._grouping_position(threads)
         taken = {self._group(each, position, to_value) for each in enabled}
         if taken and position is None:
             return
@@ -153,22 +153,25 @@ class _ActionProber:
         bindings = [each for each in complete if matches(tuple(map(self._to_value, each)))]
         return self._explain(bindings, None) if bindings else None
 
-    def _grouping_position(self) -> int | None:
+    def _grouping_position(self, threads: Threads) -> int | None:
         if self._action.by is not None:
             return self._names.index(self._action.by.partition(".")[0])
-        if self._action.actor or not self._parameters or self._parameters[0].has_guard_domain:
+        if self._action.actor or not self._parameters:
             return None
-        threads = self._parameters[0].scalars or self._named_threads()
-        return 0 if threads and _is_small(threads) else None
+        first, is_thread = self._parameters[0], threads.parameter(self._action) is not None
+        if first.has_guard_domain and not is_thread:
+            return None
+        values = (not first.has_guard_domain and first.scalars) or self._thread_values()
+        return 0 if values and _is_small(values) else None
 
-    def _named_threads(self) -> Sequence[PyObject]:
-        """Return the values of the first parameter, if they are strings or members of one enum."""
+    def _thread_values(self) -> Sequence[PyObject]:
+        """Return the values of the first parameter, if they are of one plain type."""
         values: Sequence[PyObject] = ()
         with suppress(Exception):  # as in `_disabling_error`
             instance = self._system.instances.instance_over(self._state)
             values = self._parameters[0].candidates(ANY, instance, ())
-        is_named = len({*map(type, values)}) == 1 and isinstance(values[0], Enum | str)
-        return values if is_named else ()
+        is_plain = len({*map(type, values)}) == 1 and isinstance(values[0], Enum | str | int)
+        return values if is_plain else ()
 
     def _group(
         self, arguments: Arguments, position: int | None, convert: Callable[[PyObject], Value]

@@ -6,7 +6,7 @@ from textwrap import wrap
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.values import format_value
+from modelcheck.ir.values import canonical_key, format_value
 from modelcheck.report.phrases import inconclusive_reason_text, parameters_text
 from modelcheck.report.trace_formats.dot import digraph_source, quote_label
 
@@ -46,7 +46,7 @@ def graph_summary(graph: StateGraph) -> str:
 def render_state_graph(outcome: Outcome, graph: StateGraph) -> str:
     """Return the graph with a caption.  Values that all states share are in the caption only."""
     columns = range(len(graph.columns))
-    varying = [n for n in columns if len({each.values[n] for each in graph.nodes}) > 1]
+    varying = [n for n in columns if len({canonical_key(e.values[n]) for e in graph.nodes}) > 1]
     shown = varying if varying and not graph.is_projection else list(columns)
     is_large = len(graph.edges) > _MAX_CURVED_EDGES
     rows = [

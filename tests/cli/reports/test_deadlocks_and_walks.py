@@ -38,6 +38,26 @@ class Waiting(Spec):
         self.waiting.clear()
 """
 PYTHON_TIER = WAITING.replace("self.waiting.add(t)", "getattr(self, 'waiting').add(t)")
+NUMBERED = """\
+from modelcheck.lang import Spec, action, init, require
+
+
+class Numbered(Spec):
+    held: set[int]
+
+    @init
+    def start(self) -> None:
+        self.held = set()
+
+    @action
+    def step(self, t: int) -> None:
+        require(0 <= t < 2)
+        if t == 0:
+            require(not self.held)
+        else:
+            require(0 not in self.held)
+        TAKE
+"""
 WALKER = """\
 from modelcheck.lang import Spec, action, init, oneof
 
@@ -92,6 +112,12 @@ def test_each_thread_of_an_enum_has_its_own_false_guard(mc: Command, source: str
         "(Symmetric, size=2): ...", "(enum.Enum): A = 1; B = 2"
     )
     assert re.findall(r"(\S+)  spec.py:19", mc(source, "check")) == ["wait(A)", "wait(B)"]
+
+
+@pytest.mark.parametrize("take", ["self.held.add(t)", "getattr(self, 'held').add(t)"])
+def test_each_thread_that_a_guard_declares_has_its_own_false_guard(mc: Command, take: str) -> None:
+    text = mc(NUMBERED.replace("TAKE", take), "check")
+    assert re.findall(r"(\S+)  spec.py:(\d+)", text) == [("step(0)", "15"), ("step(1)", "17")]
 
 
 def test_the_json_and_html_reports_have_the_false_guards(mc: Command) -> None:

@@ -16,7 +16,7 @@ from modelcheck.cli.main import run
 from modelcheck.commands import state_graph
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.commands.common.loader import prepare_single_spec
-from modelcheck.explicit.graph import builder
+from modelcheck.explicit.graph import builder, native_scan
 from modelcheck.explicit.options import Options
 
 if TYPE_CHECKING:
@@ -108,6 +108,39 @@ class Blink(Spec):
     def settles(self) -> Formula:
         return eventually(always(lambda: self.on))
 
+class Truthy(Spec):
+    x: bool | int | None = None
+
+    @action
+    def choose(self) -> None:
+        require(self.x is None)
+        self.x = oneof((True, 1))
+
+    @action
+    def reset(self) -> None:
+        require(self.x is True)
+        self.x = None
+
+class Named(Spec):
+    up: dict[str, bool]
+
+    @init
+    def start(self) -> None:
+        self.up = {"ann": False, 'b], "c': False}
+
+    @action
+    def boot(self, name: str) -> None:
+        require(name in self.up)
+        self.up[name] = True
+
+class Grid(Spec):
+    x: int = 0
+    y: int = 0
+
+    @action
+    def move(self) -> None:
+        self.x, self.y = oneof(((self.x + 1, self.y), (self.x, self.y + 1)))
+
 class Plain(Spec):
     @init
     def start(self):
@@ -170,6 +203,18 @@ def test_a_projection_onto_one_process_is_its_state_machine_with_the_marks() -> 
 def test_a_component_stands_for_its_fields() -> None:
     nodes, _ = draw("s.py::Work --show tally", 12)
     assert [*nodes] == [f"tally.count = {each}" for each in range(4)]
+
+
+def test_true_and_one_are_different_nodes() -> None:
+    nodes, edges = draw("s.py::Truthy", 11)
+    assert nodes == {"x = None": [], "x = True": [], "x = 1": ["deadlock"]}
+    assert {*edges} == {("x = None", "x = True"), ("x = None", "x = 1"), ("x = True", "x = None")}
+
+
+@pytest.mark.parametrize("key", ["ann", '"ann"', "'ann'", r'"b], \"c"'])
+def test_a_string_key_may_be_quoted_as_reports_print_it(key: str) -> None:
+    _, edges = draw(f"s.py::Named --show {shlex.quote(f'up[{key}]')}", 0)
+    assert [*edges.values()] == [["boot"]]
 
 
 def test_the_whole_graph_has_the_published_number_of_states(
@@ -244,6 +289,17 @@ def test_a_large_graph_is_refused_before_the_check_with_a_field_to_show(
     assert "more than 2,000 nodes" in error
     assert "--show is_odd" in error
     assert not Path("g.dot").exists()
+
+
+def test_a_projection_that_grows_slowly_but_forever_is_refused(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr(state_graph, "_PYTHON_STATES", 0)
+    monkeypatch.setattr(native_scan, "_FIRST_ROUND_STATES", 10)
+    monkeypatch.setattr(native_scan, "MAX_NODES", 20)
+    options = ["--graph", "g.dot", "--show", "x", "--max-states", "5000"]  # x stays below 100
+    assert run(["check", "s.py::Grid", *options]) == 2
+    assert "`--show`" in capsys.readouterr().err
 
 
 def test_a_graph_of_exactly_the_limit_is_drawn(monkeypatch: pytest.MonkeyPatch) -> None:
