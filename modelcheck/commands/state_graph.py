@@ -72,7 +72,8 @@ def search_with_graph(
     has_trace = any(isinstance(each.verdict, Violated) for each in result.properties) or any(
         each.witness is not None for each in result.covers
     )
-    is_small = result.is_exhaustive_within_constraints and result.statistics.distinct <= MAX_NODES
+    is_searched = result.complete or result.stopped is Reason.CONSTRAINT
+    is_small = is_searched and result.statistics.distinct <= MAX_NODES
     if is_small and not has_trace:
         rest = replace(options, limits=limits.remaining_after(time.monotonic() - start))
         with suppress(ConfigError):  # too large without symmetry reduction

@@ -8,12 +8,13 @@ from contextlib import suppress
 from contextvars import copy_context
 from dataclasses import dataclass, replace
 from enum import Enum
+from itertools import islice
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, TypeAlias, TypeVar
 
 from modelcheck.explicit.conformance.blame.formatter import ObjectFormatter
 from modelcheck.explicit.conformance.blame.guards import explain_disabled, guard_progress
-from modelcheck.explicit.conformance.blame.prober import LoggedChoices
+from modelcheck.explicit.conformance.blame.prober import LoggedChoices, sorted_options
 from modelcheck.explicit.cpython.choice_enumeration import use_context
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.cpython.value_conversion import to_value
@@ -41,7 +42,7 @@ ArgumentTest: TypeAlias = "Callable[[tuple[Value, ...]], bool]"
 _T = TypeVar("_T")
 
 _MAX_TRIED: Final = 512
-"""The most bindings that are run for one action and process."""
+"""The most bindings and choices that are run for one action and process."""
 _MAX_THREADS: Final = 16
 """An action without a process is explained for each first argument, if there are so few."""
 _TIMEOUT_NOTE: Final = "a timeout waits until no other action can change the state"
@@ -109,6 +110,31 @@ class _Unbound:
 class _Formatter(ObjectFormatter):
     def __call__(self, obj: PyObject, depth: int = 0) -> str:
         return obj.name if isinstance(obj, _Unbound) else super().__call__(obj, depth)
+
+
+class _Odometer(LoggedChoices):
+    """An execution context that takes the next combination of choices in each run."""
+
+    def __init__(self) -> None:
+        super().__init__(())
+        self._planned: list[int] = []
+        self._taken: list[tuple[int, int]] = []
+        """The index and the number of options of each choice of this run."""
+
+    def choose(self, options: Sequence[object]) -> object:
+        index = self._planned.pop(0) if self._planned else 0
+        self._taken.append((index, len(options)))
+        return sorted_options(options)[index]
+
+    def advance(self) -> bool:
+        """Prepare the next run; return whether there is one."""
+        taken, self._taken = self._taken, []
+        while taken and taken[-1][0] + 1 == taken[-1][1]:
+            taken.pop()
+        self._planned = [index for index, _ in taken]
+        if taken:
+            self._planned[-1] += 1
+        return bool(taken)
 
 
 class _ActionProber:
@@ -201,7 +227,12 @@ class _ActionProber:
 
     def _explain(self, bindings: list[Arguments], process: str | None) -> DisabledAction:
         stride = -(-len(bindings) // _MAX_TRIED)
-        runs = ((each, self._disabling_error(each)) for each in bindings[::stride])
+        tried = bindings[::stride]
+        runs = (
+            (each, error)
+            for each in tried
+            for error in islice(self._disabling_errors(each), _MAX_TRIED // len(tried))
+        )
         arguments, error = max(runs, key=lambda run: self._progress(*run))
         shown = tuple(zip(self._names, map(self._show, arguments), strict=True))
         guard = None if error is None else explain_disabled(error, self._show)
@@ -219,6 +250,14 @@ class _ActionProber:
         is_waiting = error is None and self._action.timeout
         unbound = sum(isinstance(each, _Unbound) for each in arguments)
         return -unbound, is_waiting, () if error is None else guard_progress(error)
+
+    def _disabling_errors(self, arguments: Arguments) -> Iterator[Disabled | None]:
+        """Yield what stops the call, for each combination of its choices."""
+        context, choices = copy_context(), _Odometer()
+        context.run(current_run.set, choices)
+        yield context.run(self._disabling_error, arguments)
+        while choices.advance():
+            yield context.run(self._disabling_error, arguments)
 
     def _disabling_error(self, arguments: Arguments) -> Disabled | None:
         instance = self._system.instances.instance_over(self._state)

@@ -120,6 +120,13 @@ def test_each_thread_that_a_guard_declares_has_its_own_false_guard(mc: Command, 
     assert re.findall(r"(\S+)  spec.py:(\d+)", text) == [("step(0)", "15"), ("step(1)", "17")]
 
 
+@pytest.mark.parametrize("source", [WAITING, PYTHON_TIER], ids=["compiled", "python"])
+def test_a_guard_that_other_choices_pass_is_not_blamed(mc: Command, source: str) -> None:
+    body = "k = oneof((1, 2)) + oneof((0, 5))\n        require(k == 7)\n        require(k < 3)"
+    source = source.replace('require(self.note == "go")', body).replace("init,", "init, oneof,")
+    assert "k < 3 is false: 7 < 3" in mc(source, "check")
+
+
 def test_the_json_and_html_reports_have_the_false_guards(mc: Command) -> None:
     (deadlock,) = json.loads(mc(WAITING, "check", "--json"))["properties"]
     assert [(each["action"], each["process"], each["place"]) for each in deadlock["blocked"]] == [

@@ -258,6 +258,13 @@ def test_errors_and_the_edge_of_a_constraint_are_shown() -> None:
     assert "incomplete: states outside the constraint" in text
 
 
+def test_report_dot_draws_a_spec_that_holds_within_its_constraint() -> None:
+    options = ["--within", "small", "--engine", "python", "--report", "dot", "-o", "g.dot"]
+    Path("s.py").write_text(SPECS.replace("self.n == 1", "self.n == 5"))
+    assert run(["check", "s.py::Bounded", *options]) == 0
+    assert "3 nodes, 2 edges" in Path("g.dot").read_text()
+
+
 def test_a_limit_gives_a_graph_that_says_it_is_incomplete() -> None:
     nodes, _ = draw("s.py::Count --max-depth 2", 20)
     assert [*nodes] == ["n = 0", "n = 1", "n = 2"]

@@ -199,7 +199,7 @@ class LoggedChoices:
         """Whether `print` does nothing."""
 
     def choose(self, options: Sequence[object]) -> object:
-        wanted, ordered = next(self._choices, ANY), _sorted(options)
+        wanted, ordered = next(self._choices, ANY), sorted_options(options)
         return next((each for each in ordered if matches(wanted, each)), ordered[0])
 
     def before(self, state: object) -> NoReturn:
@@ -212,7 +212,8 @@ class LoggedChoices:
         raise OutsideRunError(_ONLY_IN_CLAIMS)
 
 
-def _sorted(options: Sequence[object]) -> Sequence[object]:
+def sorted_options(options: Sequence[object]) -> Sequence[object]:
+    """Return the options of a choice in canonical order, if they have one."""
     try:
         return sorted(options, key=place_of)
     except TypeError:
