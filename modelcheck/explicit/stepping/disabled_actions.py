@@ -128,7 +128,8 @@ class _Odometer(LoggedChoices):
 
     def advance(self) -> bool:
         """Prepare the next run; return whether there is one."""
-        taken, self._taken = self._taken, []
+        taken = self._taken
+        self._taken = []
         while taken and taken[-1][0] + 1 == taken[-1][1]:
             taken.pop()
         self._planned = [index for index, _ in taken]

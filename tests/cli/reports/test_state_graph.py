@@ -303,7 +303,7 @@ def test_a_projection_that_grows_slowly_but_forever_is_refused(
 ) -> None:
     monkeypatch.setattr(state_graph, "_PYTHON_STATES", 0)
     monkeypatch.setattr(native_scan, "_FIRST_ROUND_STATES", 10)
-    monkeypatch.setattr(native_scan, "MAX_NODES", 20)
+    monkeypatch.setattr(native_scan, "MAX_NODES", 20)  # the first round finds fewer
     options = ["--graph", "g.dot", "--show", "x", "--max-states", "5000"]  # x stays below 100
     assert run(["check", "s.py::Grid", *options]) == 2
     assert "`--show`" in capsys.readouterr().err
