@@ -168,6 +168,14 @@ def _fork_despite_xdist() -> Generator[None]:
         yield
 
 
+@pytest.fixture(autouse=True)
+def _restore_sigint_handler() -> Generator[None]:
+    """Remove the handler that pdb's `continue` leaves behind when a test debugs in process."""
+    handler = signal.getsignal(signal.SIGINT)
+    yield
+    signal.signal(signal.SIGINT, handler)
+
+
 @pytest.fixture
 def golden(request: pytest.FixtureRequest) -> Golden:
     return Golden(update=bool(request.config.getoption("--update-golden")))

@@ -52,7 +52,7 @@ def check_names(words: list[str]) -> None:
             assert word in complete_spec(word)
         elif option in COMPLETERS_BY_OPTION:
             assert re.sub(r"=.*", "=", word) in set(COMPLETERS_BY_OPTION[option](spec))
-        elif option in {"-o", "--certificate"}:
+        elif option in {"-o", "--certificate", "--graph"}:
             if Path(word).suffix:  # a later example may read it
                 Path(word).touch()
         elif Path(word).suffix[1:].isalpha() or word == "specs":

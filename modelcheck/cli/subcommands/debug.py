@@ -41,7 +41,7 @@ Examples:
   mc check specs/isis.py::WithoutTieBreak --report json -o run.json
   mc debug specs/isis.py::WithoutTieBreak --trace run.json --step 3
   echo '{"event": "propose"}' > a.jsonl             a log that differs
-  mc debug specs/isis.py --log a.jsonl              the step of its first fault
+  mc debug specs/isis.py --log a.jsonl              the step that differs
 
 Debugger commands: `n` next line, `s` step into a helper, `p self` or `p self.field` print the
 state, `p old(self).field` print the previous state in a step invariant, `c` continue, `q` quit.

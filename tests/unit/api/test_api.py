@@ -139,6 +139,7 @@ def test_a_notebook_shows_the_html_report_in_an_iframe() -> None:
 def test_every_command_line_option_has_an_api_argument() -> None:
     renamed = {"properties": "claims", "seconds": "time"}
     report_options = {"form", "path", "as_json", "quiet", "color", "full"}
+    report_options |= {"graph", "show", "watch"}  # another file to write, and a loop around it all
     options = {str(each.name) for each in command.params} - report_options
     arguments = {*signature(modelcheck.check).parameters}
     assert {renamed.get(each, each) for each in options} == arguments
