@@ -37,6 +37,7 @@ _LONG_POLL_S: Final = 20.0
 # Searches stop themselves much earlier, unless the spec's code cannot be interrupted.
 _SEARCH_LIMIT_S: Final = 120.0
 _MARK_LIMIT_S: Final = 20.0
+_SHUTTING_DOWN: Final = error_answer("request", "The server is shutting down.")
 
 
 class Explorer:
@@ -93,6 +94,8 @@ class Explorer:
             answer = self.answer(parse_call(kind, body))
         except BadRequest as error:
             answer = error_answer("request", str(error))
+        except KeyboardInterrupt:  # After Ctrl-C, no worker can start.
+            answer = _SHUTTING_DOWN
         return {"version": self._version} | answer
 
     def answer(self, call: Call) -> Answer:
@@ -115,7 +118,7 @@ class Explorer:
                 while not self._is_closed:
                     with suppress(Abandoned):  # The spec was saved: ask its new version.
                         return self._stepper.call(call)
-                return error_answer("request", "The server is shutting down.")
+                return _SHUTTING_DOWN
 
     def _answer_latest(
         self, worker: Worker, call: Search | Marks, *, may_interrupt: bool
@@ -137,5 +140,6 @@ class Explorer:
             Thread(target=self._reload, daemon=True).start()
 
     def _reload(self) -> None:
-        if (loaded := self.load()) is not None:
-            self._report(loaded.error or f"reloaded {self._spec}")
+        with suppress(KeyboardInterrupt):  # as in `_respond`
+            if (loaded := self.load()) is not None:
+                self._report(loaded.error or f"reloaded {self._spec}")

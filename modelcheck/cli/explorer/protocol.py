@@ -2,6 +2,8 @@
 
 A trace is a list of step keys, starting with that of the initial state.  Keys and names are only
 ever compared with those of the spec: nothing in a request is evaluated, or used as a path.
+`violation` is the text of a `TemporalViolation` that the trace may show, and `skip` names the
+actions that the user has left out because they do not end.
 """
 
 from __future__ import annotations
@@ -52,6 +54,7 @@ class Loaded:
     sources: tuple[SourceFile, ...] = ()
     error: str | None = None
     is_usage_error: bool = False
+    actions: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -63,6 +66,8 @@ class View:
     query: str = ""
     page: int = 0
     with_trace: bool = True
+    violation: str = ""
+    skip: list[str] = field(default_factory=list)
 
 
 @dataclass(frozen=True)
@@ -72,6 +77,7 @@ class RandomWalk:
     trace: list[str] = field(default_factory=list)
     count: int = 1
     seed: int = 0
+    skip: list[str] = field(default_factory=list)
 
     def __post_init__(self) -> None:
         if not 0 <= self.count <= _MAX_RANDOM_STEPS:
@@ -113,6 +119,8 @@ class Save:
     """Write a trace in the format of `mc replay`."""
 
     trace: list[str] = field(default_factory=list)
+    violation: str = ""
+    skip: list[str] = field(default_factory=list)
 
 
 @dataclass(frozen=True)

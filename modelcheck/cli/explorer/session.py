@@ -23,7 +23,14 @@ from modelcheck.commands.exploration.goals import find_path
 from modelcheck.commands.exploration.marks import Mark, mark_steps
 from modelcheck.commands.exploration.page_view import PageRenderer
 from modelcheck.commands.exploration.stepper import Followed, Stepper, load_stepper, make_stepper
+from modelcheck.commands.exploration.temporal_violation import (
+    TemporalViolation,
+    confirm_violation,
+    parse_violation,
+)
 from modelcheck.commands.exploration.trace_files import load_trace, save_trace
+from modelcheck.commands.replay import load_trace_and_spec
+from modelcheck.report.json_values import encode
 from modelcheck.report.saved_traces.reader import changed_parameters, read_saved_trace
 from modelcheck.source.diagnostic import ConfigError
 
@@ -45,6 +52,8 @@ class Session:
 
     def answer(self, call: WorkerCall) -> Answer:
         """Return the answer to a call.  Raises: `BadRequest`, `ConfigError` and `SpecError`."""
+        if isinstance(call, View | RandomWalk | Save) and {*call.skip} != self.stepper.skipped:
+            self.stepper = Stepper(self.stepper.spec, frozenset(call.skip))
         match call:
             case View():
                 return self._view(call)
@@ -83,17 +92,28 @@ class Session:
 
     def _view(self, call: View) -> Answer:
         followed = self._follow(call.trace)
+        position = followed.position
+        violation = None if followed.dropped else parse_violation(position, call.violation)
         fragments = self._renderer.render(
-            followed.position, call.at, call.query, call.page, call.with_trace
+            position,
+            call.at,
+            call.query,
+            call.page,
+            with_trace=call.with_trace,
+            violation=violation,
         )
-        return {**_followed_answer(followed), "fragments": fragments}
+        return {**_followed_answer(followed, violation), "fragments": fragments}
 
     def _random_walk(self, call: RandomWalk) -> Answer:
         position, rng = self._position(call.trace), Random(call.seed)  # noqa: S311  # not a secret
-        for _ in range(call.count):
-            if (step := position.random_step(rng)) is None:
+        known = _violated(position)
+        for number in range(call.count):
+            step = position.random_step(rng)
+            if step is None or (number and step.is_stuttering):  # Then all steps stutter.
                 break
             position = position.take(step)
+            if _violated(position) - known:
+                break
         return {"trace": position.keys}
 
     def _search(self, call: Search) -> Answer:
@@ -104,7 +124,9 @@ class Session:
         if followed.dropped:
             message = f"The search found a trace that cannot be followed: {followed.reason}."
             raise BadRequest(message)
-        return {"message": found.message, "trace": followed.position.keys}
+        binding = {name: encode(value) for name, value in found.binding}
+        violation = confirm_violation(followed.position, call.target, binding, found.loop)
+        return {"message": found.message, **_followed_answer(followed, violation)}
 
     def _marks(self, call: Marks) -> Answer:
         spec, last = self.stepper.spec, self._position(call.trace)
@@ -131,13 +153,12 @@ class Session:
         errors: list[ConfigError] = []
         for name in saved.all_names:
             try:
-                followed = load_trace(self.stepper, text, _UPLOAD_NAME, name)
+                answer = self._follow_file(text, _UPLOAD_NAME, name)
             except ConfigError as error:
                 errors.append(error)
                 continue
-            dropped = f"The rest is not possible: {followed.reason}." if followed.dropped else ""
-            keys = followed.position.keys
-            traces.append({"name": name, "trace": keys, "dropped": f"{dropped} {note}".strip()})
+            dropped = f"The rest is not possible: {answer['dropped']}" if answer["dropped"] else ""
+            traces.append(answer | {"name": name, "dropped": f"{dropped} {note}".strip()})
         if not traces:
             raise errors[0]
         return {"traces": traces}
@@ -145,14 +166,23 @@ class Session:
     def _start(self) -> Answer:
         if (file := self._trace_file) is None:
             return {"trace": ()}
-        return _followed_answer(load_trace(self.stepper, file.text, str(file.path), file.name))
+        return self._follow_file(file.text, str(file.path), file.name)
+
+    def _follow_file(self, text: str, path: str, name: str | None) -> Answer:
+        followed = load_trace(self.stepper, text, path, name)
+        if followed.dropped:
+            return _followed_answer(followed, None)
+        saved = read_saved_trace(text, path, self.stepper.module.name, name, allow_other_specs=True)
+        violation = confirm_violation(followed.position, saved.name, saved.binding, saved.loop)
+        return _followed_answer(followed, violation)
 
     def _save(self, call: Save) -> Answer:
         position = self._position(call.trace)
         if position is self.stepper.root:
             message = "There is nothing to save: choose an initial state first."
             raise BadRequest(message)
-        return {"name": f"{self.stepper.module.name}.trace.json", "text": save_trace(position)}
+        text = save_trace(position, parse_violation(position, call.violation))
+        return {"name": f"{self.stepper.module.name}.trace.json", "text": text}
 
 
 def _load_stepper(request: ExploreRequest) -> Stepper:
@@ -160,17 +190,20 @@ def _load_stepper(request: ExploreRequest) -> Stepper:
     file = request.trace
     if file is None or request.model is not None:
         return load_stepper(request.spec, request.parameters, request.model)
-    from modelcheck.commands.replay import load_trace_and_spec
-
     saved, prepared, _ = load_trace_and_spec(
         request.spec, request.parameters, file.path, file.name, of_others=True, text=file.text
     )
     return make_stepper(prepared, saved.name)
 
 
-def _followed_answer(followed: Followed) -> Answer:
+def _violated(position: Position) -> set[str]:
+    return {each.name for each in position.claims if each.is_violated}
+
+
+def _followed_answer(followed: Followed, violation: TemporalViolation | None) -> Answer:
     reason = f"{followed.reason}." if followed.dropped else ""
-    return {"trace": followed.position.keys, "dropped": reason}
+    answer: Answer = {"trace": followed.position.keys, "dropped": reason}
+    return answer if violation is None else answer | {"violation": violation.text}
 
 
 def _mark_answer(mark: Mark) -> Answer:

@@ -96,7 +96,7 @@ class Worker:
             answer = self._process.call(call, self._limits, is_abandoned)
             self._forward_output(self._process)
         except WorkerLost as lost:
-            answer = error_answer("step", str(lost))
+            answer = error_answer("step", str(lost)) | {"actions": lost.actions}
         except Abandoned:
             self._kill()
             raise

@@ -6,7 +6,7 @@ import traceback
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
-from modelcheck.cli.explorer.error_text import TEXT_WIDTH, located_text
+from modelcheck.cli.explorer.error_text import TEXT_WIDTH, located_text, running_actions
 from modelcheck.cli.explorer.protocol import (
     Answer,
     BadRequest,
@@ -38,13 +38,17 @@ def serve_calls(request: ExploreRequest, calls: Iterable[WorkerCall]) -> Iterato
         return
     sources = tuple(session.stepper.spec.loaded.sources.values())
     tune_runtime()  # A collection that scanned the loaded spec would delay a step.
-    yield Loaded(tuple(imports), sources)
+    actions = tuple(session.stepper.action_indexes)
+    yield Loaded(tuple(imports), sources, actions=actions)
     for call in calls:
         try:
             answer = session.answer(call)
         except BaseException as error:  # noqa: BLE001  # A spec may raise anything.
             kind = "request" if isinstance(error, BadRequest | ConfigError) else "step"
             answer = error_answer(kind, _error_text(error, sources))
+            stack = traceback.extract_tb((error.__context__ or error).__traceback__)
+            frames = [(each.filename, each.name) for each in stack]
+            answer["actions"] = running_actions(frames, sources, actions)
         yield answer
 
 

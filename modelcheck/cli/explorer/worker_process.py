@@ -21,7 +21,7 @@ from typing import Any, Final
 
 import psutil
 
-from modelcheck.cli.explorer.error_text import located_text
+from modelcheck.cli.explorer.error_text import located_text, running_actions
 from modelcheck.cli.explorer.protocol import Answer, ExploreRequest, Loaded, WorkerCall
 from modelcheck.commands.exploration.server_errors import StepOutOfMemory, StepTimeout
 from modelcheck.host.resources import available_bytes
@@ -41,7 +41,7 @@ _DUMP_WAIT_S: Final = 0.2
 _ORPHAN_LIMIT_S: Final = 180.0
 """Above all of the server's limits: it ends a stuck worker whose server has been killed."""
 _STDERR: Final = 2
-_FRAME: Final = re.compile(r'^  File "(.*)", line (\d+) in ', re.MULTILINE)
+_FRAME: Final = re.compile(r'^  File "(.*)", line (\d+) in (.*)$', re.MULTILINE)
 
 
 class Abandoned(Exception):
@@ -49,7 +49,12 @@ class Abandoned(Exception):
 
 
 class WorkerLost(Exception):
-    """The process died or exceeded a limit; the argument is the diagnostic as text."""
+    """The process died or exceeded a limit; the message is the diagnostic as text."""
+
+    def __init__(self, text: str, actions: Sequence[str] = ()) -> None:
+        """`actions` are those whose method was running."""
+        super().__init__(text)
+        self.actions = actions
 
 
 @dataclass(frozen=True)
@@ -71,6 +76,7 @@ class WorkerProcess:
         self._child: Child[Any] = Child(service, is_interruptible=False, output=self._output)
         self._messages = self._child.results()
         self._sources: Sequence[SourceFile] = ()
+        self._actions: Sequence[str] = ()
 
     @property
     def has_died(self) -> bool:
@@ -80,7 +86,7 @@ class WorkerProcess:
     def load(self, limits: CallLimits, is_abandoned: Callable[[], bool]) -> Loaded:
         """Wait until the spec is loaded.  Raises: `WorkerLost` and `Abandoned`."""
         loaded: Loaded = self._receive(limits, is_abandoned)
-        self._sources = loaded.sources
+        self._sources, self._actions = loaded.sources, loaded.actions
         return loaded
 
     def call(
@@ -131,8 +137,11 @@ class WorkerProcess:
         return self._lost(diagnostic)
 
     def _lost(self, diagnostic: Diagnostic) -> WorkerLost:
-        frames = [(path, int(line)) for path, line in _FRAME.findall(self.take_output())]
-        return WorkerLost(located_text(diagnostic, frames, self._sources))
+        frames = _FRAME.findall(self.take_output())
+        places = [(path, int(line)) for path, line, _ in frames]
+        calls = [(path, name) for path, _, name in frames]
+        actions = running_actions(calls, self._sources, self._actions)
+        return WorkerLost(located_text(diagnostic, places, self._sources), actions)
 
 
 def _resident_bytes(pid: int) -> int:

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from modelcheck.commands.common.loader import PreparedSpec
     from modelcheck.explicit.limits import ProgressObserver
     from modelcheck.semantics.results.verdict import Result
+    from modelcheck.semantics.trace import Binding
 
 SEARCH_LIMITS: Final = Limits(seconds=30.0)
 
@@ -54,6 +55,7 @@ class PathResult:
     goal: Goal | None = None
     loop: int | None = None
     is_exhaustive: bool = False
+    binding: Binding = ()
 
 
 def list_goals(spec: PreparedSpec) -> tuple[Goal, ...]:
@@ -145,7 +147,8 @@ def _found(
             )
             if not is_counterexample(spec.program, goal.name, lasso):
                 continue
-        return PathResult(_violation_text(goal, violated, loop), whole, goal, loop)
+        message = _violation_text(goal, violated, loop)
+        return PathResult(message, whole, goal, loop, binding=violated.binding)
     return None
 
 

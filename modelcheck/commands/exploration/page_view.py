@@ -26,6 +26,7 @@ from modelcheck.semantics.results.verdict import PropertyResult, Violated
 if TYPE_CHECKING:
     from modelcheck.commands.exploration.position import Position
     from modelcheck.commands.exploration.stepper import Stepper
+    from modelcheck.commands.exploration.temporal_violation import TemporalViolation
     from modelcheck.report.html.view_model import TraceView
     from modelcheck.semantics.results.stepping import ClaimValue
 
@@ -46,19 +47,27 @@ class PageRenderer:
         at: int | None = None,
         query: str = "",
         page: int = 0,
-        with_trace: bool = True,  # noqa: FBT002  # in the order of the request
+        *,
+        with_trace: bool = True,
+        violation: TemporalViolation | None = None,
     ) -> dict[str, str]:
         """Return HTML by element id for the trace to `position`, with step `at` selected.
 
         `at` defaults to the last step. `query` and `page` select among the steps after it.
+        `violation` is what the whole trace shows.
         """
         path = position.path
         selected = position if at is None or not path else path[max(0, min(at, position.depth))]
         steps = self._pager.page(selected.state, selected.steps, selected.disabled, query, page)
         later = position.keys[selected.depth + 1 :]
-        fragments = state_fragments(self._status(selected), steps, selected.depth, later)
+        status = self._status(selected)
+        if violation is not None:
+            status = replace(status, violations=(self._temporal(violation), *status.violations))
+        fragments = state_fragments(status, steps, selected.depth, later)
         if with_trace:
-            fragments |= trace_fragments(self._model, self._trace(position) if path else None)
+            loop = None if violation is None else violation.loop
+            trace = self._trace(position, loop) if path else None
+            fragments |= trace_fragments(self._model, trace)
         return fragments
 
     @cached_property
@@ -73,7 +82,7 @@ class PageRenderer:
             claims=tuple(each.name for each in goals if each.kind is not ClaimKind.COVER),
         )
 
-    def _trace(self, position: Position) -> TraceView:
+    def _trace(self, position: Position, loop: int | None) -> TraceView:
         module = self._module
         lemmas = {each.name for each in module.claims if each.lemma}
         timelines = tuple(
@@ -86,8 +95,21 @@ class PageRenderer:
         )
         trace = position.trace_with_events
         return plain_trace_view(
-            module, self._sources, trace, timelines, analyser=self._analyser, claims=claims
+            module,
+            self._sources,
+            trace,
+            timelines,
+            analyser=self._analyser,
+            claims=claims,
+            loop=loop,
         )
+
+    def _temporal(self, violation: TemporalViolation) -> ViolationView:
+        text = "by the whole trace" if violation.loop is None else "by the trace and its loop"
+        if violation.binding:
+            text += f", with {format_binding(violation.binding)}"
+        description = claim_docstring(self._module, violation.name)
+        return ViolationView(violation.name, description, (Line(0, text),), raises=False)
 
     def _status(self, position: Position) -> StatusView:
         claims = position.claims

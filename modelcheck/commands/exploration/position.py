@@ -56,8 +56,12 @@ def step_key(step: Step) -> str:
 class SteppedModel:
     """What all positions of one model share."""
 
-    def __init__(self, spec: PreparedSpec) -> None:
-        """Prepare the spec without running it."""
+    def __init__(self, spec: PreparedSpec, skipped: frozenset[str] = frozenset()) -> None:
+        """Prepare the spec without running it.
+
+        The `skipped` actions are listed neither as enabled nor as disabled, and run only by name.
+        """
+        self.skipped = skipped
         self.spec, self.module = spec, spec.loaded.module
         self.model = spec_model(spec.program)
         self.threads = Threads(self.module)
@@ -188,20 +192,22 @@ class Position:
 
     def _all_outcomes(self) -> Iterator[tuple[EnabledStep, Transition]]:
         for action in [None] if self.parent is None else self.shared.action_indexes:
-            yield from self._outcomes_of(action).values()
+            if action not in self.shared.skipped:
+                yield from self._outcomes_of(action).values()
 
     def _outcomes_of(self, action: str | None) -> dict[str, tuple[EnabledStep, Transition]]:
         model = self.shared.model
         index = INIT_ACTION if action is None else self.shared.action_indexes.get(action)
-        if index is None or self._has_failed or (action is None) != (self.parent is None):
+        if index is None or self.has_failed or (action is None) != (self.parent is None):
             return {}
         if index not in self._outcomes:
             with model.activate():
-                transitions = (
-                    model.initial_transitions()
-                    if action is None
-                    else model.action_successors(index, self.model_state)
-                )
+                if action is None:
+                    transitions = model.initial_transitions()
+                elif self.shared.skipped:  # Otherwise the Python tier runs every action.
+                    transitions = model.matching_successors(index, (), self.model_state)
+                else:
+                    transitions = model.action_successors(index, self.model_state)
                 self._outcomes[index] = {e[0].key: e for e in self._labelled(transitions)}
         return self._outcomes[index]
 
@@ -220,7 +226,8 @@ class Position:
             yield EnabledStep(key, step, process, model.is_fault(each), is_stuttering), each
 
     @property
-    def _has_failed(self) -> bool:
+    def has_failed(self) -> bool:
+        """Whether the last step raised or left a bound."""
         return isinstance(self.model_state, StepError)
 
     # What is true here
@@ -228,12 +235,12 @@ class Position:
     @cached_property
     def disabled(self) -> tuple[DisabledAction, ...]:
         """Each action of which some process has no step, with the guard that is false."""
-        if self.parent is None or self._has_failed:
+        if self.parent is None or self.has_failed:
             return ()
         transitions = (each for _, each in self._all_outcomes())
         shared = self.shared
         found = explain_missing_steps(
-            shared.model.system, shared.threads, self.model_state, transitions
+            shared.model.system, shared.threads, self.model_state, transitions, shared.skipped
         )
         fixed = shared.fixed_processes
         return tuple(replace(e, process=e.process or fixed.get(e.action)) for e in found)
@@ -244,14 +251,14 @@ class Position:
         Requires: none of them is enabled.
         """
         index = self.shared.action_indexes.get(action)
-        if index is None or self.parent is None or self._has_failed:
+        if index is None or self.parent is None or self.has_failed:
             return None
         return explain_missing_step(self.shared.model.system, self.model_state, index, matches)
 
     @cached_property
     def claims(self) -> tuple[ClaimValue, ...]:
         """The values of the safety claims, covers and constraints; none without a valid state."""
-        if self.parent is None or self._has_failed:
+        if self.parent is None or self.has_failed:
             return ()
         with self.shared.model.activate():
             return self.shared.valuator.values(self.parent.model_state, self.model_state)
@@ -263,17 +270,21 @@ class Position:
             return Status.START
         if self.error is not None:
             return Status.ERROR
-        if self.steps:
+        if self._may_go_on:
             return Status.RUNNING
         return Status.DEADLOCK if self._terminal_hits else Status.FINAL
 
     @property
     def error(self) -> str | None:
         """The error of the last step, or of a `@final` method in a state without steps."""
-        if self.last is None or self._has_failed:
+        if self.last is None or self.has_failed:
             return None if self.last is None else self.last.step.error
-        hits = () if self.steps else self._terminal_hits
+        hits = () if self._may_go_on else self._terminal_hits
         return next((each.message for each in hits if each.kind is ClaimKind.EVALUATION), None)
+
+    @property
+    def _may_go_on(self) -> bool:
+        return bool(self.steps or self.shared.skipped)
 
     @cached_property
     def _terminal_hits(self) -> list[Hit]:

@@ -60,9 +60,9 @@ def make_stepper(spec: PreparedSpec, claim: str | None = None) -> Stepper:
 class Stepper(SteppedModel):
     """The positions of a model.  Not thread-safe."""
 
-    def __init__(self, spec: PreparedSpec) -> None:
+    def __init__(self, spec: PreparedSpec, skipped: frozenset[str] = frozenset()) -> None:
         """Prepare the spec without running it."""
-        super().__init__(spec)
+        super().__init__(spec, skipped)
         self.root = Position(self)
         self._last_path: tuple[Position, ...] = ()
         # Guards are explained from `linecache`, which must have the text that was loaded.

@@ -11,55 +11,95 @@ from modelcheck.report.json_report import SCHEMA, trace_json
 from modelcheck.report.json_values import encode
 from modelcheck.report.saved_traces.errors import InvalidTraceValue
 from modelcheck.report.saved_traces.reader import changed_parameters, decode_trace, read_saved_trace
-from modelcheck.semantics.results.stepping import Status
+from modelcheck.semantics.results.stepping import ClaimValue, Status
+from modelcheck.semantics.results.verdict import Method, Reason
 from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.exit_codes import ExitCode
 
 if TYPE_CHECKING:
     from modelcheck.commands.exploration.position import Position
     from modelcheck.commands.exploration.stepper import Followed, Stepper
+    from modelcheck.commands.exploration.temporal_violation import TemporalViolation
     from modelcheck.report.json_values import Json
     from modelcheck.report.saved_traces.reader import SavedTrace
     from modelcheck.semantics.trace import Binding
 
-_TRACE_NAME: Final = "trace"
-"""The name of a trace whose last state neither violates a claim nor reaches a cover."""
+_PLAIN_TRACE: Final = ClaimValue("trace", ClaimKind.COVER, value=True)
+"""The entry for a trace whose last state neither violates a claim nor reaches a cover."""
 
 
-def save_trace(position: Position) -> str:
-    """Return a JSON report that has only the trace, named after what its last state shows.
+def save_trace(position: Position, violation: TemporalViolation | None = None) -> str:
+    """Return the JSON report of a simulation whose only trace is the one to `position`.
 
+    The trace is listed under `violation`, or else under what its last state violates or reaches.
     Requires: `position` is not the root.
     """
     spec, module = position.shared.spec, position.shared.module
-    section, entry = _subject(position)
+    trace: dict[str, Json] = {
+        "depth": position.depth,
+        "trace": trace_json(position.trace_with_events, module),
+    }
+    verdict, reason, exit_code = "inconclusive", Reason.SIMULATION.value, ExitCode.INCONCLUSIVE
+    properties: list[Json] = []
+    covers: list[Json] = []
+    claim = _violated_claim(position)
+    if violation is not None:
+        claim = ClaimValue(violation.name, violation.kind, value=False, binding=violation.binding)
+    if claim is None:
+        cover = next((each for each in position.claims if each.is_reached), _PLAIN_TRACE)
+        binding = _binding_json(cover.binding)
+        covers.append({"name": cover.name, "reached": True, "binding": binding, **trace})
+    else:
+        loop = None if violation is None else violation.loop
+        entry: dict[str, Json] = {"name": claim.name, "kind": claim.kind.value}
+        kind = claim.kind
+        if claim.value is None:  # It raises.
+            kind = ClaimKind.EVALUATION
+            entry = {"name": kind.value, "kind": kind.value, "claim": claim.name}
+        verdict, reason = "violated", None
+        exit_code = (kind.exit or ExitCode.SAFETY) if loop is None else ExitCode.LIVENESS
+        binding = _binding_json(claim.binding)
+        properties.append({**entry, "verdict": verdict, "binding": binding, "loop": loop, **trace})
     report: dict[str, Json] = {
         "schema": SCHEMA,
         "spec": spec.spec,
         "spec_hash": spec.loaded.hash,
+        "model": None,
         "parameters": _binding_json(module.parameters),
         **({"constants": _binding_json(module.fixed)} if module.fixed else {}),
-        section: [entry | {"trace": trace_json(position.trace_with_events, module)}],
+        "verdict": verdict,
+        "reason": reason,
+        "exit_code": int(exit_code),
+        "engine": "python",
+        "method": Method.SIMULATION.value,
+        "complete": False,
+        "distinct": None,
+        "generated": None,
+        "depth": position.depth,
+        "symmetry": {"applied": False, "sorts": [], "group_order": 1},
+        "properties": properties,
+        "covers": covers,
+        "actions": [],
+        "assumptions": [
+            {"name": each.name, "holds": each.holds}
+            for each in position.shared.model.check_assumptions()
+        ],
+        "seconds": {"compile": 0, "explore": 0, "total": 0},
     }
     return json.dumps(report, indent=1) + "\n"
 
 
-def _subject(position: Position) -> tuple[str, dict[str, Json]]:
-    """Return the section of the report that the trace belongs in, and its other keys."""
-    claims, status = position.claims, position.status
-    for each in claims:
+def _violated_claim(position: Position) -> ClaimValue | None:
+    """Return a claim that is false in the last state or raises there, or an implicit one."""
+    for each in position.claims:
         if each.is_violated:
-            return "properties", {"name": each.name, "binding": _binding_json(each.binding)}
-    for each in claims:
+            return each
+    for each in position.claims:
         if each.value is None and each.error is not None:
-            name, binding = ClaimKind.EVALUATION.value, _binding_json(each.binding)
-            return "properties", {"name": name, "claim": each.name, "binding": binding}
-    if status in {Status.ERROR, Status.DEADLOCK}:
-        kind = ClaimKind.EVALUATION if status is Status.ERROR else ClaimKind.DEADLOCK
-        return "properties", {"name": kind.value}
-    for each in claims:
-        if each.is_reached:
-            return "covers", {"name": each.name, "binding": _binding_json(each.binding)}
-    return "covers", {"name": _TRACE_NAME}
+            return each
+    implicit = {Status.ERROR: ClaimKind.EVALUATION, Status.DEADLOCK: ClaimKind.DEADLOCK}
+    kind = implicit.get(position.status)
+    return None if kind is None else ClaimValue(kind.value, kind, value=False)
 
 
 def _binding_json(binding: Binding) -> dict[str, Json]:

@@ -69,15 +69,17 @@ def explain_missing_steps(
     threads: Threads,
     state: InternedState,
     transitions: Iterable[Transition],
+    skipped: frozenset[str] = frozenset(),
 ) -> tuple[DisabledAction, ...]:
-    """Like `disabled_actions`, given all `transitions` of the state."""
+    """Like `disabled_actions`, given the `transitions` of all actions but the `skipped` ones."""
     enabled: defaultdict[int, list[Arguments]] = defaultdict(list)
     for index, arguments, *_ in transitions:
         enabled[index].append(arguments)
     return _without_choices(
         lambda: tuple(
             each
-            for index in range(len(system.program.module.actions))
+            for index, action in enumerate(system.program.module.actions)
+            if action.name not in skipped
             for each in _ActionProber(system, index, state).disabled(threads, enabled[index])
         )
     )

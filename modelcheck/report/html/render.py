@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from modelcheck.report.results.sweep import Sweep
 
 
-_WORD_BREAK: Final = re.compile(r"(?<=[a-z])(?=[A-Z]|\d+\b)|(?<=[._])(?=\w)")
+_WORD_BREAK: Final = re.compile(r"(?<=[a-z])(?=[A-Z]|\d+\b)|(?<=[._])(?=\w)|(?<=\w)(?=\[)")
 
 
 def spec_section(spec: SpecView) -> str:

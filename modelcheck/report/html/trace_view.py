@@ -77,11 +77,13 @@ def plain_trace_view(
     *,
     analyser: StepAnalyser | None = None,
     claims: tuple[Function, ...] = (),
+    loop: int | None = None,
 ) -> TraceView:
     """Return the view model of a trace that is not shown for any one claim.
 
     `timelines` defaults to those of the invariants.  `lost` is as in `TraceView`.  Steps are
-    labelled with their changes to the fields that `claims` read.
+    labelled with their changes to the fields that `claims` read.  In a lasso, the steps after
+    number `loop` repeat, and they are the violating ones.
     """
     if timelines is None:
         timelines = claim_timelines(module, sources, trace, None)
@@ -91,7 +93,9 @@ def plain_trace_view(
         if step.error is not None
         or any(each.held[number] is False for each in timelines if not each.is_condition)
     )
-    context = TraceContext(claims, (), timelines, violating_steps, lost=lost)
+    if loop is not None:
+        violating_steps = tuple(range(min(loop + 1, trace.depth), trace.depth + 1))
+    context = TraceContext(claims, (), timelines, violating_steps, loop=loop, lost=lost)
     return build_trace_view(module, sources, trace, context, analyser)
 
 

@@ -23,6 +23,7 @@ from support.explorer import Client, serve
 from support.thoroughness import IS_FULL
 
 from modelcheck.cli.explorer import explorer, serving
+from modelcheck.cli.explorer.protocol import ExploreRequest
 from modelcheck.cli.main import run
 from modelcheck.cli.subcommands import explore
 
@@ -146,6 +147,8 @@ def test_a_step_that_eats_memory_is_stopped_at_its_line(server: Running) -> None
     assert answer["kind"] == "step"
     assert answer["error"].startswith("error[MC902]")
     assert "32 |         self.n = len(list(" in answer["error"]
+    assert answer["actions"] == ["grow"]
+    assert "fragments" in server.client.call("view", trace=[*UP, "up()"], skip=["grow"])
     assert server.client.call("view", trace=UP)["trace"] == UP
 
 
@@ -261,6 +264,17 @@ def test_a_refused_socket_is_reported_as_documented(tmp_path: Path, monkeypatch,
     monkeypatch.setattr(serving, "PageServer", refuse)
     assert run(["explore", str(write_spec(tmp_path))]) == 2
     assert capsys.readouterr().err.rstrip() == documented("MC903")[1]
+
+
+def test_ctrl_c_while_a_worker_starts_raises_nothing_in_a_thread(tmp_path, monkeypatch) -> None:
+    def interrupt(*_: object, **__: object) -> None:
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr("modelcheck.cli.explorer.worker.WorkerProcess", interrupt)
+    stopping = explorer.Explorer(ExploreRequest(str(write_spec(tmp_path))), pytest.fail)
+    with stopping:
+        stopping._reload()  # noqa: SLF001  # what a save runs in a thread
+        assert stopping.endpoints()["view"]({})["error"] == "The server is shutting down."
 
 
 def test_the_browser_gets_the_printed_url_unless_it_is_declined(monkeypatch, capsys) -> None:

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from support.documents.json_schema import schema_errors
 
 from modelcheck.cli.explorer.protocol import (
     CALLS,
@@ -17,6 +18,7 @@ from modelcheck.cli.explorer.protocol import (
 )
 from modelcheck.cli.explorer.session import Session
 from modelcheck.cli.explorer.worker_main import serve_calls
+from modelcheck.cli.main import run
 from modelcheck.source.diagnostic import ConfigError
 
 SPEC = """\
@@ -154,7 +156,7 @@ def test_marks_cover_the_whole_trace_and_the_steps_from_the_selected_state(sessi
 def test_each_trace_of_a_report_is_loaded(session: Session) -> None:
     top = [*UP, "up()", "up()"]
     fall, climb = (json.loads(ask(session, "save", trace=each)["text"]) for each in (FALL, top))
-    assert ask(session, "load", text=json.dumps(fall | climb))["traces"] == [
+    assert ask(session, "load", text=json.dumps(fall | {"covers": climb["covers"]}))["traces"] == [
         {"name": "above_ground", "trace": FALL, "dropped": ""},
         {"name": "at_top", "trace": top, "dropped": ""},
     ]
@@ -179,6 +181,105 @@ def test_nothing_is_saved_before_an_initial_state_is_chosen(tmp_path: Path) -> N
     assert ask(session, "search")["trace"] == ["init[1]", "slip()", "fall()"]
     with pytest.raises(BadRequest, match="choose an initial state"):
         ask(session, "save")
+
+
+def test_a_random_walk_ends_at_a_violation_and_where_nothing_changes(session: Session) -> None:
+    walks = {tuple(ask(session, "random", count=10, seed=seed)["trace"]) for seed in range(8)}
+    assert walks == {tuple(FALL), (*UP, "up()", "up()")}
+    assert ask(session, "random", trace=FALL, count=10)["trace"] == [*FALL, "fall()"]
+
+
+@pytest.mark.parametrize(
+    ("trace", "verdict", "exit_code"),
+    [(UP, "inconclusive", 20), ([*UP, "up()", "up()"], "inconclusive", 20), (FALL, "violated", 12)],
+)
+def test_a_saved_trace_is_a_valid_report(session: Session, trace, verdict, exit_code) -> None:
+    pytest.importorskip("jsonschema")
+    report = json.loads(ask(session, "save", trace=trace)["text"])
+    assert schema_errors(report) == []
+    assert (report["verdict"], report["exit_code"]) == (verdict, exit_code)
+
+
+DOOR = """\
+from modelcheck.lang import Formula, Spec, action, eventually, init, require, temporal
+
+
+class Door(Spec):
+    is_open: bool
+    has_left: bool
+
+    @init
+    def start(self) -> None:
+        self.is_open = False
+        self.has_left = False
+
+    @action(fair="weak")
+    def swing(self) -> None:
+        self.is_open = not self.is_open
+
+    @action(fair="weak")
+    def leave(self) -> None:
+        require(self.is_open)
+        self.has_left = True
+
+    @temporal
+    def leaves(self, wants: bool) -> Formula:
+        return eventually(lambda: self.has_left or not wants)
+"""
+SWINGS = ["init", "swing()", "swing()"]
+LASSO = '["leaves",{"wants":true},0]'
+
+
+@pytest.fixture(scope="module")
+def door(path: Path) -> Session:
+    path.with_name("door.py").write_text(DOOR)
+    return Session(ExploreRequest(str(path.with_name("door.py"))))
+
+
+def test_a_lasso_is_found_drawn_saved_and_loaded_with_its_loop(door, tmp_path, capsys) -> None:
+    found = ask(door, "search", target="leaves")
+    assert (found["trace"], found["violation"]) == (SWINGS, LASSO)
+    view = ask(door, "view", trace=SWINGS, violation=LASSO)
+    assert "steps 1 to 2 repeat forever" in view["fragments"]["trace"]
+    text = ask(door, "save", trace=SWINGS, violation=LASSO)["text"]
+    assert ask(door, "load", text=text)["traces"][0]["violation"] == LASSO
+    (tmp_path / "lasso.json").write_text(text)
+    assert run(["why", str(tmp_path / "lasso.json")]) == 0
+    assert "leaves" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    "violation",
+    [
+        '["leaves",{"wants":false},0]',  # The claim is true.
+        '["leaves",{"wants":true},1]',  # The loop does not close.
+        '["leaves",{"wants":true},2]',  # Stuttering is unfair to `swing`.
+        '["leaves",{"wants":true},null]',
+        '["leaves",{"wants":true},3]',
+        '["leaves",{"wants":"x"},0]',
+        '["leaves",{},0]',
+        '["gone",{},0]',
+        "[",
+    ],
+)
+def test_a_violation_that_the_trace_does_not_show_is_dropped(door: Session, violation: str) -> None:
+    view = ask(door, "view", trace=SWINGS, violation=violation)
+    assert "violation" not in view
+    assert "Violated" not in view["fragments"]["status"]
+
+
+def test_an_endless_action_of_the_python_tier_can_be_skipped(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setattr("modelcheck.cli.explorer.worker_main.tune_runtime", lambda: None)
+    path = tmp_path / "endless.py"
+    endless = SPEC.replace("self.n = -1", "while self.n > 0.5: pass")
+    path.write_text(endless)
+    slipped = FALL[:-1]
+    calls = [CALLS["view"](slipped), *(CALLS["view"](e, skip=["fall"]) for e in (slipped, UP))]
+    _, stopped, stuck, earlier = serve_calls(ExploreRequest(str(path)), calls)
+    assert (stopped["error"][:12], stopped["actions"]) == ("error[MC406]", ["fall"])
+    assert "Deadlock" not in stuck["fragments"]["status"]
+    assert "<b>fall</b>" not in stuck["fragments"]["steps"]
+    assert "2 enabled steps" in earlier["fragments"]["steps"]
 
 
 def test_a_worker_answers_whatever_is_raised(tmp_path: Path, monkeypatch) -> None:

@@ -19,20 +19,34 @@ def browser() -> Iterator[Browser]:
     if path is None:
         pytest.skip("there is no Chromium: the page was not opened in a browser")
     quiet = ["--disable-quic", "--disable-background-networking", "--disable-component-update"]
+    # Without a graphics card, Chromium would emulate one.
+    cheap = ["--disable-gpu", "--disable-software-rasterizer"]
     with api.sync_playwright() as playwright:
-        started = playwright.chromium.launch(executable_path=path, args=[*quiet, "--disable-sync"])
+        started = playwright.chromium.launch(
+            executable_path=path, args=[*quiet, *cheap, "--disable-sync"]
+        )
         yield started
         started.close()
 
 
-@pytest.fixture
-def browser_tab(browser: Browser) -> Iterator[Page]:
-    """A blank browser tab; the test fails on any console message, error or dialog."""
-    tab = browser.new_page(viewport={"width": 1280, "height": 900})
+@pytest.fixture(scope="module")
+def shared_tab(browser: Browser) -> tuple[Page, list[str]]:
+    """A tab and its problems.  It is shared, since a new one costs a second of processor time."""
+    tab = browser.new_page()
     problems: list[str] = []
     tab.on("console", lambda message: problems.append(message.text))
     tab.on("pageerror", lambda error: problems.append(str(error)))
     tab.on("dialog", lambda dialog: problems.append(dialog.message))
+    return tab, problems
+
+
+@pytest.fixture
+def browser_tab(shared_tab: tuple[Page, list[str]]) -> Iterator[Page]:
+    """A blank browser tab; the test fails on any console message, error or dialog."""
+    tab, problems = shared_tab
+    problems.clear()
+    tab.set_viewport_size({"width": 1280, "height": 900})
     yield tab
-    tab.close()
+    tab.goto("about:blank")
+    tab.unroute_all()
     assert problems == []

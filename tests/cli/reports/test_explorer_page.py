@@ -50,7 +50,7 @@ from typing import Annotated
 
 from annotated_types import Interval
 
-from modelcheck.lang import Spec, action, init, oneof
+from modelcheck.lang import Formula, Spec, action, eventually, init, oneof, temporal
 
 
 class Dial(Spec):
@@ -76,6 +76,10 @@ class Dial(Spec):
     @action
     def divide(self) -> None:
         self.number = 6 // (self.number - 2)
+
+    @temporal
+    def is_written(self) -> Formula:
+        return eventually(lambda: self.note != "")
 '''
 
 
@@ -229,6 +233,17 @@ def test_a_file_that_is_not_a_trace_gives_an_error_and_keeps_the_trace(isis: Exp
         assert isis.tab.evaluate("document.documentElement.scrollWidth") == width
 
 
+def test_lane_headings_do_not_break_inside_words(isis: Explorer) -> None:
+    isis.tab.set_input_files("#file", EXAMPLE)
+    isis.wait_for("#notice", "14 steps")
+    lines_per_word = """spans => spans.flatMap(each => [...each.childNodes])
+        .filter(each => each.nodeType === Node.TEXT_NODE)
+        .map(e => { const r = new Range(); r.selectNode(e); return r.getClientRects().length; })"""
+    for width in (750, 1000, 1220):
+        isis.tab.set_viewport_size({"width": width, "height": 800})
+        assert isis.tab.locator(".heads .lanes > span").evaluate_all(lines_per_word) == [1] * 8
+
+
 def test_an_undecided_step_is_not_shown_as_safe(isis: Explorer) -> None:
     doomed = {"outlook": "unavoidable", "text": "x will fail"}
     marks = {"steps": {"multicast(Message2)": doomed}, "trace": []}
@@ -236,6 +251,15 @@ def test_an_undecided_step_is_not_shown_as_safe(isis: Explorer) -> None:
     isis.take(LECTURE[0])
     isis.wait_for("#marks", "Not known: whether a violation is unavoidable after 2 of these steps")
     assert isis.text(".step:has(.outlook)") == "multicast ⚠ x will fail"
+
+
+def test_the_page_goes_on_without_an_action_that_was_stopped(isis: Explorer) -> None:
+    stopped = {"error": "too slow", "kind": "step", "actions": ["propose"]}
+    isis.tab.route("**/view", lambda route: route.fulfill(json=stopped), times=1)
+    isis.take(LECTURE[0])
+    isis.click("Go on without propose")
+    assert (isis.actions, isis.text(".step")) == (["multicast"], "multicast")
+    assert isis.text("#status") == "Left out until you save the spec: propose"
 
 
 def test_a_search_does_not_block_stepping_and_can_be_cancelled(isis: Explorer) -> None:
@@ -335,6 +359,18 @@ def test_a_step_that_raises_shows_its_error_and_can_be_undone(
     assert "ZeroDivisionError" in page.text("#status")
     page.click("Undo")
     assert (page.actions, page.text("#status")) == ([], "")
+
+
+def test_a_lasso_keeps_its_loop_until_the_trace_changes(browser_tab: Page, dial_url: str) -> None:
+    page = Explorer(browser_tab, f'{dial_url}#init[1]/turn(2)/turn(1)?["is_written",{{}},0]')
+    assert "steps 1 to 2 repeat forever" in page.text(".again")
+    assert "Violated: is_written" in page.text("#status")
+    with browser_tab.expect_download() as download:
+        page.click("Save")
+    page.click("Undo")
+    assert (page.text(".again"), page.text("#status")) == ("", "")
+    browser_tab.set_input_files("#file", download.value.path())
+    page.wait_for(".again", "steps 1 to 2 repeat forever")
 
 
 def test_text_from_the_spec_stays_text_on_the_page_and_in_the_url(

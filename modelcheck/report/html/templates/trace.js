@@ -9,7 +9,7 @@ const element = (tag, name, ...children) => {
 
 // Allow line breaks between the words of an identifier, as in the lane headings.
 const breakable = name =>
-  name.split(/(?<=[a-z])(?=[A-Z]|\d+\b)|(?<=[._])(?=\w)/).flatMap((part, i) => i ? [element("wbr"), part] : [part]);
+  name.split(/(?<=[a-z])(?=[A-Z]|\d+\b)|(?<=[._])(?=\w)|(?<=\w)(?=\[)/).flatMap((part, i) => i ? [element("wbr"), part] : [part]);
 
 // The diff of a cell: its removed, unchanged and added items, or its old and new value.
 function diffCell(was, now, empty) {

@@ -4,8 +4,11 @@ const byId = id => document.getElementById(id);
 const token = new URLSearchParams(location.search).get("token");
 const RANDOM_WALK_STEPS = 10, BUSY_DELAY_MS = 400, MARKS_DELAY_MS = 120, RECONNECT_DELAY_MS = 2000;
 
-// What is on the screen: the trace, the selected step, and the mounted diagram.
-let shown = {trace: [], at: -1}, diagram = null, version = null, isSearching = false;
+// What is on the screen: the trace, the selected step, and the mounted diagram.  `violation` is the
+// server's text for the temporal claim that the trace violates, and for its loop.
+let shown = {trace: [], violation: "", at: -1}, diagram = null, version = null, isSearching = false;
+// The actions that the user has left out, until the spec is saved.
+let skip = [];
 const selectedPrefix = () => shown.trace.slice(0, shown.at + 1);
 const stepCount = n => `${n} step${n === 1 ? "" : "s"}`;
 const sleep = ms => new Promise(resolve => setTimeout(resolve, ms));
@@ -15,13 +18,14 @@ const stepButtons = () => [...document.querySelectorAll(".step")];
 // --- The URL
 
 const encodeKey = key => encodeURIComponent(key).replaceAll("%2C", ",").replaceAll("%20", "+");
-const fragmentOf = trace => "#" + trace.map(encodeKey).join("/");
+const fragmentOf = ({trace, violation}) => `#${trace.map(encodeKey).join("/")}${violation ? `?${encodeKey(violation)}` : ""}`;
 
 function traceInUrl() {
   const decode = part => {
     try { return decodeURIComponent(part.replaceAll("+", " ")); } catch { return part; }
   };
-  return location.hash.slice(1).split("/").filter(Boolean).map(decode);
+  const [steps, violation = ""] = location.hash.slice(1).split("?");
+  return {trace: steps.split("/").filter(Boolean).map(decode), violation: decode(violation)};
 }
 
 // --- Messages
@@ -43,15 +47,21 @@ const ERROR_TITLES = {
 };
 
 class RequestError extends Error {
-  constructor(kind, text = "") {
+  constructor(kind, text = "", actions = []) {
     super(text);
     this.kind = kind;
+    this.actions = actions.filter(each => !skip.includes(each));
   }
 }
 
-function showError(error) {
+// If an action did not end, offer to `retry` without it.
+function showError(error, retry) {
   if (error && !(error instanceof RequestError)) throw error;
   const text = error?.message ? [element("pre", "", error.message)] : [];
+  if (retry && error.actions.length) text.push(button(`Go on without ${error.actions.join(", ")}`, () => {
+    skip = [...skip, ...error.actions];
+    enqueue(retry);
+  }));
   byId("error").replaceChildren(...(error ? [element("strong", "", ERROR_TITLES[error.kind]), ...text] : []));
   document.body.classList.toggle("is-stale", ["spec", "server"].includes(error?.kind));
 }
@@ -70,7 +80,7 @@ async function post(path, body = {}) {
   if (!response.ok) throw new RequestError(response.status === 403 ? "server" : "request", text);
   const answer = JSON.parse(text);
   version ??= answer.version;
-  if (answer.error) throw new RequestError(answer.kind, answer.error);
+  if (answer.error) throw new RequestError(answer.kind, answer.error, answer.actions);
   return answer;
 }
 
@@ -81,7 +91,7 @@ function enqueue(task) {
   main.ariaBusy = String(++pending > 0);
   queue = queue.then(async () => {
     const timer = setTimeout(() => document.body.classList.add("is-busy"), BUSY_DELAY_MS);
-    try { await task(); } catch (error) { showError(error); } finally {
+    try { await task(); } catch (error) { showError(error, task); } finally {
       clearTimeout(timer);
       document.body.classList.remove("is-busy");
       main.ariaBusy = String(--pending > 0);
@@ -127,12 +137,13 @@ function revealSelectedStep() {
 }
 
 // Show the longest possible prefix of `trace`, with step `at` selected (by default the last).
-async function show(trace, {at = null, page = 0, withTrace = true} = {}) {
-  const answer = await post("view", {trace, at, page, query: byId("filter").value, with_trace: withTrace});
+async function show({trace, violation = ""}, {at = null, page = 0, withTrace = true} = {}) {
+  const answer = await post("view", {trace, violation, skip, at, page, query: byId("filter").value, with_trace: withTrace});
   const last = answer.trace.length - 1;
-  shown = {trace: answer.trace, at: Math.min(at ?? last, last)};
+  shown = {trace: answer.trace, violation: answer.violation ?? "", at: Math.min(at ?? last, last)};
   showError(null);
   swap(answer.fragments);
+  if (skip.length) byId("status").append(element("p", "card", `Left out until you save the spec: ${skip.join(", ")}`));
   byId("undo").ariaDisabled = byId("restart").ariaDisabled = String(last < +isInitialStateUnique());
   byId("save").ariaDisabled = String(last < 0);
   const parts = [".bar h2", ".card.bad p", ".card.good p", "#count"].map(each => document.querySelector(each)?.textContent);
@@ -143,31 +154,32 @@ async function show(trace, {at = null, page = 0, withTrace = true} = {}) {
 
 const isInitialStateUnique = () => shown.trace[0] === "init";
 
-// Move to `trace`, as a new entry in the browser's history.
-async function visit(trace, ...notice) {
-  await show(trace);
+// Move to a trace, as a new entry in the browser's history.
+async function visit(destination, ...notice) {
+  await show(destination);
   notify(...notice);
   document.querySelector(".next").scrollTo(0, 0);
-  if (fragmentOf(shown.trace) !== location.hash) history.pushState(null, "", fragmentOf(shown.trace));
+  if (fragmentOf(shown) !== location.hash) history.pushState(null, "", fragmentOf(shown));
   else history.replaceState(null, "");
 }
 
 // The URL keeps any steps that are impossible for now, so that a later save can bring them back.
 async function showUrl(lead = "") {
-  const trace = traceInUrl(), answer = await show(trace, {at: history.state?.at});
+  const {trace, violation} = traceInUrl(), answer = await show({trace, violation}, {at: history.state?.at});
   const kept = Math.max(0, answer.trace.length - 1);
   if (answer.dropped) notify(`${lead} Kept ${kept} of ${stepCount(trace.length - 1)}: ${answer.dropped}`.trim());
+  else if (violation && !shown.violation) notify(`${lead} The steps are possible, but are no longer a counterexample.`.trim());
   else if (lead) notify(kept ? `${lead} The whole trace is still possible.` : lead);
   else notify();
 }
 
 async function showSelected() {
   if (!diagram || diagram.selected === shown.at) return;
-  await show(shown.trace, {at: diagram.selected, withTrace: false});
+  await show(shown, {at: diagram.selected, withTrace: false});
   history.replaceState({at: shown.at === shown.trace.length - 1 ? null : shown.at}, "");
 }
 
-const showPage = page => show(shown.trace, {at: shown.at < 0 ? null : shown.at, page, withTrace: false});
+const showPage = page => show(shown, {at: shown.at < 0 ? null : shown.at, page, withTrace: false});
 
 // --- Marks
 
@@ -179,7 +191,7 @@ async function showMarks() {
   const request = ++markRequests, buttons = stepButtons(), {trace, at} = shown;
   await sleep(MARKS_DELAY_MS);  // no search for the states that the user only passes through
   if (request !== markRequests) return;
-  const answer = await post("marks", {trace, at: at < 0 ? null : at, steps: buttons.map(keyOf)}).catch(() => null);
+  const answer = skip.length ? null : await post("marks", {trace, at: at < 0 ? null : at, steps: buttons.map(keyOf)}).catch(() => null);
   if (request !== markRequests) return;
   markSteps(buttons, answer?.steps ?? {}, answer?.trace?.[at]);
   markTrace(answer?.trace ?? []);
@@ -221,7 +233,7 @@ function markTrace(marks) {
 function take(key) {
   const {trace, at} = shown;  // as the user saw it, even if a request is pending
   enqueue(async () => {
-    if (trace[at + 1] !== key || trace !== shown.trace) return visit([...trace.slice(0, at + 1), key]);
+    if (trace[at + 1] !== key || trace !== shown.trace) return visit({trace: [...trace.slice(0, at + 1), key]});
     diagram.show(at + 1);
     revealSelectedStep();
     await showSelected();
@@ -230,8 +242,8 @@ function take(key) {
 
 const takeRandom = count => enqueue(async () => {
   const from = selectedPrefix(), seed = Math.floor(Math.random() * 2 ** 31);
-  const {trace} = await post("random", {trace: from, count, seed});
-  if (trace.length > from.length) await visit(trace);
+  const {trace} = await post("random", {trace: from, count, seed, skip});
+  if (trace.length > from.length) await visit({trace});
   else notify("No step is enabled.");
 });
 
@@ -241,15 +253,15 @@ async function search() {
   const toggle = is => { isSearching = is; byId("search").textContent = is ? "Cancel" : "Go"; };
   toggle(true);
   await queue;
-  const from = selectedPrefix(), before = fragmentOf(shown.trace);
+  const from = selectedPrefix(), before = fragmentOf(shown);
   notify(`Searching for ${byId("target").selectedOptions[0]?.text ?? "a violation"} from step ${Math.max(0, shown.at)}…`);
   try {
-    const {trace, message: result, cancelled} = await post("search", {trace: from, target: byId("target").value});
+    const {trace, violation, message: result, cancelled} = await post("search", {trace: from, target: byId("target").value});
     const message = from.length > 1 ? `From step ${from.length - 1}: ${result}` : result;
-    const go = () => enqueue(() => visit(trace, message));
+    const go = () => enqueue(() => visit({trace, violation}, message));
     if (cancelled) notify("The search was cancelled.");
     else if (!trace) notify(message);
-    else if (fragmentOf(shown.trace) === before) go();
+    else if (fragmentOf(shown) === before) go();
     else notify(message, button("Show the trace", go));
   } catch (error) {
     notify();
@@ -261,8 +273,8 @@ async function search() {
 
 const load = file => enqueue(async () => {
   const {traces} = await post("load", {text: await file.text()});
-  const open = ({name, trace, dropped}) => visit(
-    trace,
+  const open = ({name, trace, violation, dropped}) => visit(
+    {trace, violation},
     `Loaded ${name} from ${file.name}: ${stepCount(Math.max(0, trace.length - 1))}. ${dropped || ""}`,
     ...(traces.length > 1 ? [" Also in this file:"] : []),
     ...traces.filter(each => each.trace !== trace).map(each => button(each.name, () => enqueue(() => open(each)))));
@@ -270,7 +282,7 @@ const load = file => enqueue(async () => {
 });
 
 const save = () => enqueue(async () => {
-  const {name, text} = await post("save", {trace: shown.trace});
+  const {name, text} = await post("save", {trace: shown.trace, violation: shown.violation, skip});
   const link = element("a");
   link.href = URL.createObjectURL(new Blob([text], {type: "application/json"}));
   link.download = name;
@@ -280,10 +292,10 @@ const save = () => enqueue(async () => {
 });
 
 const COMMANDS = {
-  undo: () => enqueue(() => visit(shown.trace.slice(0, -1))),
+  undo: () => enqueue(() => visit({trace: shown.trace.slice(0, -1)})),
   random: () => takeRandom(1),
   walk: () => takeRandom(RANDOM_WALK_STEPS),
-  restart: () => enqueue(() => visit([])),
+  restart: () => enqueue(() => visit({trace: []})),
   load: () => byId("file").click(),
   search,
   save,
@@ -348,7 +360,10 @@ async function watch() {
   for (let wasConnected = true; ;) {
     try {
       const answer = await post("wait", {version});
-      if (answer.version !== version || !wasConnected) enqueue(() => { notify(); return showUrl("Reloaded the spec."); });
+      if (answer.version !== version || !wasConnected) {
+        enqueue(() => { skip = []; notify(); });
+        enqueue(() => showUrl("Reloaded the spec."));
+      }
       [version, wasConnected] = [answer.version, true];
     } catch (error) {
       showError(error);
@@ -359,13 +374,10 @@ async function watch() {
 }
 
 enqueue(async () => {
-  try {
-    if (!location.hash) {
-      const {trace} = await post("start");
-      if (trace.length) history.replaceState(null, "", fragmentOf(trace));
-    }
-    await showUrl();
-  } finally {
-    watch();
+  if (!location.hash) {
+    const start = await post("start");
+    if (start.trace.length) history.replaceState(null, "", fragmentOf(start));
   }
+  await showUrl();
 });
+queue.then(watch);
