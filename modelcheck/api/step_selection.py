@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.api.result_conversion import to_public_value
 from modelcheck.commands.exploration.position import INIT_KEY
 from modelcheck.explicit.cpython.value_conversion import to_value
-from modelcheck.ir.values import format_value
+from modelcheck.ir.values import Atom, format_value
 from modelcheck.report.explanations.disabled_actions import disabled_action_lines
 from modelcheck.source.spelling import did_you_mean
 
@@ -68,9 +67,10 @@ def _denotes(given: object, value: Value) -> bool:
         return False
     if given == public or (isinstance(given, str) and given == format_value(value)):
         return True
-    with suppress(TypeError):  # It is not a value.
+    try:
         return to_public_value(to_value(given)) == public
-    return False
+    except TypeError:  # A trace has a value such as a float by its text.
+        return isinstance(value, Atom) and repr(given) == value.name
 
 
 def _listed(steps: Sequence[EnabledStep]) -> str:

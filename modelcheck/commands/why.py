@@ -19,6 +19,8 @@ from modelcheck.commands.replay import (
 from modelcheck.explicit.explanation.explainer import explain
 from modelcheck.explicit.traces.replay import RejectedStep
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.report.saved_traces.errors import NoResult
+from modelcheck.report.saved_traces.reader import PLAIN_TRACE_NAME
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:
@@ -49,6 +51,9 @@ def explain_counterexample(loaded: LoadedTrace, limits: Limits) -> TraceAnalysis
     replayed = replay_trace(loaded)
     if isinstance(replayed, RejectedStep):
         return replayed
+    if loaded.name == PLAIN_TRACE_NAME not in loaded.spec.loaded.module.evaluated_claims():
+        why = "the trace was saved without a violation or a cover"
+        raise ConfigError(NoResult(why, "extend it in `mc explore`, or print it with `mc replay`"))
     analysis = explain(
         loaded.spec.program, replayed.trace, loaded.name, loaded.binding, loaded.loop, limits
     )

@@ -10,7 +10,12 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.report.json_report import SCHEMA, trace_json
 from modelcheck.report.json_values import encode
 from modelcheck.report.saved_traces.errors import InvalidTraceValue
-from modelcheck.report.saved_traces.reader import changed_parameters, decode_trace, read_saved_trace
+from modelcheck.report.saved_traces.reader import (
+    PLAIN_TRACE_NAME,
+    changed_parameters,
+    decode_trace,
+    read_saved_trace,
+)
 from modelcheck.semantics.results.stepping import ClaimValue, Status
 from modelcheck.semantics.results.verdict import Method, Reason
 from modelcheck.source.diagnostic import ConfigError
@@ -24,14 +29,14 @@ if TYPE_CHECKING:
     from modelcheck.report.saved_traces.reader import SavedTrace
     from modelcheck.semantics.trace import Binding
 
-_PLAIN_TRACE: Final = ClaimValue("trace", ClaimKind.COVER, value=True)
-"""The entry for a trace whose last state neither violates a claim nor reaches a cover."""
+_PLAIN_TRACE: Final = ClaimValue(PLAIN_TRACE_NAME, ClaimKind.COVER, value=True)
+"""The entry for a trace that violates no claim, and whose last state reaches no cover."""
 
 
 def save_trace(position: Position, violation: TemporalViolation | None = None) -> str:
     """Return the JSON report of a simulation whose only trace is the one to `position`.
 
-    The trace is listed under `violation`, or else under what its last state violates or reaches.
+    The trace is listed under `violation`, or else under its last violation, or a cover at its end.
     Requires: `position` is not the root.
     """
     spec, module = position.shared.spec, position.shared.module
@@ -90,7 +95,7 @@ def save_trace(position: Position, violation: TemporalViolation | None = None) -
 
 
 def _violated_claim(position: Position) -> ClaimValue | None:
-    """Return a claim that is false in the last state or raises there, or an implicit one."""
+    """Return a claim that fails in the last state, or else the last one that was false."""
     for each in position.claims:
         if each.is_violated:
             return each
@@ -98,8 +103,10 @@ def _violated_claim(position: Position) -> ClaimValue | None:
         if each.value is None and each.error is not None:
             return each
     implicit = {Status.ERROR: ClaimKind.EVALUATION, Status.DEADLOCK: ClaimKind.DEADLOCK}
-    kind = implicit.get(position.status)
-    return None if kind is None else ClaimValue(kind.value, kind, value=False)
+    if (kind := implicit.get(position.status)) is not None:
+        return ClaimValue(kind.value, kind, value=False)
+    earlier = (each for before in reversed(position.path) for each in before.claims)
+    return next((each for each in earlier if each.is_violated), None)
 
 
 def _binding_json(binding: Binding) -> dict[str, Json]:

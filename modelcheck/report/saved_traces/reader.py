@@ -39,6 +39,9 @@ if TYPE_CHECKING:
     from modelcheck.ir.values import Value
     from modelcheck.semantics.trace import Binding, State
 
+PLAIN_TRACE_NAME: Final = "trace"
+"""The name under which the explorer saves a trace that is for no claim or cover."""
+
 _MAX_NESTING: Final = 100
 """Values are decoded recursively; no report comes near this depth."""
 _SAVE_AGAIN: Final = "save a new report: `mc check SPEC --report json -o NEW_FILE`"

@@ -200,6 +200,18 @@ def test_a_saved_trace_is_a_valid_report(session: Session, trace, verdict, exit_
     assert (report["verdict"], report["exit_code"]) == (verdict, exit_code)
 
 
+def test_why_explains_a_violation_before_the_end_or_says_there_is_none(tmp_path, capsys) -> None:
+    path, saved = tmp_path / "middle.py", tmp_path / "saved.json"
+    path.write_text(SPEC.replace("return self.n >= 0", "return self.n != 2"))
+    session = Session(ExploreRequest(str(path)))
+    saved.write_text(ask(session, "save", trace=[*UP, "up()", "up()"])["text"])
+    assert run(["why", str(saved)]) == 0
+    assert capsys.readouterr().out.startswith("violated   above_ground")
+    saved.write_text(ask(session, "save", trace=UP)["text"])
+    assert run(["why", str(saved)]) == 2
+    assert "saved without a violation or a cover" in capsys.readouterr().err
+
+
 DOOR = """\
 from modelcheck.lang import Formula, Spec, action, eventually, init, require, temporal
 

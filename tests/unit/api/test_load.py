@@ -228,6 +228,22 @@ def test_an_edited_spec_keeps_the_longest_possible_prefix(opened: State, tmp_pat
             edited.replay(trace)
 
 
+def test_a_float_selects_a_choice(tmp_path: Path) -> None:
+    text = """
+from modelcheck.lang import Spec, action, init, oneof
+
+class Scale(Spec):
+    @init
+    def start(self):
+        self.weight = 0
+
+    @action
+    def put(self):
+        self.weight = int(2 * oneof([0.5, 1.5]))
+"""
+    assert write_and_load(tmp_path, text).initial_state.take("put", choices=[1.5]).weight == 3
+
+
 def test_a_notebook_shows_the_diagram(opened: State) -> None:
     shown = sell(opened, 2)._repr_html_()
     assert shown.count('"') == 8  # every quote in the page is escaped
