@@ -28,7 +28,7 @@ from modelcheck.commands.exploration.temporal_violation import (
     confirm_violation,
     parse_violation,
 )
-from modelcheck.commands.exploration.trace_files import load_trace, save_trace
+from modelcheck.commands.exploration.trace_files import follow_saved_trace, save_trace
 from modelcheck.commands.replay import load_trace_and_spec
 from modelcheck.report.json_values import encode
 from modelcheck.report.saved_traces.reader import changed_parameters, read_saved_trace
@@ -169,10 +169,10 @@ class Session:
         return self._follow_file(file.text, str(file.path), file.name)
 
     def _follow_file(self, text: str, path: str, name: str | None) -> Answer:
-        followed = load_trace(self.stepper, text, path, name)
+        saved = read_saved_trace(text, path, self.stepper.module.name, name, allow_other_specs=True)
+        followed = follow_saved_trace(self.stepper, saved)
         if followed.dropped:
             return _followed_answer(followed, None)
-        saved = read_saved_trace(text, path, self.stepper.module.name, name, allow_other_specs=True)
         violation = confirm_violation(followed.position, saved.name, saved.binding, saved.loop)
         return _followed_answer(followed, violation)
 

@@ -122,6 +122,11 @@ def load_trace(
     Raises: `ConfigError` (MC330 to MC336) if it has no trace, or not even its initial state fits.
     """
     saved = read_saved_trace(text, path, stepper.module.name, name, allow_other_specs=True)
+    return follow_saved_trace(stepper, saved)
+
+
+def follow_saved_trace(stepper: Stepper, saved: SavedTrace) -> Followed:
+    """Like `load_trace`, for a trace that has been read."""
     try:
         followed = stepper.follow_trace(decode_trace(saved, stepper.module))
     except ConfigError:

@@ -294,6 +294,15 @@ def test_an_endless_action_of_the_python_tier_can_be_skipped(tmp_path: Path, mon
     assert "2 enabled steps" in earlier["fragments"]["steps"]
 
 
+def test_the_diagram_shows_the_end_of_a_deeply_nested_action_name() -> None:
+    layers = Session(ExploreRequest(str(Path(__file__).parents[3] / "specs/broadcast_layers.py")))
+    position = layers.stepper.start
+    for ending in ("broadcast", "requests.receive", "links.receive"):
+        position = position.take(next(e for e in position.steps if e.step.action.endswith(ending)))
+    diagram = ask(layers, "view", trace=[*position.keys])["fragments"]["trace"]
+    assert ">…links.<wbr>receive<" in diagram
+
+
 def test_a_worker_answers_whatever_is_raised(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setattr("modelcheck.cli.explorer.worker_main.tune_runtime", lambda: None)
     path = tmp_path / "raises.py"

@@ -19,8 +19,14 @@ def browser() -> Iterator[Browser]:
     if path is None:
         pytest.skip("there is no Chromium: the page was not opened in a browser")
     quiet = ["--disable-quic", "--disable-background-networking", "--disable-component-update"]
-    # Without a graphics card, Chromium would emulate one.
-    cheap = ["--disable-gpu", "--disable-software-rasterizer"]
+    # Do not emulate a graphics card, nor start a process for each page.
+    cheap = [
+        "--disable-gpu",
+        "--disable-software-rasterizer",
+        "--disable-site-isolation-trials",
+        "--process-per-site",
+        "--renderer-process-limit=1",
+    ]
     with api.sync_playwright() as playwright:
         started = playwright.chromium.launch(
             executable_path=path, args=[*quiet, *cheap, "--disable-sync"]
@@ -32,7 +38,7 @@ def browser() -> Iterator[Browser]:
 @pytest.fixture(scope="module")
 def shared_tab(browser: Browser) -> tuple[Page, list[str]]:
     """A tab and its problems.  It is shared, since a new one costs a second of processor time."""
-    tab = browser.new_page()
+    tab = browser.new_page(device_scale_factor=0.25)  # fewer pixels to paint
     problems: list[str] = []
     tab.on("console", lambda message: problems.append(message.text))
     tab.on("pageerror", lambda error: problems.append(str(error)))
