@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.claims import ClaimKind
@@ -11,7 +11,7 @@ from modelcheck.semantics.results.verdict import Method
 from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
 
     from modelcheck.report.results.outcome import Outcome
     from modelcheck.source.diagnostic import Diagnostic
@@ -31,8 +31,13 @@ class PythonTierNote:
 
     reason: Diagnostic
     other_lines: int
-    is_symmetry_off: bool
-    skipped_checks: tuple[str, ...]
+    is_symmetry_off: bool = False
+    skipped_checks: tuple[str, ...] = ()
+
+    @classmethod
+    def from_reasons(cls, reasons: Sequence[Diagnostic]) -> PythonTierNote:
+        """Return the note on the first of `reasons`, which counts the lines of the others."""
+        return cls(reasons[0], len({(each.span.path, each.span.line) for each in reasons}) - 1)
 
     @property
     def cause(self) -> str:
@@ -73,11 +78,10 @@ def python_tier_note(outcome: Outcome) -> PythonTierNote | None:
         return None
     sorts = (each.type for each in outcome.module.named if isinstance(each.type, SortType))
     is_exhaustive = outcome.result.method is Method.EXHAUSTIVE
-    return PythonTierNote(
-        outcome.not_compiled[0],
-        len({(each.span.path, each.span.line) for each in outcome.not_compiled}) - 1,
-        is_exhaustive and any(each.symmetric and each.size > 1 for each in sorts),
-        tuple(_skipped_checks(outcome)) if is_exhaustive else (),
+    return replace(
+        PythonTierNote.from_reasons(outcome.not_compiled),
+        is_symmetry_off=is_exhaustive and any(each.symmetric and each.size > 1 for each in sorts),
+        skipped_checks=tuple(_skipped_checks(outcome)) if is_exhaustive else (),
     )
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from contextlib import suppress
+from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -18,7 +19,7 @@ from modelcheck.cli.options import (
     resource_limit_options,
     spec_argument,
 )
-from modelcheck.cli.output import append_github_summary, emit
+from modelcheck.cli.output import append_github_summary, emit, print_note
 from modelcheck.cli.report_on_failure import ReportCommand
 from modelcheck.commands.conformance.request import ConformRequest, LogOptions
 from modelcheck.report.format_names import CI_FORMATS
@@ -140,8 +141,14 @@ def command(
         properties,
     )
     progress = ProgressLine(sys.stderr)
+
+    @cache  # Several logs may have the same note.
+    def show_note(text: str) -> None:
+        progress.clear()
+        print_note(text)
+
     try:
-        return _report(conform(request, progress.show_text), writer, progress)
+        return _report(conform(request, progress.show_text, show_note), writer, progress)
     finally:
         progress.clear()
 

@@ -12,16 +12,18 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.commands.common.exit_status import InconclusiveError
 from modelcheck.commands.conformance.log_loader import LogLoader
+from modelcheck.commands.conformance.retry import retry_larger
+from modelcheck.commands.conformance.slow_search import slow_search_note
 from modelcheck.commands.conformance.stall_timer import StallTimer
 from modelcheck.commands.conformance.verdicts import (
     advice,
     decisive_failure,
-    explained_events,
     has_suspect,
+    with_actor_doubts,
     with_events,
-    with_larger_sizes,
     with_limit,
     with_replay,
+    with_retry,
     with_searches,
     with_size_doubts,
     with_stall,
@@ -37,7 +39,7 @@ from modelcheck.logs.entries import Skip
 from modelcheck.report.phrases import inconclusive_reason_text
 from modelcheck.report.results.conformance import Conformance, ConformanceVerdict, Skipped
 from modelcheck.report.saved_traces.errors import NoResult
-from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.quoting import shell_quote
 
 if TYPE_CHECKING:
@@ -45,6 +47,7 @@ if TYPE_CHECKING:
 
     from modelcheck.commands.conformance.log_loader import LoadedLog, RawLog
     from modelcheck.commands.conformance.request import ConformRequest
+    from modelcheck.commands.conformance.retry import Retry
     from modelcheck.explicit.conformance.problem import SearchResult
     from modelcheck.explicit.limits import Progress, ProgressObserver
     from modelcheck.report.results.conformance import Counts
@@ -62,10 +65,13 @@ _MAX_NAMED_FILES: Final = 3
 
 
 def conform(
-    request: ConformRequest, show_status: StatusCallback | None = None
+    request: ConformRequest,
+    show_status: StatusCallback | None = None,
+    show_note: StatusCallback | None = None,
 ) -> Iterator[Conformance]:
     """Yield the result of each independent log; there is at least one.
 
+    `show_note` gets the reason why a search will be slow, before it starts.
     After Ctrl-C, the remaining logs are inconclusive.
     Raises: `SpecError` for an invalid spec; `ConfigError` for an unreadable log or a faulty
     mapping; `InconclusiveError` if a limit is reached before the files are read.
@@ -84,7 +90,7 @@ def conform(
         raise InconclusiveError(NoResult(reason, "allow more with --time or --memory")) from None
     logs.reverse()
     while logs:  # The entries of a log are freed as soon as they are mapped.
-        yield _LogCheck(request, loader, logs.pop(), start, show_status).run()
+        yield _LogCheck(request, loader, logs.pop(), start, show_status).run(show_note)
         start = time.monotonic()
 
 
@@ -160,22 +166,25 @@ class _LogCheck:
             skipped=tuple(_count_skipped(log)),
         )
 
-    def run(self) -> Conformance:
+    def run(self, show_note: StatusCallback | None) -> Conformance:
         try:
             current_latch().raise_if_interrupted()
-            self._decide()
+            self._decide(show_note)
         except ObservationError as error:
             raise ConfigError(faulty_observation(error, self._request.options.mapping)) from None
         except STOP_EXCEPTIONS as error:
             self._result = with_limit(self._result, stop_reason(error), self._activity)
         return replace(self._result, seconds=time.monotonic() - self._start)
 
-    def _decide(self) -> None:
+    def _decide(self, show_note: StatusCallback | None) -> None:
         self._begin("mapping events to steps")
         loaded = self._load()
         self._result = with_events(self._result, loaded)
         if self._result.verdict is ConformanceVerdict.EMPTY:
             return
+        self._result = replace(self._result, notes=slow_search_note(loaded))
+        if self._result.notes and show_note is not None:
+            show_note("\n      ".join(self._result.notes))
         self._begin("searching")
         undecided = self._result
         searches, is_stalled = self._search(loaded)
@@ -184,10 +193,10 @@ class _LogCheck:
         if is_stalled:
             self._result = with_stall(self._result)
         if index is not None and self._result.verdict is ConformanceVerdict.DIFFERS:
-            self._result = with_size_doubts(self._result, loaded)
-            if (retry := self._retry_larger(loaded, index, searches[index])) is not None:
-                undecided = replace(with_events(undecided, retry[0]), kept=loaded.larger_sizes)
-                (loaded, searches), index = retry, None
+            retry = self._retry_larger(loaded, index, searches[index])
+            if retry is not None:
+                undecided = replace(with_events(undecided, retry.loaded), kept=loaded.larger_sizes)
+                loaded, searches, index = retry.loaded, retry.searches, None
                 self._result = with_searches(undecided, loaded, searches, None)
         if index is None:
             self._begin("replaying the trace")
@@ -208,25 +217,18 @@ class _LogCheck:
     def _search(self, loaded: LoadedLog) -> tuple[list[SearchResult], bool]:
         return search_until_stalled(loaded, self._remaining_limits(), self._observe)
 
-    def _retry_larger(
-        self, loaded: LoadedLog, index: int, rejection: SearchResult
-    ) -> tuple[LoadedLog, list[SearchResult]] | None:
-        """Search again with elements that the log does not name, if there may be any.
-
-        Return the outcome if the spec's own sizes explain the log.  If the elements help in any
-        other way, the verdict depends on a guess, and becomes inconclusive.
-        """
-        if not loaded.larger_sizes:
-            return None
-        try:
-            larger = self._load(loaded.larger_sizes)
-        except (ConfigError, SpecError):  # The spec or the mapping does not fit these sizes.
-            return None
-        searches, _ = self._search(larger)
-        if decisive_failure(searches) is None and {*loaded.larger_sizes} <= {*loaded.spec_sizes}:
-            return larger, searches
-        if explained_events(searches[index]) > explained_events(rejection):
-            self._result = with_larger_sizes(self._result, loaded.larger_sizes)
+    def _retry_larger(self, loaded: LoadedLog, index: int, rejection: SearchResult) -> Retry | None:
+        """Return the retry if it explains the log; otherwise withdraw a doubtful `differs`."""
+        rejected = with_actor_doubts(with_size_doubts(self._result, loaded), loaded)
+        # A limit may end the retry at any point.
+        self._result = replace(rejected, verdict=ConformanceVerdict.INCONCLUSIVE)
+        self._begin("searching at larger sizes")
+        retry = retry_larger(loaded, self._load, self._search)
+        if retry is not None and retry.is_accepted:
+            return retry
+        if retry is not None and rejected.reason_code != "actor":
+            rejected = with_retry(rejected, loaded.larger_sizes, retry.searches, index, rejection)
+        self._result = rejected
         return None
 
     def _explain(self, loaded: LoadedLog, index: int, search: SearchResult) -> None:
@@ -235,6 +237,9 @@ class _LogCheck:
 
         _, problem = loaded.mapped.problems[index]
         case = Investigation(loaded.subject, problem, search, loaded.mapped.names)
+        if case.problem is not problem:  # It is linearizable up to its last return.
+            calls = sum(not each.is_optional for chain in case.problem.chains for each in chain)
+            self._result = replace(self._result, explained=calls - 1)
         divergence = explain(case)
         hints = advice(self._result, loaded)
         divergence = replace(divergence, hints=divergence.hints + hints)

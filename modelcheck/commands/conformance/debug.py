@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING
 
 from modelcheck.commands.common.errors import NothingToDebug
 from modelcheck.commands.conformance.conform import faulty_observation, search_until_stalled
 from modelcheck.commands.conformance.explanation import explain
 from modelcheck.commands.conformance.log_loader import LogLoader
+from modelcheck.commands.conformance.retry import retry_larger
 from modelcheck.commands.conformance.verdicts import decisive_failure
 from modelcheck.explicit.conformance.blame.investigation import Investigation
 from modelcheck.explicit.conformance.matching import ObservationError
+from modelcheck.explicit.conformance.problem import Status
 from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.traces.log_debugger_setup import prepare_blamed_step, use_log_names
 from modelcheck.source.diagnostic import ConfigError
@@ -40,14 +43,18 @@ def prepare_log_breakpoint(request: ConformRequest) -> LogBreakpoint:
     Raises: what `conform` raises; `ConfigError` (MC309) if no event is to blame.
     """
     loader = LogLoader(request.spec, request.parameters, request.options)
+    search = partial(search_until_stalled, limits=request.limits)
     why = "every event is explained"
     for log in loader.read(request.logs):
         loaded = loader.load(log)
         try:
-            searches, _ = search_until_stalled(loaded, request.limits)
+            searches, _ = search(loaded)
+            index = decisive_failure(searches)
+            if index is not None and searches[index].status is Status.EXHAUSTED:
+                retry = retry_larger(loaded, partial(loader.load, log), search)
+                index = None if retry is not None and retry.is_accepted else index
         except ObservationError as error:
             raise ConfigError(faulty_observation(error, request.options.mapping)) from None
-        index = decisive_failure(searches)
         if index is None:
             continue
         if not (searches[index].moves and searches[index].blocked):

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from modelcheck.frontend.log_mapping.interface import Interface
     from modelcheck.logs.entries import LogFile
     from modelcheck.manifests.parameters import RawParameters
+    from modelcheck.source.diagnostic import Diagnostic
     from modelcheck.source.span import SourceFile
 
 
@@ -61,6 +62,8 @@ class LoadedLog:
     """The sorts that could have further elements, which events omit."""
     larger_sizes: tuple[tuple[str, int], ...] = ()
     """Other sizes that fit the log as well, and under which it might not differ."""
+    not_compiled: tuple[Diagnostic, ...] = ()
+    """Why the spec is on the Python tier, if it is."""
 
 
 class LogLoader:
@@ -122,15 +125,19 @@ class LogLoader:
         identifiers = mapper.count(log.files)
         subject: Program | SequentialModel
         sources: Mapping[str, SourceFile] = {}
+        reasons: tuple[Diagnostic, ...] = ()
         if isinstance(source, SequentialClass):
             subject = SequentialModel(source.cls)
         else:
             grown = source.grow(identifiers.sizes | dict(sizes))
             (subject, mapper), sources = self._load_spec(grown), grown.loaded.sources
+            reasons = grown.loaded.reasons
         mapped = build_problems(mapper, log.files, identifiers, skew_s=self._options.skew_s)
         names = tuple(each.name for each in mapper.interface.operations)
         loaded = LoadedLog(subject, mapped, tuple(identifiers.sizes.items()), names, sources)
-        return loaded if isinstance(source, SequentialClass) else _with_other_sizes(loaded, source)
+        if isinstance(source, SequentialClass):
+            return loaded
+        return _with_other_sizes(replace(loaded, not_compiled=reasons), source)
 
     def _load_spec(self, spec: PreparedSpec) -> tuple[Program, Mapper]:
         if spec.parameters not in self._loads:

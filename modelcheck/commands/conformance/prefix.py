@@ -102,7 +102,7 @@ def _last_rows(case: Investigation, blamed: Diagnosis, omitted: int, count: int)
 
 
 def _positions(view: TraceView, observed: str | None) -> Iterator[CellPosition]:
-    """Give each collection a row, since names from logs are long, and mark the observed one."""
+    """Yield a row for each collection, since names from logs are long; mark the observed one."""
     for number, each in enumerate(view.places):
         name = f"{each.row}[{each.column}]" if each.column else each.row
         is_wide = any(isinstance(step.cells[number], tuple) for step in view.steps)

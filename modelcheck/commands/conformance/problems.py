@@ -6,12 +6,13 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.explicit.conformance.problem import Problem
-from modelcheck.logs.events import ANY
+from modelcheck.frontend.log_mapping.omissions import omitted_hints
 from modelcheck.logs.ordering.chains import order_events
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from modelcheck.frontend.log_mapping.actors import InferredActor
     from modelcheck.frontend.log_mapping.identifiers import Identifiers
     from modelcheck.frontend.log_mapping.mapper import Mapper
     from modelcheck.logs.entries import LogFile
@@ -37,10 +38,12 @@ class MappedLog:
     unused_keys: Mapping[str, int]
     """The keys of events that are mapped by name, and that name no parameter or field."""
     partly_named: tuple[str, ...]
-    """The sorts of the arguments that some event omits, unless the mapping lists their elements."""
+    """The sorts of the values that some event omits, unless the mapping lists their elements."""
     hidden_sorts: tuple[str, ...]
     """Likewise, the sorts of the arguments of hidden actions."""
     listed_sorts: frozenset[str]
+    doubtful_actors: tuple[InferredActor, ...]
+    """The omitted arguments for which the process was taken, perhaps wrongly."""
 
 
 def build_problems(
@@ -64,13 +67,6 @@ def build_problems(
     patterns = [each for chain in chains for event in chain for each in event.patterns]
     seen = {*mapper.hidden, *(each.action for each in patterns)}
     operations = mapper.interface.operations
-    omitted = {
-        (each.action, index)
-        for each in patterns
-        if each.action is not None and ANY in each.arguments
-        for index, argument in enumerate(each.arguments)
-        if argument is ANY
-    }
     return MappedLog(
         problems=tuple(
             (key, Problem(order.chains, mapper.hidden, order.truncated))
@@ -84,11 +80,10 @@ def build_problems(
         unseen=tuple(each.name for each in operations if each.index not in seen),
         split=mapper.split,
         unused_keys=dict(translation.unused_keys),
-        partly_named=mapper.unlisted_sorts(
-            operations[action].parameters[index].hint for action, index in omitted
-        ),
+        partly_named=mapper.unlisted_sorts(omitted_hints(operations, patterns)),
         hidden_sorts=mapper.unlisted_sorts(
             it.hint for each in mapper.hidden for it in operations[each].parameters
         ),
         listed_sorts=mapper.listed_sorts,
+        doubtful_actors=tuple(identifiers.doubtful_actors),
     )

@@ -80,22 +80,55 @@ def with_size_doubts(result: Conformance, loaded: LoadedLog) -> Conformance:
     if not (loaded.spec_sizes and result.false_assumptions):
         return result
     reason = "the log differs, but at sizes that the spec's assumptions exclude"
-    verdict = ConformanceVerdict.INCONCLUSIVE
-    return replace(result, verdict=verdict, reason=reason, reason_code="sizes")
+    return replace(_undecided(result), reason=reason, reason_code="sizes")
 
 
-def with_larger_sizes(result: Conformance, sizes: Counts) -> Conformance:
-    """Withdraw `differs`, since more events are explained at these sizes."""
+def with_actor_doubts(result: Conformance, loaded: LoadedLog) -> Conformance:
+    """Withdraw `differs` if a process may have been taken for something else, such as a message."""
+    if not loaded.mapped.doubtful_actors:
+        return result
+    sorts = " or ".join(dict.fromkeys(each.sort for each in loaded.mapped.doubtful_actors))
+    reason = f"the log differs if the process is the {sorts} that an event omits"
+    return replace(_undecided(result), reason=reason, reason_code="actor")
+
+
+def with_retry(
+    result: Conformance,
+    sizes: Counts,
+    searches: Sequence[SearchResult],
+    index: int,
+    rejection: SearchResult,
+) -> Conformance:
+    """Withdraw `differs` unless the `searches` at `sizes` reject too, and get no farther.
+
+    `rejection` is the first search of the key `index`.
+    """
     options = " ".join(f"{sort}={size}" for sort, size in sizes)
-    reason = f"the verdict depends on elements that no line names: {options} explains more"
-    verdict = ConformanceVerdict.INCONCLUSIVE
-    return replace(result, verdict=verdict, reason=reason, reason_code="sizes")
+    failure = decisive_failure(searches)
+    if failure is None or explained_events(searches[index]) > explained_events(rejection):
+        reason = f"the verdict depends on elements that no line names: {options} explains more"
+    elif searches[failure].status is not Status.EXHAUSTED:
+        why = _with_undecided_search(_undecided(result), searches[failure]).reason
+        reason = f"elements that no line names might explain the log; with {options}, {why}"
+    else:
+        return result
+    return replace(_undecided(result), reason=reason, reason_code="sizes")
+
+
+def _undecided(result: Conformance) -> Conformance:
+    return replace(result, verdict=ConformanceVerdict.INCONCLUSIVE, reason=None, reason_code=None)
 
 
 def advice(result: Conformance, loaded: LoadedLog) -> tuple[str, ...]:
     """Return the hints about the sizes, the order and the limit on which a verdict rests."""
     if result.reason_code == "stalled":
         return ("To search for longer, give a limit, such as --time 10m.",)
+    if result.reason_code == "actor":
+        return tuple(
+            f"If the process is not a {sort}, log `{name}` in `{action}`. "
+            f'If it is, declare that with @action(by="{name}").'
+            for action, name, sort in loaded.mapped.doubtful_actors
+        )
     if result.reason_code == "sizes":
         sorts = dict(loaded.spec_sizes + loaded.larger_sizes)
         return (f"Give the system's real number of {' and '.join(sorts)} with -p.",)
@@ -174,6 +207,7 @@ def with_replay(
             )
         if witness.failure is not None:
             reason = f"the class did not replay the trace that was found: {witness.failure}"
+            result = replace(_with_counts(result, [problem]), explained=explained_events(search))
             return replace(result, reason=reason, reason_code="replay", key=key)
         if witness.claims is not None:
             per_key.append(_claim_results(witness.claims, search.moves))

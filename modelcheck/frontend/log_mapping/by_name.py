@@ -54,6 +54,7 @@ class RuleByName:
     """Maps the entries of one event to steps of the operation of the same name.
 
     With `is_per_process`, each file is a process.  `unused` counts the keys that nothing checks.
+    `record_actor`, if given, replaces the converter for an actor that is taken from the process.
     """
 
     def __init__(
@@ -65,7 +66,9 @@ class RuleByName:
         split: str | None,
         is_per_process: bool,
         unused: Counter[str],
+        record_actor: Callable[[str], object] | None = None,
     ) -> None:
+        self._record_actor = record_actor
         self._operation, self._interface, self._converters = operation, interface, converters
         self._is_per_process, self._unused = is_per_process, unused
         self._hints = {each.name: each.hint for each in operation.parameters}
@@ -129,20 +132,28 @@ class RuleByName:
         index = self._operation.index
         return [(StepPattern(index, tuple(arguments), choices, tuple(observations)),)]
 
+    def _names_process(self, entry: Entry) -> bool:
+        is_jepsen = entry.call is not None and entry.call.is_jepsen
+        return self._is_per_process or is_jepsen or "process" in entry.fields
+
     def _values(self, entry: Entry) -> dict[str, PyObject]:
         """Return the entry's keys, with the process as the actor and the result of a call."""
         call, actor = entry.call, self._actor
-        is_named = self._is_per_process or "process" in entry.fields or (call and call.is_jepsen)
+        is_named = self._names_process(entry)
         values = named_values(entry, self._names, actor if is_named else None)
         if call is not None and RESULT in self._hints:
             result = logged_result(entry, self._hints[RESULT])
             values = {key: each for key, each in values.items() if key != RESULT}
             values |= {} if result is NO_RESULT else {RESULT: result}
         if actor and is_named and (self._actor_path or actor not in values):
+            if self._record_actor is not None:
+                return values
             return _with_default(values, [actor, *self._actor_path], entry.process)
         return values
 
     def _missing(self, entry: Entry, key: str, default: object) -> object:
+        if self._record_actor is not None and key == self._actor and self._names_process(entry):
+            return self._record_actor(entry.process)
         if not self._interface.is_sequential:
             return ANY
         if default is REQUIRED:

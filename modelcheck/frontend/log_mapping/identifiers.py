@@ -17,6 +17,7 @@ from modelcheck.source.diagnostic import ConfigError
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable
 
+    from modelcheck.frontend.log_mapping.actors import InferredActor
     from modelcheck.logs.mapping import Order
     from modelcheck.runtime.structure import PyObject
     from modelcheck.source.span import Span
@@ -26,9 +27,11 @@ _DIGITS: Final = re.compile(r"(^-[0-9]{1,100}$|[0-9]{1,100})")
 
 @dataclass(frozen=True)
 class Identifiers:
-    """The identifiers in a log, by the name of their sort, in order of first appearance."""
+    """The identifiers in a log, by the name of their sort, in a deterministic order."""
 
     by_sort: dict[str, dict[str, None]] = field(default_factory=dict[str, dict[str, None]])
+    doubtful_actors: list[InferredActor] = field(default_factory=list["InferredActor"])
+    """The parameters whose identifiers are the names of processes, perhaps wrongly."""
 
     @property
     def sizes(self) -> dict[str, int]:

@@ -22,6 +22,7 @@ from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
 )
 from modelcheck.frontend.python_tier.type_hints import HintAnalyser, Variables
 from modelcheck.lang.sequential import public_methods
+from modelcheck.lang.sorts import Sort
 from modelcheck.runtime.description import TypeHint
 
 if TYPE_CHECKING:
@@ -55,6 +56,13 @@ class Operation:
     actor: str | None = None
     """The parameter that is the acting process, or the path to one of its fields."""
     result: TypeHint = field(default_factory=TypeHint)
+    is_actor_declared: bool = False
+
+    @property
+    def actor_sort(self) -> type[Sort] | None:
+        """The sort of the parameter that is the actor."""
+        classes = (each.hint.cls for each in self.parameters if each.name == self.actor)
+        return next((each for each in classes if issubclass(each, Sort)), None)
 
 
 class Hints(HintAnalyser):
@@ -137,7 +145,8 @@ def spec_interface(loaded: LoadedSpec) -> Interface:
     for index, action in enumerate(loaded.module.actions):
         method = methods[action.name]
         parameters = hints.parameters(method.function, method.variables)[1:]
-        operations.append(Operation(index, action.name, method.function, parameters, action.by))
+        operation = Operation(index, action.name, method.function, parameters, action.by)
+        operations.append(replace(operation, is_actor_declared=method.mark.by is not None))
     fields = dict(_fields(root))
     return Interface(loaded.spec_class, loaded.file, tuple(operations), fields, is_sequential=False)
 

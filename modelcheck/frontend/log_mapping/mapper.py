@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
+from modelcheck.frontend.log_mapping.actors import InferredActor, doubtful_actors
 from modelcheck.frontend.log_mapping.binding import missing_key
 from modelcheck.frontend.log_mapping.by_function import RuleByFunction
 from modelcheck.frontend.log_mapping.by_name import RuleByName
@@ -20,6 +21,7 @@ from modelcheck.frontend.log_mapping.errors import (
 )
 from modelcheck.frontend.log_mapping.identifiers import Identifiers
 from modelcheck.frontend.log_mapping.interface import Hints
+from modelcheck.frontend.log_mapping.omissions import nested_hints
 from modelcheck.frontend.log_mapping.patterns import InvalidStepError, PatternBuilder
 from modelcheck.lang.sorts import Sort
 from modelcheck.logs.entries import Outcome
@@ -31,13 +33,15 @@ from modelcheck.source.spelling import did_you_mean
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
-    from modelcheck.frontend.log_mapping.interface import Interface
+    from modelcheck.frontend.log_mapping.interface import Interface, Operation
     from modelcheck.logs.entries import Entry, LogFile
     from modelcheck.logs.events import StepPattern
     from modelcheck.runtime.description import TypeHint
     from modelcheck.runtime.structure import PyObject
 
 _Rule: TypeAlias = RuleByName | RuleByFunction
+_Inferred: TypeAlias = dict[InferredActor, dict[str, None]]
+"""The processes that were taken for each actor."""
 MappedEntry: TypeAlias = "tuple[Entry, list[tuple[StepPattern, ...]]]"
 """An entry with its consecutive steps, each a tuple of alternatives."""
 
@@ -110,8 +114,8 @@ class Mapper:
         self.listed_sorts = frozenset(sort.__name__ for sort, each in orders if not callable(each))
 
     def unlisted_sorts(self, hints: Iterable[TypeHint]) -> tuple[str, ...]:
-        """Return the sorts among these types whose elements the mapping does not list."""
-        names = {each.cls.__name__ for each in hints if issubclass(each.cls, Sort)}
+        """Return the sorts within these types whose elements the mapping does not list."""
+        names = {each.cls.__name__ for each in nested_hints(hints) if issubclass(each.cls, Sort)}
         return tuple(sorted(names - self.listed_sorts))
 
     def count(self, files: Sequence[LogFile]) -> Identifiers:
@@ -122,9 +126,17 @@ class Mapper:
         def recorder(sort: type[Sort]) -> Callable[[str], object]:
             return identifiers.recorder(sort, is_listed=not callable(order.get(sort, str)))
 
-        for entry, rule in self._rules(files, Converters(recorder, constructs=False), Counter()):
+        converters, inferred = Converters(recorder, constructs=False), _Inferred()
+        for entry, rule in self._rules(files, converters, Counter(), inferred):
             if rule is not None:
                 rule.scan(entry)
+        if inferred := {actor: names for actor, names in inferred.items() if names}:
+            processes = {entry.process for file in files for entry in file.entries}
+            sorts = {it.__name__ for e in self.interface.operations if (it := e.actor_sort)}
+            doubtful = doubtful_actors(inferred, identifiers.by_sort, processes, sorts)
+            identifiers.doubtful_actors.extend(doubtful)
+            for actor, names in inferred.items():
+                identifiers.by_sort[actor.sort].update(names)
         return identifiers
 
     def translate(self, files: Sequence[LogFile], identifiers: Identifiers) -> Translation:
@@ -157,7 +169,11 @@ class Mapper:
         return result
 
     def _rules(
-        self, files: Sequence[LogFile], converters: Converters, unused: Counter[str]
+        self,
+        files: Sequence[LogFile],
+        converters: Converters,
+        unused: Counter[str],
+        inferred: _Inferred | None = None,
     ) -> Iterator[tuple[Entry, _Rule | None]]:
         """Yield each entry with its rule, which is `None` if it is ignored."""
         events: dict[str, _Rule | None] = {}
@@ -166,13 +182,19 @@ class Mapper:
             for entry in file.entries:
                 rules = events if entry.call is None else calls
                 if entry.name not in rules:
-                    rules[entry.name] = rule = self._rule(entry, converters, unused, len(files))
+                    rule = self._rule(entry, converters, unused, len(files), inferred)
+                    rules[entry.name] = rule
                     if rule is not None and self.split != "key" and not rule.reads("key"):
                         _reject_key(entry)
                 yield entry, rules[entry.name]
 
     def _rule(
-        self, entry: Entry, converters: Converters, unused: Counter[str], file_count: int
+        self,
+        entry: Entry,
+        converters: Converters,
+        unused: Counter[str],
+        file_count: int,
+        inferred: _Inferred | None,
     ) -> _Rule | None:
         log, name = self._log, entry.name
         if name in self._ignore:
@@ -192,6 +214,7 @@ class Mapper:
                 split=self.split,
                 is_per_process=file_count > 1,
                 unused=unused,
+                record_actor=None if inferred is None else self._actor_recorder(found[0], inferred),
             )
         names = [each.name for each in found or self.interface.operations]
         if found:
@@ -201,6 +224,16 @@ class Mapper:
             suggestion = f"{close} Otherwise " if close else ""
         spec = self.interface.cls.__name__
         raise ConfigError(UnknownEvent(name, spec, suggestion, span=entry_span(entry)))
+
+    def _actor_recorder(
+        self, operation: Operation, inferred: _Inferred
+    ) -> Callable[[str], object] | None:
+        """Return `None` if the spec or the mapping says that the processes are the actors."""
+        sort = operation.actor_sort
+        if sort is None or operation.is_actor_declared or sort.__name__ in self.listed_sorts:
+            return None
+        actor = InferredActor(operation.name, operation.actor or "", sort.__name__)
+        return inferred.setdefault(actor, {}).setdefault
 
     def _index(self, action: object, source: str, span: Span) -> int:
         try:

@@ -41,6 +41,8 @@ def conformance_text(result: Conformance, options: RenderOptions) -> str:
         rows.add_wrapped("help", _empty_log_help(result))
     for label, text in _scope_rows(result, options):
         rows.add_wrapped(label, escape_controls(text))
+    if result.verdict is ConformanceVerdict.INCONCLUSIVE:
+        rows.add_lines("note", _wrap_lines(result.notes, rows.text_width))
     if result.debug_command is not None:
         rows.add("look", escape_controls(result.debug_command))
     return rows.text()
@@ -67,7 +69,8 @@ def headline(result: Conformance) -> str:
     """Return the place that the verdict is about, and how much of the log is explained."""
     place, total = result.log, _count(result.events, "event")
     verb = "is" if 1 in (result.events, result.explained) else "are"
-    progress = f"{result.explained:,} of {total} {verb} explained"
+    scope = "" if result.key is None else f" with {result.split} {result.key}"
+    progress = f"{result.explained:,} of {total}{scope} {verb} explained"
     match result.verdict:
         case ConformanceVerdict.CONFORMS | ConformanceVerdict.VIOLATED:
             text = f"{PurePath(result.spec).name} explains {total}"

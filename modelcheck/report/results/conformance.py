@@ -124,6 +124,8 @@ class Conformance:
     """Set if the claims were evaluated along the trace."""
     false_assumptions: tuple[str, ...] = ()
     """The spec's assumptions that the log's sizes do not meet."""
+    notes: tuple[str, ...] = ()
+    """The lines that say why the search is slow."""
     visited: int = 0
     seconds: float = 0.0
     debug_command: str | None = None

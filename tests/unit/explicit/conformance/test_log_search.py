@@ -164,7 +164,7 @@ def test_a_missing_argument_is_found_by_backtracking(few: Jobs) -> None:
 
 
 def test_infinitely_many_hidden_steps_do_not_starve_the_search(few: Jobs) -> None:
-    # After a wrong first guess, the clock ticks for ever without enabling `cancel`.
+    # After a wrong first guess, the clock ticks forever without enabling `cancel`.
     log = [few.step("begin"), few.step("cancel", 3), sees(clock, 100), sees(clock, 200)]
     result = few.check(log, hidden=("tick",))
     assert (result.status, few.names(result).count("tick")) == (Status.FOUND, 200)
