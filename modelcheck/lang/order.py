@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict, deque
-from collections.abc import Callable, ItemsView, Iterable, KeysView, Mapping, ValuesView
+from collections.abc import Callable, ItemsView, Iterable, KeysView, Mapping, Sequence, ValuesView
 from enum import Enum
+from functools import lru_cache
 from operator import attrgetter
 from typing import Any, Final, TypeAlias
 
-from modelcheck.lang.sorts import Sort
+from modelcheck.lang.sorts import Sort, SortMeta
 from modelcheck.lang.values import Map, VariadicTuple
 
 _Any: TypeAlias = Any  # an object of the user's program, known only at run time
@@ -98,9 +99,22 @@ def in_order(iterable: _Any) -> _Any:
 _INDEX: Final = attrgetter("index")
 
 
-def _sorted_elements(iterable: Iterable[_Any]) -> list[_Any]:
-    cls, *others = {*map(class_of, iterable)}
-    return sorted(iterable, key=_INDEX if not others and issubclass(cls, Sort) else place_of)
+def _sorted_elements(iterable: Iterable[_Any]) -> Sequence[_Any]:
+    elements = tuple(iterable)
+    if type(type(elements[0])) is SortMeta and (ordered := _sorted_by_index(elements)):
+        return ordered
+    return sorted(elements, key=place_of)
+
+
+@lru_cache(maxsize=32)
+def _sorted_by_index(elements: tuple[_Any, ...]) -> tuple[_Any, ...] | None:
+    """Sort elements of the first one's sort; return `None` if there is any other value.
+
+    Nested loops ask for the same order many times.  Only the order of a sort can be memoised:
+    other values may be equal without being the same, as are `1` and `True`.
+    """
+    is_one_sort = len({*map(class_of, elements)}) == 1
+    return tuple(sorted(elements, key=_INDEX)) if is_one_sort else None
 
 
 def _sorted_items(view: Iterable[tuple[_Any, _Any]]) -> list[tuple[_Any, _Any]]:
@@ -118,7 +132,7 @@ _KEYED: Final[tuple[type, ...]] = (
     *(type(_DICT.keys()), KeysView),
 )
 
-_SORTERS: Final[Mapping[type, Callable[[_Any], list[_Any]]]] = {
+_SORTERS: Final[Mapping[type, Callable[[_Any], Sequence[_Any]]]] = {
     **dict.fromkeys(_KEYED, _sorted_elements),
     type(_DICT.items()): _sorted_items,
     ItemsView: _sorted_items,

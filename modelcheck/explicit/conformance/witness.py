@@ -168,7 +168,7 @@ class _Cut:
                 raise FailedMove(message)
             return
         number = self._due.pop(event, None)
-        if number is None or any(counts[chain] < count for chain, count in event.after):
+        if number is None or (event.after and any(counts[c] < count for c, count in event.after)):
             message = "the event is out of order"
             raise FailedMove(message)
         counts[number] += 1
@@ -195,7 +195,7 @@ def _run(plain: PlainInstance, move: Move) -> None:
     tails = [_tail(each, plain) if each.is_suffix else None for each in observations]
     if move.action is not None:
         used, chosen = plain.run(move.action, move.arguments, move.choices)
-        if not all(map(matches, arguments, used)):
+        if used is not arguments and not all(map(matches, arguments, used)):
             message = "the step has other arguments than the event"
             raise FailedMove(message)
         if choices is not None and not _all_match(choices, chosen):

@@ -251,7 +251,7 @@ class ChoiceEnumerator:
     @property
     def choices(self) -> tuple[PyObject, ...]:
         """The choices of the last execution."""
-        return tuple(offered[chosen] for offered, chosen in self._script)
+        return tuple([offered[chosen] for offered, chosen in self._script]) if self._script else ()
 
     def advance(self) -> bool:
         """Backtrack to the next sequence of choices; return whether there is one."""

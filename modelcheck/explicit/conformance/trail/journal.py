@@ -14,7 +14,6 @@ from collections.abc import (
     Sequence,
 )
 from copy import deepcopy
-from functools import partial
 from itertools import count
 from typing import Any, Final, NamedTuple, TypeAlias
 
@@ -92,6 +91,12 @@ class Tracked:
     __hash__: PyObject = None  # as for the built-in containers
     builtin: PyObject
 
+    def __init_subclass__(cls) -> None:
+        """Add the other methods of `builtin`.  A `__getattr__` would slow down every attribute."""
+        for name in dir(cls.builtin):
+            if not name.startswith("_") and not hasattr(cls, name):
+                setattr(cls, name, _run_on_copy(getattr(cls.builtin, name)))
+
     def __init__(self, data: PyObject, shape: Shape, journal: Journal) -> None:
         """Take ownership of `data`."""
         self.data, self.shape, self.journal = data, shape, journal
@@ -167,9 +172,6 @@ class Tracked:
 
     def __deepcopy__(self, memo: dict[int, object]) -> PyObject:
         return deepcopy(self.plain())
-
-    def __getattr__(self, name: str) -> PyObject:
-        return partial(_run_on_copy(getattr(self.builtin, name)), self)
 
 
 def _unwrap(value: PyObject) -> PyObject:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from copy import deepcopy
 from dataclasses import replace
 from functools import partial
@@ -91,7 +91,7 @@ class Stepper:
         """Apply the first step that explains `event`.  The journal has all that was read."""
         self.forget_reads()
         for index, pattern in enumerate(event.patterns):
-            for outcome in self._steps(pattern, event, index):
+            if outcome := self._search(pattern, event, index):
                 return outcome
         return None
 
@@ -99,24 +99,20 @@ class Stepper:
         """Apply the step of a move again, without its observations, if it is enabled."""
         self.forget_reads()
         pattern = StepPattern(move.action, move.arguments, move.choices)
-        return next(self._steps(pattern, move.event, move.pattern), None)
+        return self._search(pattern, move.event, move.pattern)
 
     def outcomes(self, event: LogEvent) -> list[Outcome]:
         """Return every step that explains `event`, unapplied.  The journal has all their reads."""
         self.forget_reads()
         found: list[Outcome] = []
         for index, pattern in enumerate(event.patterns):
-            found += self.matching(pattern, event, index)
+            self._search(pattern, event, index, found)
         return found
 
-    def matching(
-        self, pattern: StepPattern, event: LogEvent | None = None, index: int = 0
-    ) -> list[Outcome]:
+    def matching(self, pattern: StepPattern) -> list[Outcome]:
         """Return every step that matches a pattern, unapplied."""
         found: list[Outcome] = []
-        for move, writes in self._steps(pattern, event, index):
-            found.append((move, undo(writes)))
-            writes.clear()
+        self._search(pattern, None, 0, found)
         return found
 
     def forget_reads(self) -> None:
@@ -124,8 +120,14 @@ class Stepper:
         self.journal.reads.clear()
         self.journal.scans.clear()
 
-    def _steps(self, pattern: StepPattern, event: LogEvent | None, index: int) -> Iterator[Outcome]:
-        """Yield each matching step while it is applied; resuming undoes its writes."""
+    def _search(
+        self,
+        pattern: StepPattern,
+        event: LogEvent | None,
+        index: int,
+        found: list[Outcome] | None = None,
+    ) -> Outcome | None:
+        """Apply and return the first matching step, or else add them all to `found`, unapplied."""
         action, arguments, choices, observations = pattern
         context = self.context
         for binding in ((),) if action is None else self._bindings(action, arguments):
@@ -146,11 +148,15 @@ class Stepper:
                     except ObservationError:
                         undo(writes)
                         raise
-                    if is_match:
-                        yield Move(event, action, binding, chosen, index), writes
-                    undo(writes)
+                    if not is_match:
+                        undo(writes)
+                    elif found is None:
+                        return Move(event, action, binding, chosen, index), writes
+                    else:
+                        found.append((Move(event, action, binding, chosen, index), undo(writes)))
                 if not context.advance():
                     break
+        return None
 
     def _bindings(self, action: int, arguments: tuple[object, ...]) -> list[tuple[object, ...]]:
         if self._binder.recognises(action, arguments):
