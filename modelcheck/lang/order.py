@@ -101,9 +101,8 @@ _INDEX: Final = attrgetter("index")
 
 def _sorted_elements(iterable: Iterable[_Any]) -> Sequence[_Any]:
     elements = tuple(iterable)
-    if type(type(elements[0])) is SortMeta and (ordered := _sorted_by_index(elements)):
-        return ordered
-    return sorted(elements, key=place_of)
+    ordered = _sorted_by_index(elements) if type(type(elements[0])) is SortMeta else None
+    return ordered or sorted(elements, key=place_of)
 
 
 @lru_cache(maxsize=32)
@@ -113,8 +112,10 @@ def _sorted_by_index(elements: tuple[_Any, ...]) -> tuple[_Any, ...] | None:
     Nested loops ask for the same order many times.  Only the order of a sort can be memoised:
     other values may be equal without being the same, as are `1` and `True`.
     """
-    is_one_sort = len({*map(class_of, elements)}) == 1
-    return tuple(sorted(elements, key=_INDEX)) if is_one_sort else None
+    cls, *others = {*map(class_of, elements)}
+    if others or cls.__eq__ is not object.__eq__:
+        return None
+    return tuple(sorted(elements, key=_INDEX))
 
 
 def _sorted_items(view: Iterable[tuple[_Any, _Any]]) -> list[tuple[_Any, _Any]]:

@@ -192,7 +192,7 @@ def _run(plain: PlainInstance, move: Move) -> None:
         message = "the step is of another action than the event"
         raise FailedMove(message)
     _, arguments, choices, observations = patterns[move.pattern]
-    tails = [_tail(each, plain) if each.is_suffix else None for each in observations]
+    observed = [(each, _tail(each, plain) if each.is_suffix else None) for each in observations]
     if move.action is not None:
         used, chosen = plain.run(move.action, move.arguments, move.choices)
         if used is not arguments and not all(map(matches, arguments, used)):
@@ -201,7 +201,7 @@ def _run(plain: PlainInstance, move: Move) -> None:
         if choices is not None and not _all_match(choices, chosen):
             message = "the step has other choices, or another result, than the event"
             raise FailedMove(message)
-    for observation, tail in zip(observations, tails, strict=True):
+    for observation, tail in observed:
         if not _holds(observation, tail, plain):
             message = "a logged value differs"
             raise FailedMove(message)

@@ -235,6 +235,9 @@ class FastLookupDict(TrackedDict):
         super().__init__(data, shape, journal)
         self.__getitem__ = data.__getitem__
 
+    def __iter__(self) -> Iterator[PyObject]:
+        return super().__iter__() if self.order is None else iter(self.order)
+
 
 class TrackedDefaultDict(TrackedDict):
     """A `defaultdict`."""

@@ -83,14 +83,15 @@ class Schedule:
             for each in woken:
                 if each in self.blocked:
                     self.blocked.remove(each)
-                    self._enqueue(each)
+                    heappush(self._ready, (self.head(each).rank, each))
 
     def _enqueue(self, chain: int) -> None:
         events, cut = self._chains[chain], self.cut
         if cut[chain] == len(events):
             return
         event = events[cut[chain]]
-        for edge in (*event.after, *self._assumed.get(event, ())):
+        edges = (*event.after, *self._assumed[event]) if event in self._assumed else event.after
+        for edge in edges:
             if cut[edge[0]] < edge[1]:
                 self._waiting.setdefault(edge, []).append(chain)
                 return

@@ -38,8 +38,7 @@ from modelcheck.lang.order import class_of
 if TYPE_CHECKING:
     from modelcheck.explicit.conformance.trail.journal import Write
     from modelcheck.explicit.cpython.loaded_spec import Program
-    from modelcheck.ir.type_relations.accessors import union_members
-from modelcheck.ir.types import Type
+    from modelcheck.ir.types import Type
 
 
 class Adopters:
@@ -145,7 +144,7 @@ def _contents(value: PyObject, cls: type, type_: Type) -> PyObject:
 
 
 class _Fields(TrackedDict):
-    """The fields by their dotted names."""
+    """The fields by their dotted names.  `data` is also the `__dict__` of the spec's instance."""
 
     __slots__ = ("_adopters",)
 
@@ -155,6 +154,16 @@ class _Fields(TrackedDict):
 
     def adopt(self, key: object, item: PyObject, /) -> PyObject:
         return self._adopters[key](item)
+
+
+class _Setter:
+    """A descriptor that journals assignments.  Without `__get__`, reads go to the `__dict__`."""
+
+    def __init__(self, fields: _Fields, name: str) -> None:
+        self._fields, self._name = fields, name
+
+    def __set__(self, instance: object, value: object) -> None:
+        self._fields[self._name] = value
 
 
 class TrackedState:
@@ -181,6 +190,7 @@ class TrackedState:
             value = attrgetter(each.name)(source)
             self._fields.data[each.name] = self._fields.adopt(each.name, value)
         self.instance = self._new_object(program.spec_class, "")
+        self.instance.__dict__ = self._fields.data
         objects: dict[str, PyObject] = {"": self.instance}
         for wiring in program.components:
             owner, _, name = wiring.path.rpartition(".")
@@ -196,20 +206,19 @@ class TrackedState:
 
     def _new_object(self, cls: type, path: str) -> PyObject:
         namespace: dict[str, object] = {
-            name.rpartition(".")[2]: property(self._getter(name), self._setter(name))
+            name.rpartition(".")[2]: self._descriptor(name)
             for name in (each.name for each in self._program.module.fields)
             if name.rpartition(".")[0] == path
         }
         return object.__new__(lookalike_subclass(cls, namespace))
 
-    def _getter(self, name: str) -> Callable[[object], object]:
-        fields = self._fields
+    def _descriptor(self, name: str) -> object:
+        fields, setter = self._fields, _Setter(self._fields, name)
         if self.journal.has_all_reads or type(fields.data[name]) is Box:
-            return lambda _: fields[name]
-        return partial(fields.data.get, name)  # runs no Python code; the default is never used
-
-    def _setter(self, name: str) -> Callable[[object, object], None]:
-        return lambda _, value: self._fields.__setitem__(name, value)
+            return property(lambda _: fields[name], setter.__set__)
+        if "." in name:  # `get` runs no Python code; its default is never used
+            return property(partial(fields.data.get, name), setter.__set__)
+        return setter
 
     def commit(self) -> list[Write]:
         """End a transaction, and return its writes.
