@@ -79,6 +79,19 @@ def test_a_dict_is_iterated_in_the_order_of_its_keys() -> None:
         assert next(iter(in_order(each.items()))) == (RANKS[0], 11)
 
 
+def test_the_order_of_one_dict_is_not_reused_for_equal_keys_of_another_class() -> None:
+    for number in (1, True):
+        keys = in_order(dict.fromkeys([RANKS[0], number]))
+        assert [*map(type, keys)] == [type(number), Rank]
+
+
+def test_a_dict_is_iterated_in_order_after_each_change() -> None:
+    mapping = dict.fromkeys([RANKS[2], RANKS[1]])
+    assert list(in_order(mapping)) == [RANKS[1], RANKS[2]]
+    mapping[RANKS[0]] = mapping.pop(RANKS[1])
+    assert list(in_order(mapping)) == [RANKS[0], RANKS[2]]
+
+
 def test_a_set_of_strings_is_iterated_in_sorted_order() -> None:
     assert in_order({"b", "c", "a"}) == ["a", "b", "c"]
 
