@@ -95,7 +95,7 @@ class Tracked:
         """Add the other methods of `builtin`.  A `__getattr__` would slow down every attribute."""
         for name in dir(cls.builtin):
             if not name.startswith("_") and not hasattr(cls, name):
-                setattr(cls, name, _run_on_copy(getattr(cls.builtin, name)))
+                setattr(cls, name, _run_on_copy(_method_caller(name)))
 
     def __init__(self, data: PyObject, shape: Shape, journal: Journal) -> None:
         """Take ownership of `data`."""
@@ -176,6 +176,15 @@ class Tracked:
 
 def _unwrap(value: PyObject) -> PyObject:
     return value.plain() if isinstance(value, Tracked) else value
+
+
+def _method_caller(name: str) -> Callable[..., PyObject]:
+    """Return a late-bound method, so that the proxy of a `Counter` can inherit that of a `dict`."""
+
+    def call(copy: PyObject, /, *arguments: PyObject, **keywords: PyObject) -> PyObject:
+        return getattr(copy, name)(*arguments, **keywords)
+
+    return call
 
 
 def _run_on_copy(function: Callable[..., PyObject]) -> Callable[..., PyObject]:

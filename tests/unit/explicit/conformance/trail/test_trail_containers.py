@@ -24,7 +24,8 @@ _DICT: Final = (
     "x[1]; x[7]; x[7] = 1; x[1] += 1; del x[1]; del x[7]; x.get(7); x.get(1, 5); x.pop(1); "
     "x.pop(7); x.pop(7, 0); x.setdefault(1, 5); x.setdefault(7, 5); x.update({7: 1}); {**x}; "
     "x |= Counter({7: 1}); x | Counter({1: 9}); {7: 1} | x; sorted(x.items()); sum(x.values()); "
-    "x.keys() & {1}; (7, 0) in x.items(); x == {1: 2, 3: 4}; dict(x); Counter(x)"
+    "x.keys() & {1}; (7, 0) in x.items(); x == {1: 2, 3: 4}; dict(x); Counter(x); "
+    "x.update({1: 1}); x.copy()[7]"
 )
 _CASES: Final[list[tuple[Type, object, str]]] = [
     (
