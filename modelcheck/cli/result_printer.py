@@ -18,7 +18,6 @@ from modelcheck.cli.output import (
 from modelcheck.commands.common.exit_status import worst_exit_code
 from modelcheck.commands.common.progress_log import show_sharded_progress
 from modelcheck.commands.common.rejected_spec import RejectedSpec
-from modelcheck.report.ci.editor import failure_locations
 from modelcheck.report.dead_stores import DeadStore, dead_stores
 from modelcheck.report.formats import join_reports, render_outcome
 from modelcheck.report.no_verdict import NoVerdict, NoVerdictReason
@@ -124,8 +123,11 @@ class Reporter:
                     self._print_note_once(unused_parameters_text(each))
                     self._print_warnings(each)
                     self._print_outcome(each)
-                    if self.locates_failures and (locations := failure_locations(each)):
-                        print_error(f"\n{locations}")
+                    if self.locates_failures:
+                        from modelcheck.report.ci.editor import failure_locations  # for --watch
+
+                        if locations := failure_locations(each):
+                            print_error(f"\n{locations}")
         except KeyboardInterrupt as error:
             print_error(f"interrupted: nothing {'more ' if codes else ''}was established")
             codes.append(ExitCode.INCONCLUSIVE)
