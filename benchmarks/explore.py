@@ -23,8 +23,8 @@ from statistics import median
 from typing import Final
 from urllib.parse import parse_qs, urlsplit
 
+from modelcheck.cli.explorer.lifecycle import serving
 from modelcheck.cli.explorer.protocol import ExploreRequest
-from modelcheck.cli.explorer.serving import serving
 from modelcheck.commands.exploration.stepper import load_stepper
 from modelcheck.manifests.discovery import find_specs
 

@@ -25,7 +25,7 @@ from modelcheck.commands.exploration.trace_files import save_trace
 from modelcheck.ir.values import format_value
 from modelcheck.lang import Map
 from modelcheck.report.explanations.disabled_actions import disabled_action_lines, reasons
-from modelcheck.semantics.results.stepping import Status
+from modelcheck.semantics.results.state_analysis import Status
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 if TYPE_CHECKING:
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from modelcheck.api.result import Run, Value
     from modelcheck.commands.exploration.position import Position
     from modelcheck.ir.values import Value as IRValue
-    from modelcheck.semantics.results import stepping
+    from modelcheck.semantics.results import state_analysis
 
 _WIDTH: Final = 80
 
@@ -240,7 +240,7 @@ class State:
         """The names of the covers that are true here, or on the last step."""
         return tuple(each.name for each in self._claims() if each.is_reached)
 
-    def _claims(self) -> tuple[stepping.ClaimValue, ...]:
+    def _claims(self) -> tuple[state_analysis.ClaimValue, ...]:
         with public_errors():
             return self._position.claims
 
@@ -335,7 +335,7 @@ def public_errors() -> Generator[None]:
         raise to_check_error(error.diagnostics, exit_code_for_error(error)) from None
 
 
-def _public_step(enabled: stepping.EnabledStep) -> EnabledStep:
+def _public_step(enabled: state_analysis.EnabledStep) -> EnabledStep:
     step = enabled.step
     arguments, choices = to_public_binding(step.arguments), map(to_public_value, step.choices)
     return EnabledStep(
@@ -349,7 +349,7 @@ def _public_step(enabled: stepping.EnabledStep) -> EnabledStep:
     )
 
 
-def _public_disabled(disabled: stepping.DisabledAction) -> DisabledAction:
+def _public_disabled(disabled: state_analysis.DisabledAction) -> DisabledAction:
     guard, text = disabled.guard, "\n".join(disabled_action_lines([disabled], _WIDTH))
     path, line = (None, None) if guard is None else (guard.path, guard.line)
     return DisabledAction(
@@ -357,7 +357,7 @@ def _public_disabled(disabled: stepping.DisabledAction) -> DisabledAction:
     )
 
 
-def take_step(position: Position, step: stepping.EnabledStep | str) -> State:
+def take_step(position: Position, step: state_analysis.EnabledStep | str) -> State:
     """Return the state after a step.  Raises: `StepError` if it fails, or is a message."""
     __tracebackhide__ = True
     if not isinstance(step, str) and step.step.error is None:

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from modelcheck.commands.exploration.position import Position
     from modelcheck.ir.values import Value
-    from modelcheck.semantics.results.stepping import EnabledStep
+    from modelcheck.semantics.results.state_analysis import EnabledStep
 
 _WIDTH: Final = 80
 _MAX_LISTED: Final = 8

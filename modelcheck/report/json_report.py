@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from modelcheck.report.results.outcome import ExpectedViolations, Outcome
     from modelcheck.semantics.events import Event
     from modelcheck.semantics.results.proof import AssumptionNecessity
-    from modelcheck.semantics.results.stepping import DisabledAction
+    from modelcheck.semantics.results.state_analysis import DisabledAction
     from modelcheck.semantics.results.vacuity import VacuousPass
     from modelcheck.semantics.results.verdict import (
         AbstractActionCoverage,

@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
+from modelcheck.cli.explorer.lifecycle import serving
 from modelcheck.cli.explorer.protocol import ExploreRequest
-from modelcheck.cli.explorer.serving import serving
 
 
 def serve(

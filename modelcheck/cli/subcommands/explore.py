@@ -54,8 +54,8 @@ def command(
 
     Saving SPEC reloads it. TRACE is a saved trace or JSON report to start with.
     """
+    from modelcheck.cli.explorer.lifecycle import UsageError, serving
     from modelcheck.cli.explorer.protocol import ExploreRequest, TraceFile
-    from modelcheck.cli.explorer.serving import UsageError, serving
 
     file = None
     if trace is not None:

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from modelcheck.explicit.conformance.blame.diagnosis import Diagnosis
     from modelcheck.explicit.conformance.blame.investigation import Investigation
     from modelcheck.explicit.conformance.blame.prober import Attempt, Difference
-    from modelcheck.semantics.results.stepping import FalseGuard
+    from modelcheck.semantics.results.state_analysis import FalseGuard
 
 _MAX_ALLOWED: Final = 4
 

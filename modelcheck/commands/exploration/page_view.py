@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from modelcheck.commands.exploration.stepper import Stepper
     from modelcheck.commands.exploration.temporal_violation import TemporalViolation
     from modelcheck.report.html.view_model import TraceView
-    from modelcheck.semantics.results.stepping import ClaimValue
+    from modelcheck.semantics.results.state_analysis import ClaimValue
 
 
 class PageRenderer:

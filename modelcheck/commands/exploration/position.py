@@ -21,7 +21,7 @@ from modelcheck.frontend.histories import event_methods
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.values import format_value
 from modelcheck.report.processes.actors import fixed_actor
-from modelcheck.semantics.results.stepping import EnabledStep, Status
+from modelcheck.semantics.results.state_analysis import EnabledStep, Status
 from modelcheck.semantics.threads import Threads
 from modelcheck.semantics.trace import Trace
 
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from modelcheck.explicit.stepping.disabled_actions import ArgumentTest
     from modelcheck.ir.values import Value
     from modelcheck.semantics.events import Event
-    from modelcheck.semantics.results.stepping import ClaimValue, DisabledAction
+    from modelcheck.semantics.results.state_analysis import ClaimValue, DisabledAction
     from modelcheck.semantics.trace import State, Step
 
 INIT_KEY: Final = "init"

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from modelcheck.commands.common.loader import PreparedSpec
     from modelcheck.manifests.parameters import RawParameters
-    from modelcheck.semantics.results.stepping import EnabledStep
+    from modelcheck.semantics.results.state_analysis import EnabledStep
     from modelcheck.semantics.trace import Step
 
 

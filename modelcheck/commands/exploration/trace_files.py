@@ -16,7 +16,7 @@ from modelcheck.report.saved_traces.reader import (
     decode_trace,
     read_saved_trace,
 )
-from modelcheck.semantics.results.stepping import ClaimValue, Status
+from modelcheck.semantics.results.state_analysis import ClaimValue, Status
 from modelcheck.semantics.results.verdict import Method, Reason
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.exit_codes import ExitCode

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 from modelcheck.explicit.cpython.claims import bound_claims
 from modelcheck.explicit.cpython.refinement import RefinementChecker
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.semantics.results.stepping import ClaimValue
+from modelcheck.semantics.results.state_analysis import ClaimValue
 
 if TYPE_CHECKING:
     from modelcheck.explicit.cpython.choice_enumeration import InternedState

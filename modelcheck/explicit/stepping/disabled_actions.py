@@ -22,7 +22,7 @@ from modelcheck.ir.values import format_value
 from modelcheck.lang import Disabled
 from modelcheck.lang.intrinsics import current_run
 from modelcheck.logs.events import ANY
-from modelcheck.semantics.results.stepping import DisabledAction
+from modelcheck.semantics.results.state_analysis import DisabledAction
 from modelcheck.semantics.threads import Threads
 
 if TYPE_CHECKING:

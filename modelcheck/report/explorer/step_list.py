@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from modelcheck.ir.module import Typed
-    from modelcheck.semantics.results.stepping import DisabledAction, EnabledStep
+    from modelcheck.semantics.results.state_analysis import DisabledAction, EnabledStep
     from modelcheck.semantics.trace import State
 
 PAGE_SIZE: Final = 50

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from modelcheck.report.explanations.violations import Line
-    from modelcheck.semantics.results.stepping import DisabledAction, Status
+    from modelcheck.semantics.results.state_analysis import DisabledAction, Status
 
 
 @dataclass(frozen=True, slots=True)

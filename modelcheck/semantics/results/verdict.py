@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.results.growth import Growth
     from modelcheck.semantics.results.proof import ClaimProof, InferredLemma
     from modelcheck.semantics.results.slowdown import Slowdown
-    from modelcheck.semantics.results.stepping import DisabledAction
+    from modelcheck.semantics.results.state_analysis import DisabledAction
     from modelcheck.semantics.results.vacuity import VacuousPass
     from modelcheck.semantics.trace import Binding, State, Trace
 

@@ -22,7 +22,7 @@ import pytest
 from support.explorer import Client, serve
 from support.thoroughness import IS_FULL
 
-from modelcheck.cli.explorer import explorer, serving
+from modelcheck.cli.explorer import explorer, lifecycle
 from modelcheck.cli.explorer.protocol import ExploreRequest
 from modelcheck.cli.main import run
 from modelcheck.cli.subcommands import explore
@@ -261,7 +261,7 @@ def test_a_refused_socket_is_reported_as_documented(tmp_path: Path, monkeypatch,
     def refuse(*_: object) -> None:
         raise PermissionError(1, "Operation not permitted")
 
-    monkeypatch.setattr(serving, "PageServer", refuse)
+    monkeypatch.setattr(lifecycle, "PageServer", refuse)
     assert run(["explore", str(write_spec(tmp_path))]) == 2
     assert capsys.readouterr().err.rstrip() == documented("MC903")[1]
 
@@ -283,7 +283,7 @@ def test_the_browser_gets_the_printed_url_unless_it_is_declined(monkeypatch, cap
         yield "the URL"
 
     opened: list[str] = []
-    monkeypatch.setattr(serving, "serving", fake_serving)
+    monkeypatch.setattr(lifecycle, "serving", fake_serving)
     monkeypatch.setattr(explore, "wait_for_interrupt", lambda: None)
     monkeypatch.setattr("webbrowser.open", lambda url: not opened.append(url))
     monkeypatch.setenv("DISPLAY", ":0")

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from modelcheck.explicit.conformance.problem import Problem, SearchResult
     from modelcheck.explicit.model import ModelState
     from modelcheck.logs.events import LogEvent, StepPattern
-    from modelcheck.semantics.results.stepping import FalseGuard
+    from modelcheck.semantics.results.state_analysis import FalseGuard
 
 _WORK: Final = 2_000_000
 """Bounds the runs of one heuristic times the events of the log, since a run copies fields."""

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 from modelcheck.explicit.conformance.blame.source import parse_file, source_text
 from modelcheck.lang.intrinsics import require
 from modelcheck.lang.order import in_order
-from modelcheck.semantics.results.stepping import Clause, FalseGuard
+from modelcheck.semantics.results.state_analysis import Clause, FalseGuard
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

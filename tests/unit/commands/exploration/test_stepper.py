@@ -14,7 +14,7 @@ from modelcheck.commands.exploration.stepper import Stepper, load_stepper
 from modelcheck.commands.exploration.trace_files import load_trace, save_trace
 from modelcheck.explicit.stepping.disabled_actions import disabled_actions
 from modelcheck.semantics.interpreter.transition_system import successors
-from modelcheck.semantics.results.stepping import Status
+from modelcheck.semantics.results.state_analysis import Status
 
 if TYPE_CHECKING:
     from pathlib import Path
