@@ -2,9 +2,15 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
 
 from modelcheck.semantics.results.verdict import NO_LIMITS, Limits
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from modelcheck.explicit.searched import Searched
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,6 +25,7 @@ class Options:
     actions other than faults under which they would hold.  With `finds_lassos_early`, liveness is
     also checked during the search, and when time, memory or Ctrl-C ends it.  A search in
     memory stops after the level in which the cover or safety claim `goal` has a hit.
+    `on_searched` receives each search that has ended, for the cross-check.
     """
 
     limits: Limits = NO_LIMITS
@@ -30,3 +37,4 @@ class Options:
     suggests_fairness: bool = False
     finds_lassos_early: bool = True
     goal: str | None = None
+    on_searched: Callable[[Searched], None] | None = field(default=None, compare=False)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, assert_never
 
+from modelcheck.report.cross_check import cross_check_json
 from modelcheck.report.explanations.vacuity import vacuity_json, vacuity_trace
 from modelcheck.report.json_diagnostics import diagnostic_json, json_line
 from modelcheck.report.json_values import Json, encode
@@ -82,6 +83,7 @@ def report_object(outcome: Outcome) -> dict[str, Json]:
         report["not_compiled"] = [diagnostic_json(each) for each in outcome.not_compiled]
         report["skipped_checks"] = [*note.skipped_checks]
     report |= slowdowns_json(result) | sharding_json(result.sharding)
+    report |= cross_check_json(result.cross_check)
     if result.walks:
         report["traces"] = [trace_json(each, module) for each in result.walks]
     if outcome.not_proved:

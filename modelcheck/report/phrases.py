@@ -92,7 +92,8 @@ def trace_length_text(outcome: Outcome, trace: Trace) -> str:
     if not trace.depth:
         return "an initial state"
     steps = steps_text(trace.depth)
-    random = outcome.result.method is Method.SIMULATION
+    check = outcome.result.cross_check
+    random = outcome.result.method is Method.SIMULATION or bool(check and check.refuted)
     return f"{steps} (random trace)" if random else f"{steps} (shortest trace)"
 
 
@@ -130,6 +131,8 @@ def inconclusive_reason_text(reason: Reason) -> str:
             return "needs a single monotonic parameter, compared at constant distances"
         case Reason.NODE_LOST:
             return "a node of the cluster was lost"
+        case Reason.CROSS_CHECK:
+            return "the cross-check with plain CPython failed"
         case _:
             assert_never(reason)
 

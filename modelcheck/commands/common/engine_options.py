@@ -25,7 +25,8 @@ class EngineOptions:
     """How to search. `workers` is the native engine's thread count; `None` is automatic.
 
     Searches that share a `liveness_memo` check the liveness of a model only once. `store` and
-    `cluster` are the values of `--store` and `--cluster`.
+    `cluster` are the values of `--store` and `--cluster`.  `cross_check` is the number of steps to
+    compare with a live instance: `None` is automatic, and 0 compares nothing, not even traces.
     """
 
     engine: Engine = Engine.AUTO
@@ -34,6 +35,7 @@ class EngineOptions:
     liveness_memo: LivenessMemo | None = None
     store: Path | None = None
     cluster: str | None = None
+    cross_check: int | None = None
 
     @property
     def is_sharded(self) -> bool:

@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from modelcheck.explicit.engines.random_walk import SimulationOptions
     from modelcheck.explicit.jit.native_engine_options import NativeOptions
     from modelcheck.explicit.options import Options
+    from modelcheck.explicit.searched import Searched
     from modelcheck.ir.module import Typed
 
 MAX_WORKERS: Final = 8
@@ -46,13 +47,32 @@ def explore(
     engine_options: EngineOptions,
     observer: ProgressObserver | None = None,
 ) -> Result:
-    """Run an exhaustive search of `spec` with the selected engine.
+    """Run an exhaustive search of `spec` with the selected engine, and cross-check its result.
 
     If `auto` falls back to Python, the result's `slowdowns` say why. Running out of memory or an
     interrupt before the search starts gives an empty, inconclusive result.
     Raises: `ConfigError` (MC303) if the native engine is required but cannot be used; `SpecError`
     if that is because the spec is outside the compiled subset.
     """
+    if engine_options.cross_check == 0:
+        return _explore(spec, options, engine_options, observer)
+    start, searches = time.monotonic(), list["Searched"]()
+    result = _explore(spec, replace(options, on_searched=searches.append), engine_options, observer)
+    from modelcheck.commands.common.cross_check import cross_check  # not needed before
+
+    limits = options.limits.remaining_after(time.monotonic() - start)
+    searched = next(iter(searches), None)  # later ones are about single claims
+    return cross_check(
+        spec, result, limits, searched, options.properties, engine_options.cross_check
+    )
+
+
+def _explore(
+    spec: PreparedSpec,
+    options: Options,
+    engine_options: EngineOptions,
+    observer: ProgressObserver | None,
+) -> Result:
     module = spec.loaded.module
     parameters = (each.type for claim in module.temporal for each in claim.parameters)
     try:
@@ -135,6 +155,7 @@ def llvm_text(spec: PreparedSpec) -> str:
 def preload_engines() -> None:
     """Import the engines and LLVM once, so that forked children need not; it starts no thread."""
     import_module("modelcheck.explicit.engines.python_engine")
+    import_module("modelcheck.commands.common.cross_check")
     if native_unavailable_reason() is None:
         import_module("modelcheck.explicit.engines.native")
         import_module("modelcheck.explicit.jit.ir_modules")

@@ -158,11 +158,13 @@ class InstanceFactory:
 
         Raises: `TypeError` or `TypeMismatch` if a value is not of its field's type.
         """
-        classes = self._program.classes
-        return tuple(
-            each.intern(to_object(value, each.type, classes))
-            for each, value in zip(self._fields, state, strict=True)
-        )
+        pairs = zip(range(len(self._fields)), state, strict=True)
+        return tuple(self.intern_field(field, value) for field, value in pairs)
+
+    def intern_field(self, field: int, value: Value) -> int:
+        """Return the id of a value in the field with this index; see `intern_values`."""
+        table = self._fields[field]
+        return table.intern(to_object(value, table.type, self._program.classes))
 
     def unchecked_values(self, instance: PyObject) -> State | None:
         """Return an instance's fields without checking bounds; `None` if one is not a value."""

@@ -33,6 +33,7 @@ from modelcheck.explicit.liveness.result import LivenessMemo, LivenessResult, me
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.search.interface import NONDETERMINISTIC_STOPS
 from modelcheck.explicit.search.python_fallback import SymmetryUnsound
+from modelcheck.explicit.searched import NativeSample, Searched, evenly_spaced
 from modelcheck.explicit.symmetry.group import asymmetric_constants, symmetry_group
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP, SymmetryGroup
 from modelcheck.explicit.vacuity.unused_ghosts import packed_wasteful_ghosts
@@ -44,6 +45,7 @@ from modelcheck.semantics.results.verdict import Inconclusive, Reason, Result, V
 if TYPE_CHECKING:
     from modelcheck.explicit.limits import Prefix
     from modelcheck.explicit.liveness.native.compilation import LivenessCode
+    from modelcheck.explicit.search.interface import SearchResult
 
 _EARLY_CHECK_STEPS: Final = 1 << 18
 """A search of fewer steps ends too soon to gain from checking liveness early."""
@@ -160,6 +162,16 @@ class _NativeCheck:
                 if memo is not None and result.stopped is None and _is_reproducible(liveness):
                     states = liveness.states or result.statistics.distinct
                     memo[self._memo_key()] = replace(liveness, states=states)
+        if self.options.on_searched is not None:
+            sample = partial(_sample_states, safety.result)
+            native = NativeSample(
+                safety.result.kernels[-1],
+                safety.fallback,
+                self.group,
+                safety.initial_states,
+                sample,
+            )
+            self.options.on_searched(Searched(system, native))
         unread = packed_wasteful_ghosts(self.module, safety.result.states, code.layout)
         result = replace(result, unused_ghosts=unread)
         if liveness is not None:
@@ -313,6 +325,11 @@ class _NativeCheck:
         properties = tuple(updated.get(each.name, each) for each in result.properties)
         untested = tuple(each for each in result.untested if each.name not in updated)
         return replace(result, properties=properties, untested=untested)
+
+
+def _sample_states(search: SearchResult, size: int) -> list[int]:
+    ids = evenly_spaced(search.expanded, size)
+    return [search.state(state_id) for state_id in ids if not search.store.is_excluded(state_id)]
 
 
 def _is_reproducible(liveness: LivenessResult) -> bool:

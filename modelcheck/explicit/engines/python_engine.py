@@ -29,6 +29,7 @@ from modelcheck.explicit.model import INIT_ACTION, StepError
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.recovery.checker import check_recovery
 from modelcheck.explicit.recovery.python_graph import PythonRecoveryGraph
+from modelcheck.explicit.searched import Searched
 from modelcheck.explicit.vacuity.diagnostics import hidden_deadlock_diagnostic, vacuity_diagnostics
 from modelcheck.explicit.vacuity.hidden_deadlock import (
     CYCLE_SEARCH_LIMIT,
@@ -74,6 +75,8 @@ def explore(
         search = monitor.run_with_limits(lambda: _SpecSearch(spec_model(program), options, monitor))
     except STOP_EXCEPTIONS as error:
         return empty_result(program, options, stop_reason(error))
+    if options.on_searched is not None:
+        options.on_searched(Searched(search.system))
     return search.check_all_claims()
 
 
@@ -108,7 +111,7 @@ class _SpecSearch(SequentialBFS):
     def __init__(self, model: SpecModel, options: Options, monitor: LimitMonitor) -> None:
         self._evaluator = model.claims(options.properties)
         super().__init__(model, self._evaluator, options, monitor)
-        self._system = system = model.system
+        self.system = system = model.system
         self._module = module = system.program.module
         # Without bodies there are no clauses to cover, and no action is known to be unobserved.
         lowered = module if module.has_bodies else Typed(replace(module, claims=()))
@@ -136,7 +139,7 @@ class _SpecSearch(SequentialBFS):
 
     def on_state(self, state: InternedState, /) -> None:
         if self._unreached_finals:
-            view = self._system.instances.instance_over(state)
+            view = self.system.instances.instance_over(state)
             self._unreached_finals = [
                 final for final in self._unreached_finals if not final.is_true_in(view)
             ]
@@ -183,14 +186,14 @@ class _SpecSearch(SequentialBFS):
             ids,
             initial_ids,
             self._path_to,
-            self._system.predicates,
+            self.system.predicates,
             self._evaluator.excludes_step,
         )
         unexpanded = [state for state in self._initial if state not in ids]
-        return check_liveness(self._system, graph, lambda: unexpanded, options, stopped, monitor)
+        return check_liveness(self.system, graph, lambda: unexpanded, options, stopped, monitor)
 
     def _check_recovery(self, stopped: Reason | None) -> LivenessResult:
-        system = self._system
+        system = self.system
 
         @cache
         def graph() -> PythonRecoveryGraph:
@@ -232,8 +235,8 @@ class _SpecSearch(SequentialBFS):
         if not deadlocked or not (self._evaluator.has_finals or self._has_unmasked_cycle()):
             return ()
         first = min(self._ids[state] for state in deadlocked)
-        enabled = [action for action, _, _, _ in self._system.successors(self._states[first])]
-        return (hidden_deadlock_diagnostic(self._system, self._transitions_to(first), enabled),)
+        enabled = [action for action, _, _, _ in self.system.successors(self._states[first])]
+        return (hidden_deadlock_diagnostic(self.system, self._transitions_to(first), enabled),)
 
     def _has_unmasked_cycle(self) -> bool:
         """Return whether the actions that are not always enabled can go on forever."""
@@ -241,7 +244,7 @@ class _SpecSearch(SequentialBFS):
             {
                 state: {
                     after
-                    for action, _, _, after in self._system.successors(state)
+                    for action, _, _, after in self.system.successors(state)
                     if not isinstance(after, StepError)
                     and self._deadlock_detector.is_progress_step(action, state, after)
                 }

@@ -17,6 +17,7 @@ from modelcheck.explicit.limits import Progress
 from modelcheck.explicit.liveness.checker import inconclusive_liveness
 from modelcheck.explicit.liveness.result import LivenessResult, merge_results
 from modelcheck.explicit.search.interface import NONDETERMINISTIC_STOPS
+from modelcheck.explicit.searched import NativeSample, Searched, evenly_spaced
 from modelcheck.explicit.sharded.cluster import LocalCluster
 from modelcheck.explicit.sharded.coordinator import Coordinator, ShardedSearch
 from modelcheck.explicit.sharded.record import sum_slowdowns
@@ -70,6 +71,16 @@ def check_sharded(
         stopped = coordinator.run(SAMPLE_SIZE if unused_ghosts(module) else 0)
     with use_context(system.context):
         result, is_shared_bit_set = _build_result(search, coordinator, stopped)
+    if options.on_searched is not None and (code := coordinator.code) is not None:
+        states = coordinator.deep_sample
+        sample = NativeSample(
+            code.compiled.kernel,
+            code.fallback,
+            coordinator.group,
+            code.initial_states,
+            lambda size: [states[index] for index in evenly_spaced(len(states), size)],
+        )
+        options.on_searched(Searched(system, sample))
     result = replace(
         result,
         sharding=coordinator.sharding,

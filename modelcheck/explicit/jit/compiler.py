@@ -48,6 +48,10 @@ class Kernel:
     engine: LLVMObject  # the llvmlite engine that owns the code
     canonical: Callable[[int], None] | None
     """Canonicalises the state at an address in place; `None` without symmetry reduction."""
+    expand: Callable[[object, object, object, int], int]
+    judge: Callable[[object], int]
+    judge_step: Callable[[object, object], int] | None
+    """The spec's own functions, on buffers; see `codegen.entry_points`."""
     recanonicalise: Callable[[int, int, int], int] | None = None
     """Canonicalises a range of stored states; `None` without symmetry reduction."""
     skipped_claims_address: int = 0
@@ -141,6 +145,9 @@ def load_kernel(objects: Iterable[bytes], words: int, id_format: StateIdFormat) 
     rehash_type = ctypes.CFUNCTYPE(
         ctypes.c_int64, ctypes.c_void_p, ctypes.c_uint64, ctypes.c_uint64
     )
+    expand_type = ctypes.CFUNCTYPE(ctypes.c_int64, *[ctypes.c_void_p] * 3, ctypes.c_uint64)
+    judge_type = ctypes.CFUNCTYPE(ctypes.c_int64, ctypes.c_void_p)
+    judge_step = engine.get_function_address("judge_step")
     return Kernel(
         words,
         id_format,
@@ -150,6 +157,9 @@ def load_kernel(objects: Iterable[bytes], words: int, id_format: StateIdFormat) 
         rehash_type(engine.get_function_address("refill")),
         engine,
         canonical_type(canonical) if canonical else None,
+        expand_type(engine.get_function_address("expand")),
+        judge_type(engine.get_function_address("judge")),
+        step_type(judge_step) if judge_step else None,
         rehash_type(engine.get_function_address("recanonicalise")) if canonical else None,
         engine.get_global_value_address(SKIPPED_CLAIMS_SYMBOL),
         engine.get_global_value_address(COVERAGE_SYMBOL),

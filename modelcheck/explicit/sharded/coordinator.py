@@ -20,6 +20,7 @@ from modelcheck.explicit.checkpoints.checkpoint import Checkpoint
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, Progress, stop_reason
 from modelcheck.explicit.search.interface import NONDETERMINISTIC_STOPS
 from modelcheck.explicit.search.python_fallback import SymmetryUnsound
+from modelcheck.explicit.searched import evenly_spaced
 from modelcheck.explicit.sharded import phases
 from modelcheck.explicit.sharded.cluster import NodeLost
 from modelcheck.explicit.sharded.messages import NodeConfig, Report, Tally
@@ -98,6 +99,8 @@ class Coordinator:
         """The code for the states in `record`; `None` while there is none."""
         self.sharding = Sharding(None if native.store is None else str(native.store))
         self.sample: tuple[int, ...] = ()
+        self.deep_sample: list[int] = []
+        """States of levels from the first to the last, if the options ask for a cross-check."""
         self.last_loss: str | None = None
         self.has_ended = False
         """Whether the search itself is over, so that at most its traces are missing."""
@@ -274,6 +277,11 @@ class Coordinator:
             states += phases.least_states(self._cluster, depth, size - len(states))
             self._poll()
         self.sample = tuple(states)
+        self.deep_sample = []
+        if self._search.options.on_searched is not None and self.has_ended:
+            for depth in evenly_spaced(self.record.depth, _SAMPLE_SIZE):
+                self.deep_sample += phases.least_states(self._cluster, depth, _SAMPLE_SIZE)
+                self._poll()
 
     # Layouts
 

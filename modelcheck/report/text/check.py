@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.values import format_value
+from modelcheck.report.cross_check import cross_check_rows
 from modelcheck.report.docstring_summaries import claim_docstring
 from modelcheck.report.explanations.fairness import required_fairness_lines
 from modelcheck.report.explanations.vacuity import vacuity_line, vacuity_trace
@@ -251,6 +252,7 @@ def add_statistics(rows: LabeledRows, outcome: Outcome) -> None:
     figures = result.statistics
     if result.method is Method.BOUNDED:
         rows.add_wrapped("runs", _bmc_depth_text(outcome))
+        add_cross_check(rows, result)
         rows.add("time", f"{outcome.seconds.total:.2f} s")
         return
     counted = f"{figures.distinct:,} distinct, {figures.generated:,} generated"
@@ -285,7 +287,14 @@ def add_statistics(rows: LabeledRows, outcome: Outcome) -> None:
     if result.lengths:
         rows.add("runs", f"{sum(runs for _, runs in result.lengths):,}, by length:")
         rows.add_lines("", list(_length_histogram(result.lengths)))
+    add_cross_check(rows, result)
     rows.add("time", f"{outcome.seconds.total:.2f} s")
+
+
+def add_cross_check(rows: LabeledRows, result: Result) -> None:
+    """Add how much was compared with CPython, or what differs."""
+    for label, text in cross_check_rows(result.cross_check):
+        rows.add_wrapped(label, text)
 
 
 def _incomplete_liveness_text(states: int | None, cutoff: Reason) -> str:

@@ -13,6 +13,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.temporal import FairKind
     from modelcheck.semantics.events import GuaranteeViolation
     from modelcheck.semantics.results.certificate import Certificate
+    from modelcheck.semantics.results.cross_check import CrossCheck
     from modelcheck.semantics.results.growth import Growth
     from modelcheck.semantics.results.proof import ClaimProof, InferredLemma
     from modelcheck.semantics.results.slowdown import Slowdown
@@ -71,6 +72,8 @@ class Reason(Enum):
     """The claim's monotonic parameters cannot be followed in finitely many states."""
     NODE_LOST = "node-lost"
     """A node of the cluster failed, and its states could not be recovered."""
+    CROSS_CHECK = "cross-check"
+    """A live instance of the class did something else than the engine or the encoding."""
 
 
 _NOT_LIMITS: Final = frozenset({Reason.EVALUATION, Reason.NOT_ENCODABLE, Reason.UNTRACKED})
@@ -382,6 +385,8 @@ class Result:
     """Why parts of the check ran in the Python engine, or without symmetry reduction."""
     sharding: Sharding | None = field(default=None, compare=False)
     """A search with a store or a cluster: its checkpoints, disk use and nodes."""
+    cross_check: CrossCheck | None = field(default=None, compare=False)
+    """What was compared with a live instance of the class."""
 
     @property
     def cutoff(self) -> Reason | None:

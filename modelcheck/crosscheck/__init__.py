@@ -1,0 +1,14 @@
+"""Differential testing of a search against one live instance of the spec's class.
+
+The engines rebuild objects from stored states, so they all lose what storing loses.  This package
+stores nothing: it executes the spec's file again, creates an instance and calls its methods in
+sequence.  It imports only `modelcheck.lang`.  Read it in this order:
+
+    rules      the only ways in which the live instance departs from plain CPython
+    values     the plain values in which both sides are compared
+    instance   the live instance: steps, choices and claims
+    interface  what an engine must offer, and what is reported
+    arguments  candidate arguments that do not come from the engine
+    lockstep   random walks beside an engine, and the replay of its traces
+    compiled   compiled code against the class, on single states
+"""

@@ -1,0 +1,122 @@
+"""Guess arguments from annotations and from the live state, whatever the guards say.
+
+An engine reads a parameter's values off its guard.  If it misreads the guard, only a value from
+elsewhere shows the step that it lost.
+"""
+
+from __future__ import annotations
+
+import inspect
+import typing
+from collections import defaultdict
+from collections.abc import Callable
+from enum import Enum
+from math import prod
+from random import Random
+from types import NoneType, UnionType
+from typing import Annotated, Any, Final, Literal, NamedTuple
+
+from modelcheck.crosscheck.instance import LiveInstance, Move
+from modelcheck.crosscheck.values import OPAQUE, Plain, Reader, Record, format_plain
+from modelcheck.lang import Monotonic
+from modelcheck.lang.sorts import Sort
+
+_MAX_LISTED: Final = 1 << 20
+"""With more combinations than this, the language takes even finite parameters from their guards."""
+
+
+class _Domain(NamedTuple):
+    """The values that an annotation lists, and the names of the other classes that it admits."""
+
+    values: tuple[Plain, ...] = ()
+    classes: tuple[str, ...] = ()
+    is_finite: bool = False
+
+
+_UNANNOTATED: Final = _Domain(classes=("",))
+
+
+class ArgumentGuesser:
+    """Proposes arguments that have their parameters' types."""
+
+    def __init__(self, random: Random) -> None:
+        self._random = random
+        self._domains: dict[str, list[_Domain]] = {}
+        self._seen: defaultdict[tuple[str | None, int], dict[Plain, None]] = defaultdict(dict)
+
+    def remember(self, move: Move) -> None:
+        """Note arguments that the engine offered, to try them in other states and combinations."""
+        for position, value in enumerate(move.arguments):
+            self._seen[move.action, position][value] = None
+
+    def domains(self, live: LiveInstance, name: str) -> list[_Domain]:
+        """Return the domain of each parameter of a method."""
+        if name not in self._domains:
+            self._domains[name] = _parameter_domains(live.method(name))
+        return self._domains[name]
+
+    def is_unguarded(self, live: LiveInstance, name: str) -> bool:
+        """Return whether the method must accept every guess, because no guard declares it."""
+        domains = self.domains(live, name)
+        is_finite = all(domain.is_finite for domain in domains)
+        return is_finite and prod(len(domain.values) for domain in domains) <= _MAX_LISTED
+
+    def guess(self, live: LiveInstance, name: str, count: int) -> list[tuple[Plain, ...]]:
+        """Return up to `count` distinct tuples of arguments for a method."""
+        domains = enumerate(self.domains(live, name))
+        pools = [self._pool(live, domain, [*self._seen[name, n]]) for n, domain in domains]
+        guesses = (
+            tuple(map(self._random.choice, pools)) for _ in range(count if all(pools) else 0)
+        )
+        return [*dict.fromkeys(guesses)]
+
+    def _pool(self, live: LiveInstance, domain: _Domain, seen: list[Plain]) -> Any:  # noqa: ANN401
+        if domain.is_finite:
+            return domain.values
+        classes = {*domain.classes}
+        if domain is _UNANNOTATED:
+            classes = {_class_name(value) for value in seen} or {"int", "str"}
+        parts = (*live.parts, *live.module.constant_parts) if classes else ()
+        found = {value for value, _ in parts if _class_name(value) in classes}
+        if "int" in classes:
+            numbers = [0, 2, *(value for value in found if type(value) is int)]
+            found |= {number + offset for number in numbers for offset in (-1, 0, 1)}
+        pool = [*domain.values, *seen, *sorted(found, key=format_plain)]
+        # A copy of an object of the state may pass a guard that the object itself fails.
+        has_identity = live.module.spec.has_object_arguments
+        return [v for v in pool if v != OPAQUE and not (has_identity and isinstance(v, Record))]
+
+
+def _class_name(value: Plain) -> str:
+    is_scalar = type(value) in (int, str)
+    return type(value).__name__ if is_scalar else getattr(value, "type_name", "?")
+
+
+def _parameter_domains(method: Callable[..., object]) -> list[_Domain]:
+    names = inspect.signature(method).parameters
+    try:
+        hints = typing.get_type_hints(method, include_extras=True)
+    except Exception:  # noqa: BLE001  # annotations are arbitrary expressions
+        return [_Domain()] * len(names)
+    return [_domain(hints[name]) if name in hints else _UNANNOTATED for name in names]
+
+
+def _domain(hint: Any) -> _Domain:  # noqa: ANN401  # an annotation
+    """Return what is certainly of this type; for a type variable, say, that is nothing."""
+    origin, arguments = typing.get_origin(hint), typing.get_args(hint)
+    if origin in (typing.Union, UnionType):
+        values, classes, is_finite = zip(*map(_domain, arguments), strict=True)
+        return _Domain(sum(values, ()), sum(classes, ()), all(is_finite))
+    if origin is Annotated and arguments[0] is int and len(arguments) == 2:  # noqa: PLR2004
+        low, high = (getattr(arguments[1], bound, None) for bound in ("ge", "le"))
+        is_range = type(low) is type(high) is int and high - low < 1 << 12  # pyrefly: ignore
+        return _Domain(tuple(range(low, high + 1)), is_finite=True) if is_range else _Domain()
+    if origin is Literal or hint in (bool, NoneType):
+        members = arguments or ((False, True) if hint is bool else (None,))
+    elif origin is None and isinstance(hint, type) and issubclass(hint, Sort | Enum):
+        members = tuple(hint)
+    elif origin is None and isinstance(hint, type):
+        return _Domain(classes=("int" if issubclass(hint, Monotonic) else hint.__name__,))
+    else:
+        return _Domain()
+    return _Domain(tuple(map(Reader().read, members)), is_finite=bool(members))

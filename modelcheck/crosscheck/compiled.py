@@ -1,0 +1,119 @@
+"""Compare compiled code with the spec's class on single states, and test symmetry reduction."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Hashable, Sequence
+from random import Random
+from typing import Any
+
+from modelcheck.crosscheck.interface import CompiledCode, Difference, Engine, State, Step
+from modelcheck.crosscheck.values import Element, Plain, format_plain
+
+
+class CodeChecker:
+    """Tests the code that searched the states of `engine`, whose own steps are run by CPython."""
+
+    def __init__(self, engine: Engine, code: CompiledCode, fields: Sequence[str]) -> None:
+        self._engine, self._code, self._fields = engine, code, fields
+
+    def compare_steps(
+        self, state: State, steps: Sequence[Step]
+    ) -> tuple[list[Step], Difference | None]:
+        """Return the `steps` of a state that compiled code lacks, and any difference."""
+        code = self._code
+        packed = code.pack(None, state, {})
+        actual = None if packed is None else code.successors(packed)
+        if actual is None:
+            return [], None
+        keys = [
+            (step.move.action, None if step.error else code.pack(state, step.target, {}))
+            for step in steps
+        ]
+        lost = [step for step, key in zip(steps, keys, strict=True) if key not in actual]
+        invented = sorted(actual.difference(keys), key=str)
+        if not lost and not invented:
+            return [], None
+        action = lost[0].move.action if lost else invented[0][0]
+        targets = (code.unpack(target) for name, target in invented if name == action)
+        compiled = next((self._changes(state, target) for target in targets), "no such step")
+        python = (lost[0].error or self._changes(state, lost[0].target)) if lost else "no such step"
+        subject = f"the step {lost[0].move}" if lost else f"a step of {action}"
+        return lost, Difference(action, subject, compiled, python)
+
+    def compare_stored(self, packed: Hashable, random: Random) -> Difference | None:
+        """Compare the steps of a stored state, and the claims and symmetry of one successor."""
+        engine, code = self._engine, self._code
+        state = code.unpack(packed)
+        steps = engine.steps(state)
+        _, difference = self.compare_steps(state, steps)
+        completed = [step for step in steps if step.error is None]
+        if difference is not None or not completed:
+            return difference
+        step = random.choice(completed)
+        if (target := code.pack(state, step.target, {})) is None:
+            return None
+        actual = code.hits(packed, target)
+        for name, is_hit in engine.hits(state, step.target).items():
+            if actual.get(name, is_hit) != is_hit:
+                subject = f"{name} after {step.move}"
+                return Difference(name, subject, *describe_hits(engine=not is_hit))
+        return self._compare_renamed(state, completed, step, random) if code.symmetric else None
+
+    def _compare_renamed(
+        self, state: State, steps: Sequence[Step], step: Step, random: Random
+    ) -> Difference | None:
+        code, action = self._code, step.move.action
+        renaming = {sort: _shuffled(classes, random) for sort, classes in code.symmetric.items()}
+        target, renamed = (code.pack(state, step.target, names) for names in ({}, renaming))
+        kept, other = code.representative(target), code.representative(renamed)
+        subject = f"the representative of the state after {step.move}"
+        if kept != other:
+            first, second = (self._changes(step.target, code.unpack(p)) for p in (kept, other))
+            return Difference(action, subject, first, f"for a permutation of it, {second}")
+        if self._signature(code.unpack(kept)) != self._signature(code.unpack(target)):
+            changes = self._changes(step.target, code.unpack(kept))
+            return Difference(action, subject, changes, "that is not a permutation")
+        actual = code.successors(code.pack(None, state, renaming))
+        expected = {(s.move.action, code.pack(state, s.target, renaming)) for s in steps}
+        if actual is None or actual == expected:
+            return None
+        action = min(name or "" for name, _ in actual ^ expected)
+        subject = f"{action} in a permutation of the state"
+        return Difference(action, subject, "other steps", "the permuted steps")
+
+    def _signature(self, state: State) -> Counter[Plain]:
+        """Return how the state looks from each element; a permutation does not change that."""
+        fields, sorts = self._engine.fields(state), self._code.symmetric
+        elements = (f"{sort}{n + 1}" for sort in sorts for members in sorts[sort] for n in members)
+        return Counter(_anonymised(fields, sorts, name) for name in elements)
+
+    def _changes(self, before: State, after: State) -> str:
+        rows = zip(self._fields, *map(self._engine.fields, (before, after)), strict=True)
+        changed = [f"{name} = {format_plain(new)}" for name, old, new in rows if old != new]
+        return "; ".join(changed) or "no change"
+
+
+def describe_hits(*, engine: bool) -> tuple[str, str]:
+    """Return the engine's and CPython's side of a claim on which they differ."""
+    words = "violated or reached", "neither violated nor reached"
+    return words if engine else words[::-1]
+
+
+def _shuffled(classes: Sequence[Sequence[int]], random: Random) -> tuple[int, ...]:
+    images = {
+        index: image
+        for members in classes
+        for index, image in zip(members, random.sample(members, len(members)), strict=True)
+    }
+    return tuple(images[index] for index in sorted(images))
+
+
+def _anonymised(value: Any, sorts: Any, kept: str) -> Plain:  # noqa: ANN401  # a `Plain`
+    if isinstance(value, Element):
+        return (value.type_name, value.name == kept) if value.type_name in sorts else value
+    if isinstance(value, frozenset):
+        return frozenset(Counter(_anonymised(part, sorts, kept) for part in value).items())
+    if isinstance(value, tuple):
+        return tuple(_anonymised(part, sorts, kept) for part in value)
+    return value

@@ -1,0 +1,277 @@
+"""A live instance of a spec: created once, then changed only by calls of its own methods."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+from operator import attrgetter
+from random import Random
+from typing import Any, Final, NamedTuple, NoReturn
+
+from modelcheck.crosscheck import rules
+from modelcheck.crosscheck.values import OPAQUE, Element, Plain, Reader, build, format_plain
+from modelcheck.lang import Component, Disabled
+from modelcheck.lang.intrinsics import current_run
+from modelcheck.lang.marks import MARK, Mark, Role
+
+MAX_ATTEMPTS: Final = 300
+"""The number of sequences of choices that are tried in order to follow one step."""
+
+
+class Undecidable(BaseException):
+    """The live instance cannot say, as when an argument has no counterpart in its module."""
+
+
+@dataclass(frozen=True)
+class SpecFile:
+    """The class `name` of the file that `execute` runs, and the dotted names of its fields.
+
+    With `has_object_arguments`, an argument may be an object of the state, not only a value.
+    """
+
+    execute: rules.Executor
+    name: str
+    fields: tuple[str, ...]
+    has_object_arguments: bool = False
+
+
+class Pick(NamedTuple):
+    """A choice: the option with this value, skipping `rank` equal ones."""
+
+    value: Plain
+    rank: int = 0
+
+
+class Move(NamedTuple):
+    """A call of an action, or of `@init` if `action` is `None`."""
+
+    action: str | None
+    arguments: tuple[Plain, ...] = ()
+    picks: tuple[Pick, ...] = ()
+
+    def __str__(self) -> str:
+        """Return the call as the user would write it."""
+        call = f"{self.action}({', '.join(map(format_plain, self.arguments))})"
+        chosen = ", ".join(format_plain(pick.value) for pick in self.picks)
+        return ("start" if self.action is None else call) + (chosen and f" choosing {chosen}")
+
+
+@dataclass
+class Call:
+    """What a move did.  `options` has the alternatives to each pick of `move`.
+
+    `is_guess` means that an argument's value does not determine its object.
+    """
+
+    move: Move
+    is_enabled: bool = True
+    error: Exception | None = None
+    is_guess: bool = False
+    options: list[list[Pick]] = field(default_factory=list[list[Pick]])
+    arguments: list[object] = field(default_factory=list[object])
+    chosen: list[object] = field(default_factory=list[object])
+
+
+class LiveModule:
+    """A fresh execution of the spec's file."""
+
+    def __init__(self, spec: SpecFile) -> None:
+        self.spec, self.hooks = spec, rules.Hooks()
+        namespaces = spec.execute(rules.rewrite, {rules.Hooks.NAME: self.hooks})
+        self.cls: type[Any] = namespaces[0][spec.name]
+        objects = [obj for space in namespaces for name, obj in space.items() if name[:2] != "__"]
+        self.constants = [obj for obj in objects if not callable(obj)]
+        classes = [obj for obj in objects if isinstance(obj, type)]
+        nested = [obj for cls in classes for obj in vars(cls).values() if isinstance(obj, type)]
+        self.classes = {cls.__name__: cls for cls in reversed(classes + nested)}
+        self._marks: dict[type, dict[str, Mark]] = {}
+
+    @cached_property
+    def constant_parts(self) -> list[tuple[Plain, Any]]:
+        """Every object within the modules' constants, with its value."""
+        reader = Reader()
+        for constant in self.constants:
+            reader.read_field(constant)
+        return reader.parts
+
+    def marks(self, cls: type) -> dict[str, Mark]:
+        """Return the decorated methods of a spec's or component's class."""
+        if cls not in self._marks:
+            found = ((name, getattr(getattr(cls, name, None), MARK, None)) for name in dir(cls))
+            self._marks[cls] = {name: mark for name, mark in found if isinstance(mark, Mark)}
+        return self._marks[cls]
+
+    def replay(self, moves: Sequence[Move]) -> LiveInstance:
+        """Return a new instance that has made these moves.  Raises: `Undecidable` if it cannot."""
+        live = LiveInstance(self)
+        for move in moves:
+            call = live.call(move)
+            if not call.is_enabled or call.error is not None:
+                raise Undecidable
+        return live
+
+    def attempts(self, moves: Sequence[Move], last: Move) -> Iterator[tuple[LiveInstance, Call]]:
+        """Replay `moves`, then make `last` with its own choices; and again with all others.
+
+        Raises: `Undecidable` after `MAX_ATTEMPTS`.
+        """
+        pending = [(last, 0)]
+        for _ in range(MAX_ATTEMPTS):
+            if not pending:
+                return
+            move, fixed = pending.pop()
+            live = self.replay(moves)
+            call = live.call(move)
+            yield live, call
+            picks = call.move.picks
+            for position in range(fixed, len(picks)):
+                pending += [
+                    (last._replace(picks=(*picks[:position], other, *last.picks)), position + 1)
+                    for other in call.options[position]
+                    if other != picks[position]
+                ]
+        raise Undecidable
+
+
+class LiveInstance:
+    """One instance, and the moves that it has made.  It is also the language's `Run`.
+
+    A disabled or failed call is not rolled back, so it may leave the instance changed.
+    """
+
+    def __init__(self, module: LiveModule) -> None:
+        self.module = module
+        self.root = object.__new__(module.cls)
+        own = (name for name in module.spec.fields if "." not in name)
+        rules.assign_defaults(self.root, own, module.constants)
+        self.moves: list[Move] = []
+        self.fields: tuple[Plain, ...] = ()
+        self.parts: list[tuple[Plain, Any]] = []
+        """Every object within the fields, with its value."""
+        self._behind: LiveInstance | None = None
+        self._call: Call | None = None
+        self._wanted: list[Pick] = []
+        self._random: Random | None = None
+
+    def owners(self) -> dict[str, object]:
+        """Return the spec and its components, by the prefix of their members' names."""
+        found = [("", self.root)]
+        for prefix, owner in found:
+            for name, obj in getattr(owner, "__dict__", {}).items():
+                if isinstance(obj, Component) and all(obj is not other for _, other in found):
+                    found.append((f"{prefix}{name}.", obj))
+        return dict(found)
+
+    def marks(self) -> dict[str, Mark]:
+        """Return the decorated methods of the spec and its components, by dotted name."""
+        return {
+            prefix + name: mark
+            for prefix, owner in self.owners().items()
+            for name, mark in self.module.marks(type(owner)).items()
+        }
+
+    def method(self, name: str | None) -> Callable[..., object]:
+        """Return the bound method with this dotted name; for `None`, `@init` or `__init__`."""
+        marks = self.module.marks(self.module.cls) if name is None else {}
+        inits = (init for init, mark in marks.items() if mark.role is Role.INIT)
+        return attrgetter(name or next(inits, "__init__"))(self.root)
+
+    def call(self, move: Move, random: Random | None = None) -> Call:
+        """Make a move.  A choice that it does not determine is random, or else the first option."""
+        call = self._call = Call(move._replace(picks=()))
+        self._wanted, self._random = [*move.picks], random
+        try:
+            call.arguments = [*map(self.argument, move.arguments)]
+            call.chosen.clear()
+            self._run(self.method(move.action), call.arguments)
+            reader = Reader()
+            objects = (attrgetter(name)(self.root) for name in self.module.spec.fields)
+            self.fields, self.parts = tuple(map(reader.read_field, objects)), reader.parts
+        except Disabled:
+            call.is_enabled = False
+        except MemoryError:
+            raise
+        except (Exception, SystemExit) as error:  # noqa: BLE001  # user code may raise anything
+            call.error = error if isinstance(error, Exception) else RuntimeError(repr(error))
+        else:
+            rules.drop_zero_counts(obj for _, obj in self.parts)
+            self.moves.append(call.move)
+        finally:
+            self._call = None
+        return call
+
+    def evaluate(self, claim: str, arguments: Sequence[Plain]) -> bool:
+        """Return the value of a claim.  Raises: what the claim raises; `Undecidable`."""
+        return bool(self._run(self.method(claim), [*map(self.argument, arguments)]))
+
+    def _run(self, method: Callable[..., object], arguments: Sequence[object]) -> object:
+        self.module.hooks.iterations_left = rules.MAX_ITERATIONS
+        token = current_run.set(self)
+        try:
+            return method(*arguments)
+        finally:
+            current_run.reset(token)
+
+    def argument(self, value: Plain) -> object:
+        """Return the object to pass for a value.  Raises: `Undecidable`."""
+        module = self.module
+        if value == OPAQUE:
+            raise Undecidable
+        is_scalar = not isinstance(value, tuple | frozenset) or (
+            isinstance(value, Element) and value.type_name in module.classes
+        )
+        is_guess = module.spec.has_object_arguments and not is_scalar
+        parts = (*self.parts, *module.constant_parts) if is_guess else ()
+        objects = [*{id(obj): obj for part, obj in parts if part == value}.values()]
+        try:
+            objects.append(build(value, module.classes))
+        except (LookupError, TypeError, ValueError):
+            if not objects:
+                raise Undecidable from None
+        if not is_guess:
+            return objects[0]
+        if self._call is None:
+            raise Undecidable
+        self._call.is_guess = True
+        return self.choose(objects)
+
+    # The intrinsics
+
+    def choose(self, options: Sequence[object]) -> object:
+        """Implement `oneof`: take the first wanted pick that is on offer."""
+        if self._call is None:
+            raise Undecidable
+        picks: list[Pick] = []
+        ranks: dict[Plain, int] = {}
+        for value in map(Reader().read_field, options):
+            ranks[value] = ranks.get(value, -1) + 1
+            picks.append(Pick(value, ranks[value]))
+        pick = next((wanted for wanted in self._wanted if wanted in picks), None)
+        if pick is None:
+            pick = self._random.choice(picks) if self._random else picks[0]
+        else:
+            self._wanted.remove(pick)
+        call = self._call
+        call.move = call.move._replace(picks=(*call.move.picks, pick))
+        call.options.append(picks)
+        call.chosen.append(options[picks.index(pick)])
+        return call.chosen[-1]
+
+    def before(self, state: object) -> object:
+        """Implement `old`: a second instance follows this one, one step behind."""
+        if len(self.moves) < 2:  # noqa: PLR2004  # `@init` and one step
+            raise Undecidable
+        behind = self._behind = self._behind or LiveInstance(self.module)
+        for move in self.moves[len(behind.moves) : -1]:
+            behind.call(move)
+        if len(behind.moves) != len(self.moves) - 1:
+            raise Undecidable
+        paths = (prefix for prefix, owner in self.owners().items() if owner is state)
+        return behind.owners().get(next(paths, "?"), state)
+
+    def happened(self, action: object, first: tuple[object, ...]) -> NoReturn:
+        """Give up: this asks about every step of a state, and the instance takes only one."""
+        raise Undecidable
+
+    possible = happened

@@ -1,0 +1,116 @@
+"""All that the cross-check knows of an engine, and what it reports."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Hashable, Mapping, Sequence
+from collections.abc import Set as AbstractSet
+from dataclasses import dataclass
+from typing import Any, NamedTuple, Protocol, TypeAlias
+
+from modelcheck.crosscheck.instance import Move
+from modelcheck.crosscheck.values import Plain
+
+State: TypeAlias = Any
+"""A state in the engine's own representation; it is hashable and never `None`."""
+
+Hits: TypeAlias = Mapping[str, bool]
+"""By name, whether a cover or `@final` is true, or another claim false; missing if unknown."""
+
+Renaming: TypeAlias = Mapping[str, tuple[int, ...]]
+"""A permutation of each sort: the new index of each element."""
+
+
+class Step(NamedTuple):
+    """A step of an engine.  One that fails has a `target` only if it exceeds a bound."""
+
+    move: Move
+    target: State | None
+    error: str | None = None
+
+
+class Engine(Protocol):
+    """A transition system whose steps are labelled with their arguments and choices."""
+
+    has_all_initial_steps: bool
+    """False if there are too many initial states to list."""
+
+    def steps(self, state: State | None, /) -> Sequence[Step]:
+        """Return the steps from a state, or those of `@init` for `None`."""
+        ...
+
+    def fields(self, state: State, /) -> tuple[Plain, ...]:
+        """Return the values of the fields, with monotonic values as CPython has them."""
+        ...
+
+    def hits(self, before: State | None, state: State, /) -> Hits:
+        """Evaluate the claims on a state, and on the step that leads to it."""
+        ...
+
+    def bindings(self, claim: str, /) -> Sequence[tuple[Plain, ...]] | None:
+        """Return all bindings of a claim's parameters, or `None` if they depend on the state."""
+        ...
+
+
+class CompiledCode(Protocol):
+    """The machine code that searched an `Engine`'s states, in packed form."""
+
+    stored: Sequence[Hashable]
+    """A sample of the states that the search stored and expanded."""
+    symmetric: Mapping[str, Sequence[Sequence[int]]]
+    """For each reduced sort, the classes of interchangeable indexes."""
+
+    def pack(self, before: State | None, state: State, renaming: Renaming, /) -> Hashable | None:
+        """Pack the renamed target of a step; return `None` if it does not fit."""
+        ...
+
+    def unpack(self, packed: Hashable, /) -> State: ...
+
+    def successors(self, packed: Hashable, /) -> AbstractSet[tuple[str, Hashable]] | None:
+        """Return each action with its target, or `None` if the code leaves the state to CPython."""
+        ...
+
+    def hits(self, before: Hashable | None, packed: Hashable, /) -> Hits: ...
+
+    def representative(self, packed: Hashable, /) -> Hashable: ...
+
+
+@dataclass(frozen=True)
+class Verdicts:
+    """The claims and covers that a search checked, and those that it found violated.
+
+    Both may contain `deadlock` and `evaluation`.
+    """
+
+    selected: Collection[str]
+    violated: Collection[str]
+
+
+@dataclass(frozen=True)
+class Violation:
+    """The live instance violates `claim` after `moves`.
+
+    With `error`, that claim raises; if `claim` is `None`, the last move does.
+    """
+
+    moves: tuple[Move, ...]
+    claim: str | None
+    arguments: tuple[Plain, ...] = ()
+    error: Exception | None = None
+
+
+@dataclass(frozen=True)
+class Difference:
+    """After `moves`, or in the stored `state`, the engine and CPython differ on `subject`.
+
+    `method` is the action or claim in question; `None` is `@init`.
+    """
+
+    method: str | None
+    subject: str
+    engine: str
+    python: str
+    moves: tuple[Move, ...] = ()
+    state: tuple[Plain, ...] = ()
+
+
+Finding: TypeAlias = Violation | Difference

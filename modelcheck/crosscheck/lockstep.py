@@ -1,0 +1,417 @@
+"""Seeded random walks of a live instance in lockstep with an engine, and the replay of traces.
+
+A walk tries disabled steps and evaluates claims on its one instance, which may disturb it.  So a
+finding counts only if it recurs in a fresh module, where nothing but its own moves has run.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from random import Random
+from typing import Final, NamedTuple
+
+from modelcheck.crosscheck.arguments import ArgumentGuesser
+from modelcheck.crosscheck.compiled import CodeChecker, describe_hits
+from modelcheck.crosscheck.instance import (
+    Call,
+    LiveInstance,
+    LiveModule,
+    Move,
+    Undecidable,
+)
+from modelcheck.crosscheck.interface import (
+    CompiledCode,
+    Difference,
+    Engine,
+    Finding,
+    Hits,
+    State,
+    Step,
+    Verdicts,
+    Violation,
+)
+from modelcheck.crosscheck.values import Plain, are_same, format_plain
+from modelcheck.lang import Disabled
+from modelcheck.lang.marks import Role
+
+MAX_BINDINGS: Final = 32
+"""A claim with more bindings is evaluated for a random sample of them."""
+_GUESSES: Final = 3
+"""The arguments that are guessed for each method in each state."""
+_MAX_SHRUNK_MOVES: Final = 60
+_GOALS: Final = (Role.COVER, Role.FINAL)
+
+_Fields = Callable[[State], tuple[Plain, ...]]
+
+
+class _Position(NamedTuple):
+    """The live instance and the engine's state, which agree.  A walk may end without a state."""
+
+    live: LiveInstance
+    state: State | None
+
+
+class _Found(Exception):
+    def __init__(self, finding: Finding) -> None:
+        self.finding = finding
+
+
+class CrossChecker:
+    """Compares an engine with live instances.  The same arguments give the same walks."""
+
+    def __init__(
+        self, module: LiveModule, engine: Engine, code: CompiledCode | None, verdicts: Verdicts
+    ) -> None:
+        self._module, self._engine, self._code, self._verdicts = module, engine, code, verdicts
+        self._checker = code and CodeChecker(engine, code, module.spec.fields)
+        self._random = Random(0)  # noqa: S311  # for reproducible samples
+        self._guesser = ArgumentGuesser(self._random)
+        self._taken = Counter[object]()
+        self.steps = self.stored_states = 0
+        """How much has been compared."""
+
+    def run(self, max_steps: int, max_length: int) -> Finding | None:
+        """Walk for `max_steps` steps in all, then compare the stored states; return any finding."""
+        tries = 0
+        while tries < max_steps:
+            length = min(self._random.randint(max_length // 2, max_length) + 1, max_steps - tries)
+            start = self.steps
+            try:
+                self._walk(length)
+            except Undecidable:
+                pass
+            except _Found as found:
+                if finding := self._confirm(found.finding.moves):
+                    return finding
+            tries += max(1, self.steps - start)
+        for packed in self._code.stored if self._code else ():
+            if self._checker and (found := self._checker.compare_stored(packed, self._random)):
+                return replace(found, state=self._engine.fields(self._code.unpack(packed)))
+            self.stored_states += 1
+        return None
+
+    def _walk(self, length: int) -> None:
+        """Make up to `length` moves on a new instance.  Raises: `_Found`; `Undecidable`."""
+        live, state = LiveInstance(self._module), None
+        for _ in range(length):
+            moves, (steps, lost, difference) = tuple(live.moves), self._steps(state)
+            move = lost[0].move if lost else self._probe(live, state, steps)
+            if move is None and (difference or not steps):
+                self._check_dead_end(live, difference)
+                return
+            try:
+                move = move or self._select(state, steps)
+                live, state = self._advance(live, state, move, steps, is_clean=False)
+            except _Found as found:
+                live, move = self._module.replay(moves), found.finding.moves[-1]
+                live, state = self._advance(live, state, move, steps, is_clean=True)
+            self.steps += 1
+            if difference:
+                raise _Found(replace(difference, moves=moves))
+            if state is None:
+                return
+
+    def _confirm(self, moves: Sequence[Move]) -> Finding | None:
+        """Repeat a walk in a fresh module; drop the moves that its finding does not need."""
+        finding = self._repeat(moves)
+        for index in reversed(range(1, len(moves) if len(moves) <= _MAX_SHRUNK_MOVES else 0)):
+            if finding is not None and index < len(finding.moves):
+                shorter = self._repeat([*finding.moves[:index], *finding.moves[index + 1 :]])
+                finding = shorter if type(shorter) is type(finding) else finding
+        return finding
+
+    def _repeat(self, moves: Sequence[Move]) -> Finding | None:
+        self._module = LiveModule(self._module.spec)
+        live, state = LiveInstance(self._module), None
+        try:
+            for count, move in enumerate(moves, 1):
+                steps, _, _ = self._steps(state)
+                is_last = count == len(moves)
+                live, state = self._advance(live, state, move, steps, is_clean=True, judges=is_last)
+                if state is None:
+                    return None
+            steps, _, difference = self._steps(state)
+            if difference or not steps:
+                self._check_dead_end(live, difference)
+        except Undecidable:
+            return None
+        except _Found as found:
+            return found.finding
+        return None
+
+    # Selecting a move
+
+    def _steps(self, state: State | None) -> tuple[Sequence[Step], list[Step], Difference | None]:
+        """Return the steps that the search took, those that compiled code lost, and why."""
+        steps = self._engine.steps(state)
+        if state is None or self._checker is None:
+            return steps, [], None
+        lost, difference = self._checker.compare_steps(state, steps)
+        return [step for step in steps if step not in lost], lost, difference
+
+    def _select(self, state: State | None, steps: Sequence[Step]) -> Move:
+        """Prefer the actions, and then the arguments, not yet taken: at all, or in this state."""
+        taken = self._taken
+        for key in (lambda step: step.move.action, lambda step: step.move[:2]):
+            keys = [*dict.fromkeys(map(key, steps))]
+            weights = [(1 if taken[k] else 10) / (1 + taken[state, k]) for k in keys]
+            (chosen,) = self._random.choices(keys, weights)
+            taken.update([chosen, (state, chosen)])
+            steps = [step for step in steps if key(step) == chosen]
+        move = self._random.choice(steps).move
+        # Its own choices show the options that the engine lacks, and the engine's the reverse.
+        return move._replace(picks=()) if self._random.getrandbits(1) else move
+
+    def _probe(self, live: LiveInstance, state: State | None, steps: Sequence[Step]) -> Move | None:
+        """Try moves that the engine does not offer; return one that CPython does not disable."""
+        if state is None:
+            return None
+        offered = {step.move[:2] for step in steps}
+        for step in steps:
+            self._guesser.remember(step.move)
+        marks = live.marks()
+        is_idle = all(step.target == state for step in self._ordinary(live, steps))
+        failing = {step.move.action for step in steps if step.error}
+        for name, mark in marks.items():
+            if mark.role is Role.ACTION and name not in failing and (is_idle or not mark.timeout):
+                for arguments in self._guesser.guess(live, name, _GUESSES):
+                    if (name, arguments) not in offered:
+                        with suppress(Undecidable):
+                            call = live.call(Move(name, arguments), self._random)
+                            if self._is_step(live, call):
+                                return call.move
+        return None
+
+    def _is_step(self, live: LiveInstance, call: Call) -> bool:
+        """Return whether a guess is a step: an error counts only if no guard could prevent it."""
+        is_declared = call.error is None or self._guesser.is_unguarded(live, call.move.action or "")
+        return call.is_enabled and is_declared
+
+    @staticmethod
+    def _ordinary(live: LiveInstance, steps: Iterable[Step]) -> list[Step]:
+        """Return the steps that disable timeouts if they change the state or fail."""
+        special = {name for name, mark in live.marks().items() if mark.timeout or mark.fault}
+        return [step for step in steps if step.move.action not in special]
+
+    # Comparing a move
+
+    def _advance(
+        self,
+        live: LiveInstance,
+        state: State | None,
+        move: Move,
+        steps: Sequence[Step],
+        *,
+        is_clean: bool,
+        judges: bool = True,
+    ) -> _Position:
+        """Make a move on both sides.  Only if `is_clean` are other choices tried.
+
+        Raises: `_Found` if they differ; `Undecidable`.
+        """
+        engine, moves, before = self._engine, [*live.moves], live.fields
+        expected = [step for step in steps if step.move[:2] == move[:2]]
+        if any(len(s.move.arguments) < len(move.arguments) for s in steps if s.error):
+            raise Undecidable  # the domain of a parameter raises
+        if move.action and expected and live.marks()[move.action].timeout:
+            for step in self._ordinary(live, steps):
+                if step.error or not are_same(engine.fields(step.target), before):
+                    python = f"disabled, since {step.move} can happen"
+                    raise _Found(_difference(moves, move, "the timeout", "enabled", python))
+        calls = [(live, live.call(move, self._random))]
+        is_exact = move.action is not None or engine.has_all_initial_steps
+        if is_clean and (not is_exact or calls[0][1].is_guess or not calls[0][1].is_enabled):
+            calls = self._module.attempts(moves, move)
+        live, call, step = _match(calls, expected, engine.fields, is_exact=is_exact)
+        if step is None and call.is_guess and (call.error or not call.is_enabled):
+            raise Undecidable  # it may have been given the wrong object
+        if step is None and not (expected or self._is_step(live, call)):
+            if is_clean:
+                raise Undecidable
+        elif call.error is not None and "evaluation" not in self._verdicts.violated:
+            raise _Found(Violation((*moves, call.move), None, error=call.error))
+        if step is None:
+            if call.is_enabled and call.error is None and is_clean:
+                self._judge(live, {})
+            raise _Found(_mismatch(moves, live, call, expected, engine.fields))
+        if step.error is not None:
+            return _Position(live, None)
+        hits, marks = self._hits(state, step.target), live.marks()
+        is_excluded = any(hits.get(name) for name in marks if marks[name].role is Role.CONSTRAINT)
+        is_excluded |= judges and self._judge(live, hits)
+        return _Position(live, None if is_excluded else step.target)
+
+    def _hits(self, before: State | None, state: State) -> Hits:
+        if self._code is not None and (packed := self._code.pack(before, state, {})) is not None:
+            source = None if before is None else self._code.pack(None, before, {})
+            if hits := self._code.hits(source, packed):
+                return hits
+        return self._engine.hits(before, state)
+
+    def _judge(self, live: LiveInstance, hits: Hits) -> bool:
+        """Evaluate the claims; return whether a constraint ends the walk.  Raises: `_Found`."""
+        moves, verdicts, is_excluded = tuple(live.moves), self._verdicts, False
+        for name, mark in live.marks().items():
+            is_needed = name in verdicts.selected or mark.role in {Role.FINAL, Role.CONSTRAINT}
+            is_checked = mark.role in {Role.INVARIANT, Role.STEP_INVARIANT}
+            if not is_needed or not (is_checked or name in hits or mark.role is Role.CONSTRAINT):
+                continue
+            if mark.role is Role.REFINES or (mark.role is Role.STEP_INVARIANT and len(moves) == 1):
+                continue
+            is_hit, found = self._evaluate(live, name, sought=mark.role in _GOALS)
+            if found is not None and (is_checked or mark.role is Role.CONSTRAINT):
+                known = {name, "evaluation"} if found.error else {name}
+                if (is_checked or found.error) and known.isdisjoint(verdicts.violated):
+                    raise _Found(found)
+            if is_hit is not None and hits.get(name, is_hit) != is_hit:
+                raise _Found(Difference(name, name, *describe_hits(engine=not is_hit), moves))
+            is_excluded |= mark.role is Role.CONSTRAINT and found is not None
+        return is_excluded
+
+    def _evaluate(
+        self, live: LiveInstance, name: str, *, sought: bool
+    ) -> tuple[bool | None, Violation | None]:
+        """Return whether a claim is hit, or `None` if that is unknown; and the binding or error."""
+        declared = self._engine.bindings(name)
+        is_complete = declared is not None and len(declared) <= MAX_BINDINGS
+        bindings = [*(declared or ())] if is_complete else []
+        if declared and not is_complete:
+            bindings = self._random.sample(declared, MAX_BINDINGS)
+        guesses = [a for a in self._guesser.guess(live, name, _GUESSES) if a not in bindings]
+        for arguments in (*bindings, *guesses):
+            try:
+                if live.evaluate(name, arguments) is sought:
+                    return True, Violation(tuple(live.moves), name, arguments)
+            except Disabled:
+                continue
+            except Undecidable:
+                is_complete = False
+            except MemoryError:
+                raise
+            except Exception as error:  # noqa: BLE001  # user code may raise anything
+                if arguments in bindings or self._guesser.is_unguarded(live, name):
+                    return None, Violation(tuple(live.moves), name, arguments, error)
+        return (False if is_complete else None), None
+
+    def _check_dead_end(self, live: LiveInstance, difference: Difference | None) -> None:
+        """Raise `_Found` for a difference in the steps, or a deadlock that the search missed."""
+        moves, verdicts = tuple(live.moves), self._verdicts
+        if difference is not None:
+            raise _Found(replace(difference, moves=moves))
+        finals = (name for name, mark in live.marks().items() if mark.role is Role.FINAL)
+        is_stuck = all(self._evaluate(live, name, sought=True)[0] is False for name in finals)
+        if is_stuck and "deadlock" in verdicts.selected and "deadlock" not in verdicts.violated:
+            raise _Found(Violation(moves, "deadlock"))
+
+
+def replay(
+    module: LiveModule, trace: Sequence[Step], claim: str | None, arguments: tuple[Plain, ...]
+) -> Difference | None:
+    """Follow a trace whose targets are fields, and check that it ends in a hit of `claim`.
+
+    A claim with a failure, such as `evaluation`, is given as `None`.  Raises: `Undecidable`.
+    """
+    live = LiveInstance(module)
+    for expected in trace:
+        moves, move = [*live.moves], expected.move
+        live, call, step = _match([(live, live.call(move))], [expected], tuple, is_exact=True)
+        if step is None:
+            attempts = module.attempts(moves, move)
+            live, call, step = _match(attempts, [expected], tuple, is_exact=False)
+        if step is None and call.is_guess and (call.error or not call.is_enabled):
+            raise Undecidable
+        if step is None:
+            return _mismatch(moves, live, call, [expected], tuple)
+    return None if claim is None else _compare_end(live, claim, arguments)
+
+
+def _compare_end(live: LiveInstance, claim: str, arguments: tuple[Plain, ...]) -> Difference | None:
+    moves, marks = tuple(live.moves), live.marks()
+    if claim == "deadlock":
+        guesser = ArgumentGuesser(Random(0))  # noqa: S311  # for a reproducible sample
+        for name, mark in marks.items():
+            if mark.role in {Role.ACTION, Role.FINAL}:
+                for guess in guesser.guess(live, name, MAX_BINDINGS):
+                    if _escapes(live, name, mark.role, guess) and _escapes(
+                        live := live.module.replay(moves), name, mark.role, guess
+                    ):
+                        python = f"{Move(name, guess)} is possible"
+                        return Difference(name, "deadlock", "a deadlock", python, moves)
+        return None
+    try:
+        is_hit = live.evaluate(claim, arguments) is (marks[claim].role is Role.COVER)
+    except Exception as error:  # noqa: BLE001  # user code may raise anything
+        return Difference(claim, claim, "violated or reached", f"raises {error!r}", moves)
+    return None if is_hit else Difference(claim, claim, *describe_hits(engine=True), moves)
+
+
+def _escapes(live: LiveInstance, name: str, role: Role, arguments: tuple[Plain, ...]) -> bool:
+    """Return whether an action is enabled, or a `@final` method true."""
+    if role is Role.FINAL:
+        with suppress(Exception):
+            return live.evaluate(name, arguments)
+        return False
+    call = live.call(Move(name, arguments))
+    return call.is_enabled and call.error is None
+
+
+def _match(
+    calls: Iterable[tuple[LiveInstance, Call]],
+    expected: Sequence[Step],
+    fields: _Fields,
+    *,
+    is_exact: bool,
+) -> tuple[LiveInstance, Call, Step | None]:
+    """Return the first call that is one of the `expected` steps, or else the first enabled one.
+
+    With `is_exact`, every enabled call must be expected.  Raises: `Undecidable`.
+    """
+    unmatched: list[tuple[LiveInstance, Call]] = []
+    for live, call in calls:
+        steps = [*_equal_steps(live, call, expected, fields)]
+        if len({step.target for step in steps}) > 1:  # they differ in what values do not show
+            chosen = [pick.value for pick in call.move.picks]
+            steps = [s for s in steps if [pick.value for pick in s.move.picks] == chosen]
+            if len({step.target for step in steps}) != 1:
+                raise Undecidable
+        if steps:
+            return live, call, steps[0]
+        unmatched.append((live, call))
+        if call.is_enabled and is_exact and not call.is_guess:
+            break
+    live, call = next((pair for pair in unmatched if pair[1].is_enabled), unmatched[0])
+    return live, call, None
+
+
+def _equal_steps(
+    live: LiveInstance, call: Call, steps: Iterable[Step], fields: _Fields
+) -> Iterator[Step]:
+    for step in steps if call.is_enabled else ():
+        if step.target is None:
+            if call.error is not None:
+                yield step
+        elif call.error is None and are_same(fields(step.target), live.fields):
+            yield step
+
+
+def _mismatch(
+    moves: Sequence[Move], live: LiveInstance, call: Call, expected: Sequence[Step], fields: _Fields
+) -> Difference:
+    """Describe a call that is none of the `expected` steps."""
+    step = next((s for s in expected if s.move == call.move), next(iter(expected), None))
+    if step is not None and step.target is not None and call.is_enabled and call.error is None:
+        rows = zip(live.module.spec.fields, fields(step.target), live.fields, strict=True)
+        name, *values = next(row for row in rows if not are_same(row[1:2], row[2:]))
+        return _difference(moves, call.move, name, *map(format_plain, values))
+    engine = "no such step" if step is None else f"fails: {step.error}" if step.error else "enabled"
+    python = (
+        f"raises {call.error!r}" if call.error else "enabled" if call.is_enabled else "disabled"
+    )
+    return _difference(moves, call.move, "the last step", engine, python)
+
+
+def _difference(moves: Sequence[Move], last: Move, subject: str, *sides: str) -> Difference:
+    return Difference(last.action, subject, sides[0], sides[1], (*moves, last))

@@ -1,0 +1,313 @@
+"""The engines as the cross-check sees them: adapters to `crosscheck.interface`."""
+
+from __future__ import annotations
+
+import ctypes
+from enum import Enum
+from functools import cache, cached_property
+from itertools import islice
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
+
+from modelcheck.crosscheck import values as plain
+from modelcheck.crosscheck.instance import Move, Pick
+from modelcheck.crosscheck.interface import Step
+from modelcheck.explicit.abi.packing import CapacityOverflow
+from modelcheck.explicit.capacities.widening import LayoutOverflow
+from modelcheck.explicit.cpython.claims import bound_claims
+from modelcheck.explicit.cpython.parameter_domains import all_bindings
+from modelcheck.explicit.cpython.refinement import RefinementChecker
+from modelcheck.explicit.cpython.value_conversion import to_declared_value, to_value
+from modelcheck.explicit.model import INIT_ACTION, StepError
+from modelcheck.explicit.symmetry.value_permutation import permute_value
+from modelcheck.ir import values
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.lang.sorts import Sort
+from modelcheck.passes.shift_normalisation import shift_fields
+from modelcheck.semantics.shifts import shift_value
+
+if TYPE_CHECKING:
+    from collections.abc import Hashable, Mapping, Sequence
+
+    from modelcheck.crosscheck.interface import Hits, Renaming
+    from modelcheck.explicit.cpython.choice_enumeration import InternedState
+    from modelcheck.explicit.cpython.transition_system import Transition
+    from modelcheck.explicit.searched import NativeSample, Searched
+    from modelcheck.ir.types import Type
+    from modelcheck.ir.values import Value
+    from modelcheck.semantics.trace import State
+
+MAX_INITIAL_STEPS: Final = 256
+
+_EVALUATED: Final = (
+    *(ClaimKind.INVARIANT, ClaimKind.STEP_INVARIANT, ClaimKind.COVER),
+    *(ClaimKind.FINAL, ClaimKind.CONSTRAINT),
+)
+_BAILOUT: Final = -2
+"""The result of `expand` for a state that the Python engine must expand."""
+
+
+class _Opaque(Exception):
+    pass
+
+
+def to_plain(value: Value, classes: Mapping[str, type]) -> plain.Plain:
+    """Return what the cross-check reads off the object of a value, given the user's classes."""
+
+    def convert(value: Value) -> plain.Plain:
+        match value:
+            case values.Atom("float", text) if text != "nan":
+                return float(text)
+            case values.Atom(name, member) if issubclass(classes.get(name, object), Sort | Enum):
+                return plain.Element(name, member)
+            case values.Record(name, _, parts) if values.is_tuple(name):
+                return tuple(map(convert, parts))
+            case values.Record(name, keys, parts) if values.is_dict_name(name):
+                return plain.Entries(frozenset(zip(keys, map(convert, parts), strict=True)))
+            case values.Record(name, keys, parts) if name in classes:
+                if issubclass(classes[name], tuple):
+                    return plain.named_items(name, map(convert, parts))
+                return plain.Record(name, frozenset(zip(keys, map(convert, parts), strict=True)))
+            case values.Atom() | values.Record():
+                raise _Opaque
+            case values.Text():
+                return "".join(value)
+            case tuple():
+                return tuple(map(convert, value))
+            case frozenset():
+                return frozenset(map(convert, value))
+            case values.MapValue(pairs) | values.BagValue(pairs):
+                return plain.Entries(frozenset((convert(k), convert(v)) for k, v in pairs))
+            case _:
+                return value
+
+    try:
+        return convert(value)
+    except _Opaque:
+        return plain.OPAQUE
+
+
+class _State(NamedTuple):
+    """A state of the Python engine, with the real value of 0 for each monotonic sort.
+
+    A state that exceeds a bound cannot be interned, and has `unchecked` values instead.
+    """
+
+    interned: InternedState
+    base: tuple[int, ...]
+    unchecked: State | None = None
+
+
+class EngineView:
+    """The `Engine` of the transition system that was searched.  Requires: its context is active."""
+
+    def __init__(
+        self,
+        searched: Searched,
+        field_count: int,
+        names: frozenset[str],
+        classes: Mapping[str, type],
+    ) -> None:
+        """Show the first `field_count` fields, which are the user's, and the claims in `names`."""
+        self.system = system = searched.system
+        self._program, self._module = system.program, system.program.module
+        self._names, self._classes = names, classes
+        self._fields = self._module.fields[:field_count]
+        indexes = {field.name: index for index, field in enumerate(self._module.fields)}
+        self._shifts = [indexes[shift_fields(sort)[0].name] for sort in self._module.normalised]
+        self.zero_base = (0,) * len(self._shifts)
+        # The Python tier rejects a spec for what a cover does even after it has been reached.
+        kinds = [k for k in _EVALUATED if self._module.has_bodies or k is not ClaimKind.COVER]
+        self._claims = [
+            claim
+            for kind in kinds
+            for claim in bound_claims(self._program, kind, names if kind.is_selectable else None)
+        ]
+        native = searched.native
+        transitions = (
+            system.initial_transitions()
+            if native is None
+            else native.initial_states.transitions_at(
+                range(native.initial_count(MAX_INITIAL_STEPS))
+            )
+        )
+        initial = [*islice(transitions, MAX_INITIAL_STEPS)]
+        self.has_all_initial_steps = len(initial) < MAX_INITIAL_STEPS
+        self._field = cache(self._plain_field)
+        self._arguments = cache(self._plain_argument)
+        self.bindings = cache(self._list_bindings)
+        self._steps = {None: [self._to_step(None, transition) for transition in initial]}
+
+    def steps(self, state: Any, /) -> Sequence[Step]:  # noqa: ANN401  # a `_State` or `None`
+        if state in self._steps:
+            return self._steps[state]
+        steps = [self._to_step(state, step) for step in [*self.system.successors(state.interned)]]
+        if len(self._steps) < MAX_INITIAL_STEPS:  # all walks start alike
+            self._steps[state] = steps
+        return steps
+
+    def _to_step(self, before: _State | None, transition: Transition) -> Step:
+        index, arguments, choices, outcome = transition
+        action = None if index == INIT_ACTION else self._module.actions[index]
+        base = self.zero_base if before is None else before.base
+        parameters = () if action is None else action.function.parameters
+        move = Move(
+            action and action.name,
+            tuple(
+                self._arguments(to_declared_value(obj, parameter.type), parameter.type, base)
+                for obj, parameter in zip(arguments, parameters, strict=False)
+            ),
+            tuple(Pick(to_plain(to_value(obj), self._classes)) for obj in choices),
+        )
+        if isinstance(outcome, StepError):
+            target = None if outcome.state is None else _State((), base, outcome.state)
+            return Step(move, target, outcome.message)
+        if self._shifts and (before is None or before.interned != outcome):
+            read = self.system.instances.field_value
+            shifts = (cast("int", read(field, outcome[field])) for field in self._shifts)
+            base = tuple(map(sum, zip(base, shifts, strict=True)))
+        return Step(move, _State(outcome, base))
+
+    def fields(self, state: _State, /) -> tuple[plain.Plain, ...]:
+        if state.unchecked is not None:
+            pairs = zip(state.unchecked, self._fields, strict=False)
+            return tuple(self._plain_argument(v, field.type, state.base) for v, field in pairs)
+        return tuple(
+            self._field(n, state.interned[n], state.base) for n in range(len(self._fields))
+        )
+
+    def _plain_field(self, index: int, value_id: int, base: tuple[int, ...]) -> plain.Plain:
+        value = self.system.instances.field_value(index, value_id)
+        return self._plain_argument(value, self._fields[index].type, base)
+
+    def _plain_argument(self, value: Value, type_: Type, base: tuple[int, ...]) -> plain.Plain:
+        if any(base):
+            value = shift_value(value, type_, dict(zip(self._module.normalised, base, strict=True)))
+        return to_plain(value, self._classes)
+
+    def hits(self, before: _State | None, state: _State, /) -> Hits:
+        over, context = self.system.instances.instance_over, self.system.context
+        hits: dict[str, bool] = {}
+        for bound in self._claims:
+            claim = bound.claim
+            if not claim.over_steps or (before is not None and is_evaluated(claim, before, state)):
+                context.previous = over(before.interned) if before and claim.over_steps else None
+                truth = claim.kind.is_reachability_goal
+                found = bound.find_bindings(over(state.interned), truth=truth)
+                if all(outcome.raised is None for outcome in found):
+                    hits[claim.name] = bool(found)
+        context.previous = None
+        for checker in self._refinements if before is not None else ():
+            hits[checker.name] = bool(
+                before and checker.check_step(before.interned, state.interned)
+            )
+        return hits
+
+    @cached_property
+    def _refinements(self) -> list[RefinementChecker]:
+        return [
+            RefinementChecker(refinement, self._program, self.system.instances)
+            for refinement in self._module.refinements
+            if refinement.name in self._names and self._module.has_bodies
+        ]
+
+    def _list_bindings(self, name: str, /) -> Sequence[tuple[plain.Plain, ...]] | None:
+        function = next(claim.function for claim in self._module.claims if claim.name == name)
+        runtime = self._program.runtime
+        rows = runtime.bindings(name) if runtime else all_bindings(function, self._program.classes)
+        if rows is None:
+            return None
+        return [tuple(to_plain(to_value(obj), self._classes) for obj in row) for row in rows]
+
+
+def is_evaluated(claim: Any, before: Hashable, after: Hashable) -> bool:  # noqa: ANN401
+    """Return whether a claim on steps applies to this one: no constraint excludes stuttering."""
+    return before != after or claim.kind is not ClaimKind.CONSTRAINT
+
+
+class CodeView:
+    """The `CompiledCode` of a native search."""
+
+    def __init__(
+        self, engine: EngineView, native: NativeSample, names: frozenset[str], size: int
+    ) -> None:
+        """Show up to `size` stored states, and the claims in `names`."""
+        self._engine, self._native, self._names = engine, native, names
+        self._fallback, self._kernel = native.fallback, native.kernel
+        self._words = self._fallback.layout.words
+        self._actions = [action.name for action in engine.system.program.module.actions]
+        self._capacity = 64
+        self.stored = native.sample(size)
+        self.symmetric = {sort.sort.name: sort.classes for sort in native.group.sorts}
+        self._kernel.skip_claims(self._fallback.bits.masks(names).unselected)
+        self._renamed = cache(self._rename_field)
+
+    def pack(self, before: _State | None, state: _State, renaming: Renaming, /) -> int | None:
+        fallback, interned = self._fallback, state.interned
+        is_excluded = (
+            before is not None
+            and fallback.layout.has_excluded_bit
+            and fallback.claims.excludes_step(before.interned, interned)
+        )
+        if renaming:
+            key = tuple(renaming.items())
+            interned = tuple(self._renamed(key, *field) for field in enumerate(interned))
+        try:
+            packed = fallback.to_packed(interned)
+        except (LayoutOverflow, CapacityOverflow):
+            return None
+        return packed | (fallback.layout.excluded_mask if is_excluded else 0)
+
+    def _rename_field(
+        self, renaming: tuple[tuple[str, tuple[int, ...]], ...], field: int, value_id: int
+    ) -> int:
+        instances = self._engine.system.instances
+        value = permute_value(instances.field_value(field, value_id), dict(renaming))
+        return instances.intern_field(field, value)
+
+    def unpack(self, packed: Any, /) -> _State:  # noqa: ANN401  # an `int`
+        return _State(self._fallback.to_interned(packed), self._engine.zero_base)
+
+    def successors(self, packed: Any, /) -> set[tuple[str, Hashable]] | None:  # noqa: ANN401
+        size, source = self._words * 8, self._buffer(packed)
+        while True:
+            targets = (ctypes.c_uint64 * (self._words * self._capacity))()
+            actions = (ctypes.c_uint16 * self._capacity)()
+            count = self._kernel.expand(source, targets, actions, self._capacity)
+            if count == _BAILOUT:
+                return None
+            if count >= 0:
+                break
+            self._capacity *= 4
+        data = ctypes.string_at(targets, count * size)
+        return {
+            (self._actions[actions[n]], int.from_bytes(data[n * size : (n + 1) * size], "little"))
+            for n in range(count)
+        }
+
+    def hits(self, before: Any, packed: Any, /) -> Hits:  # noqa: ANN401  # `int`s
+        bits, kernel, target = self._fallback.bits, self._kernel, self._buffer(packed)
+        state_mask = kernel.judge(target)
+        step_mask = 0
+        if before is not None and kernel.judge_step is not None:
+            step_mask = kernel.judge_step(self._buffer(before), target)
+        if min(state_mask, step_mask) < 0:  # the code leaves them to the Python engine
+            return {}
+        rows = [(n, c, state_mask) for n, c in enumerate(bits.states) if not c.over_steps]
+        if before is not None:
+            steps = enumerate(bits.steps)
+            rows += [(n, c, step_mask) for n, c in steps if is_evaluated(c, before, packed)]
+        return {
+            claim.name: bool(mask >> bit & 1)
+            for bit, claim, mask in rows
+            if claim.name in self._names or not claim.kind.is_selectable
+        }
+
+    def representative(self, packed: Any, /) -> int:  # noqa: ANN401  # an `int`
+        words = self._buffer(packed)
+        if self._kernel.canonical is not None:
+            self._kernel.canonical(ctypes.addressof(words))
+        return int.from_bytes(words, "little")
+
+    def _buffer(self, packed: int) -> ctypes.Array[ctypes.c_uint64]:
+        data = packed.to_bytes(self._words * 8, "little")
+        return (ctypes.c_uint64 * self._words).from_buffer_copy(data)

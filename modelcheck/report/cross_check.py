@@ -1,0 +1,81 @@
+"""Format the cross-check against CPython, for the text and JSON reports."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from modelcheck.source.quoting import escape_controls
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from modelcheck.report.json_values import Json
+    from modelcheck.semantics.results.cross_check import CrossCheck, Disagreement
+
+_REPORT_IT = "this is a bug in modelcheck, or the spec is not deterministic; please report it"
+
+
+def cross_check_rows(check: CrossCheck | None) -> Iterator[tuple[str, str]]:
+    """Yield the label and text of the rows about the cross-check; a replay alone has none."""
+    if check is None:
+        return
+    if check.disagreement is not None:
+        yield from _disagreement_rows(check.disagreement)
+    elif check.refuted is not None:
+        yield "sampled", f"the search missed this trace to `{check.refuted}`; CPython took it"
+        yield "help", _REPORT_IT
+    elif check.steps:
+        states = f" and {_count(check.stored_states, 'state')}" if check.stored_states else ""
+        yield "sampled", f"cross-check with plain CPython: {_count(check.steps, 'step')}{states}"
+
+
+def _disagreement_rows(found: Disagreement) -> Iterator[tuple[str, str]]:
+    place = f"{escape_controls(found.span.path)}:{found.span.line}"
+    yield "differs", f"the checker and plain CPython disagree on {found.subject} ({place})"
+    for label, lines in (("after", found.steps), ("in state", found.state)):
+        for number, line in enumerate(lines):
+            yield "" if number else label, escape_controls(line)
+    yield "checker", escape_controls(found.checker)
+    yield "CPython", escape_controls(found.python)
+    yield "help", _REPORT_IT
+
+
+def cross_check_note(check: CrossCheck | None) -> str | None:
+    """Return a disagreement as one line, for the commands that print no full report."""
+    found = check and check.disagreement
+    if found is None:
+        return None
+    where = f"after {', '.join(found.steps)}" if found.steps else "in a stored state"
+    return escape_controls(
+        f"{found.span.path}:{found.span.line}: {where}, the checker and plain CPython disagree on"
+        f" {found.subject}: {found.checker} against {found.python}"
+    )
+
+
+def _count(number: int, noun: str) -> str:
+    return f"{number:,} {noun}{'' if number == 1 else 's'}"
+
+
+def cross_check_json(check: CrossCheck | None) -> dict[str, Json]:
+    """Return the report's `cross_check` key, if anything was compared."""
+    if check is None:
+        return {}
+    found = check.disagreement
+    disagreement: Json = found and {
+        "subject": found.subject,
+        "checker": found.checker,
+        "python": found.python,
+        "path": found.span.path,
+        "line": found.span.line,
+        "steps": [*found.steps],
+        "state": [*found.state],
+    }
+    return {
+        "cross_check": {
+            "steps": check.steps,
+            "stored_states": check.stored_states,
+            "traces": check.traces,
+            "refuted": check.refuted,
+            "disagreement": disagreement,
+        }
+    }
