@@ -48,6 +48,7 @@ def check(
     memory: int | None = None,
     store: str | os.PathLike[str] | None = None,
     cluster: str | None = None,
+    cross_check: int | Literal["off"] | None = None,
 ) -> CheckResult:
     """Model-check a spec exhaustively, in a child process.
 
@@ -77,6 +78,9 @@ def check(
         ("memory", memory, 1),
     ):
         validate_count(name, limit, minimum)
+    steps = 0 if cross_check == "off" else cross_check
+    is_valid = cross_check in (None, "off") or (has_type(steps, int) and (steps or 0) > 0)
+    validate_argument("cross_check", cross_check, is_valid, "a positive number of steps, or 'off'")
     validate_time(time)
     validate_argument("engine", engine, engine in get_args(Engine), "'auto', 'native' or 'python'")
     validate_argument("model", model, model is None or has_type(model, str), "a name")
@@ -113,6 +117,7 @@ def check(
             memory=memory,
             store=None if store is None else os.fspath(store),
             cluster=cluster,
+            cross_check=steps,
         )
     )
     if isinstance(response, CheckError):

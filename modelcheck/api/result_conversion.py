@@ -23,6 +23,7 @@ from modelcheck.commands.common.loader import read_diagnostic_sources
 from modelcheck.ir.values import Atom, BagValue, MapValue, Text, is_tuple
 from modelcheck.ir.values import Record as RecordValue
 from modelcheck.lang.values import Map
+from modelcheck.report.cross_check import cross_check_notes
 from modelcheck.report.explanations.vacuity import vacuity_line
 from modelcheck.report.python_tier import python_tier_note
 from modelcheck.report.slowdowns import result_notes, slow_path_steps
@@ -68,7 +69,14 @@ def to_check_result(outcome: Outcome, variants: Iterable[Outcome] = ()) -> Check
         figures=Figures(figures.distinct, figures.generated, figures.depth),
         complete=result.complete,
         engine=outcome.engine,
-        note="; ".join([*([] if note is None else [note.text]), *result_notes(outcome)]) or None,
+        note="; ".join(
+            [
+                *([] if note is None else [note.text]),
+                *result_notes(outcome),
+                *cross_check_notes(result),
+            ]
+        )
+        or None,
         untested=tuple(vacuity_line(each, module, outcome.sources) for each in result.untested),
         breaks=None if outcome.declared is None else outcome.declared.breaks,
         twins=tuple(to_check_result(each) for each in variants),

@@ -92,7 +92,12 @@ def _run_check(request: WorkerRequest, log: ProgressLog | None) -> WorkerRespons
         properties=request.claims,
         variant=request.variant,
         engine_options=EngineOptions(
-            engine, request.symmetry, request.workers, store=store, cluster=request.cluster
+            engine,
+            request.symmetry,
+            request.workers,
+            store=store,
+            cluster=request.cluster,
+            cross_check=request.cross_check,
         ),
         model=request.model,
         regardless=request.regardless,

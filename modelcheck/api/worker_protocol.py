@@ -38,6 +38,7 @@ class WorkerRequest:
     memory: int | None = None
     store: str | None = None
     cluster: str | None = None
+    cross_check: int | None = None
 
 
 WorkerResponse: TypeAlias = "CheckResult | CheckError"

@@ -125,6 +125,29 @@ def engine_options(function: _F) -> _F:
     return function
 
 
+def cross_check_option(function: _F) -> _F:
+    """Add `--cross-check`, whose value is a number of steps, 0 for `off`, or `None`."""
+    return click.option(
+        "--cross-check",
+        metavar="STEPS|off",
+        callback=_parse_cross_check,
+        help="Compare this many steps with plain CPython before a green result "
+        "(default: automatic).",
+    )(function)
+
+
+def _parse_cross_check(_: click.Context, __: click.Parameter, text: str | None) -> int | None:
+    if text is None or text == "off":
+        return None if text is None else 0
+    try:
+        if (steps := int(text)) > 0:
+            return steps
+    except ValueError:
+        pass
+    message = f"expected a positive number of steps or `off`, not `{text}`"
+    raise click.BadParameter(message)
+
+
 def sharding_options(function: _F) -> _F:
     """Add `--store` and `--cluster`."""
     for option in (
@@ -192,7 +215,9 @@ def report_options(*formats: str) -> Callable[[_F], _F]:
     return options
 
 
-def parse_engine_options(engine: str, symmetry: str | None, workers: int | None) -> EngineOptions:
+def parse_engine_options(
+    engine: str, symmetry: str | None, workers: int | None, cross_check: int | None
+) -> EngineOptions:
     """Validate the engine flags.
 
     Raises: `ConfigError` (MC304) if symmetry reduction is requested of the Python engine.
@@ -203,4 +228,4 @@ def parse_engine_options(engine: str, symmetry: str | None, workers: int | None)
     if workers is not None and workers > MAX_WORKERS:
         print_error(f"note: using {MAX_WORKERS} workers, not {workers}: more would only contend")
     capped = None if workers is None else min(workers, MAX_WORKERS)
-    return EngineOptions(chosen, symmetry != "off", capped)
+    return EngineOptions(chosen, symmetry != "off", capped, cross_check=cross_check)

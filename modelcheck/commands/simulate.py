@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import partial
 
+from modelcheck.commands.common.cross_check import cross_check
 from modelcheck.commands.common.engines import run_simulation
 from modelcheck.commands.common.loader import (
     NoteCallback,
@@ -63,11 +64,13 @@ def _simulate_spec(request: SimulateRequest, context: SpecContext) -> Iterator[O
 
     def engine(spec: PreparedSpec) -> Result:
         validate_claim_names(spec, request.properties)
-        limits = request.limits.remaining_after(time.perf_counter() - context.start)
+        start = time.perf_counter()
+        limits = request.limits.remaining_after(start - context.start)
         options = SimulationOptions(
             request.runs, request.length, request.seed, limits, names, request.traces
         )
-        return run_simulation(spec, options, context.on_progress)
+        result = run_simulation(spec, options, context.on_progress)
+        return cross_check(spec, result, limits.remaining_after(time.perf_counter() - start))
 
     lemmas = None if request.properties else relevant_lemmas(context.spec)
     yield compute_outcome(

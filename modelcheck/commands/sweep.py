@@ -24,6 +24,7 @@ from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.frontend.loader.parameter_overrides import index_overrides
 from modelcheck.frontend.syntax.parser import read_source
 from modelcheck.manifests.parameters import RawParameters
+from modelcheck.report.cross_check import cross_check_notes
 from modelcheck.report.python_tier import python_tier_note
 from modelcheck.report.results.outcome import OverallVerdict
 from modelcheck.report.results.sweep import Axis, Cell, CellVerdict, Point, Sweep
@@ -160,6 +161,9 @@ def _check_cell(
 
 def _cell_from_outcome(point: Point, outcome: Outcome) -> Cell:
     result, note = outcome.result, python_tier_note(outcome)
+    speed_notes = (
+        slowdown_notes(outcome) if note is None else [f"{outcome.module.name} is {note.text}"]
+    )
     return Cell(
         point,
         _CELL_VERDICTS[outcome.verdict],
@@ -178,9 +182,7 @@ def _cell_from_outcome(point: Point, outcome: Outcome) -> Cell:
         reason=outcome.reason if outcome.verdict is OverallVerdict.INCONCLUSIVE else None,
         figures=result.statistics,
         seconds=outcome.seconds.total,
-        note=next(iter(slowdown_notes(outcome)), None)
-        if note is None
-        else f"{outcome.module.name} is {note.text}",
+        note=next(iter([*cross_check_notes(result), *speed_notes]), None),
     )
 
 

@@ -9,18 +9,20 @@ from __future__ import annotations
 import inspect
 import typing
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from enum import Enum
 from math import prod
 from random import Random
 from types import NoneType, UnionType
-from typing import Annotated, Any, Final, Literal, NamedTuple
+from typing import Annotated, Final, Literal, NamedTuple
 
 from modelcheck.crosscheck.instance import LiveInstance, Move
-from modelcheck.crosscheck.values import OPAQUE, Plain, Reader, Record, format_plain
+from modelcheck.crosscheck.values import OPAQUE, Plain, PyObject, Reader, Record, format_plain
 from modelcheck.lang import Monotonic
+from modelcheck.lang.order import is_a
 from modelcheck.lang.sorts import Sort
 
+_MAX_RANGE: Final = 1 << 12
 _MAX_LISTED: Final = 1 << 20
 """With more combinations than this, the language takes even finite parameters from their guards."""
 
@@ -64,20 +66,27 @@ class ArgumentGuesser:
     def guess(self, live: LiveInstance, name: str, count: int) -> list[tuple[Plain, ...]]:
         """Return up to `count` distinct tuples of arguments for a method."""
         domains = enumerate(self.domains(live, name))
-        pools = [self._pool(live, domain, [*self._seen[name, n]]) for n, domain in domains]
+        pools = [self._pool(live, name, domain, [*self._seen[name, n]]) for n, domain in domains]
         guesses = (
             tuple(map(self._random.choice, pools)) for _ in range(count if all(pools) else 0)
         )
         return [*dict.fromkeys(guesses)]
 
-    def _pool(self, live: LiveInstance, domain: _Domain, seen: list[Plain]) -> Any:  # noqa: ANN401
+    def _pool(
+        self, live: LiveInstance, name: str, domain: _Domain, seen: list[Plain]
+    ) -> Sequence[Plain]:
         if domain.is_finite:
             return domain.values
         classes = {*domain.classes}
         if domain is _UNANNOTATED:
             classes = {_class_name(value) for value in seen} or {"int", "str"}
         parts = (*live.parts, *live.module.constant_parts) if classes else ()
-        found = {value for value, _ in parts if _class_name(value) in classes}
+        code = getattr(live.method(name), "__code__", None)
+        literals: list[PyObject] = [
+            *map(Reader().read, code.co_consts[1:] if code and classes else ())
+        ]
+        literals += [item for literal in literals if is_a(literal, tuple) for item in literal]
+        found = {v for v in (*literals, *(part for part, _ in parts)) if _class_name(v) in classes}
         if "int" in classes:
             numbers = [0, 2, *(value for value in found if type(value) is int)]
             found |= {number + offset for number in numbers for offset in (-1, 0, 1)}
@@ -101,16 +110,19 @@ def _parameter_domains(method: Callable[..., object]) -> list[_Domain]:
     return [_domain(hints[name]) if name in hints else _UNANNOTATED for name in names]
 
 
-def _domain(hint: Any) -> _Domain:  # noqa: ANN401  # an annotation
+def _domain(hint: PyObject) -> _Domain:
     """Return what is certainly of this type; for a type variable, say, that is nothing."""
-    origin, arguments = typing.get_origin(hint), typing.get_args(hint)
+    origin: PyObject = typing.get_origin(hint)
+    arguments = typing.get_args(hint)
     if origin in (typing.Union, UnionType):
         values, classes, is_finite = zip(*map(_domain, arguments), strict=True)
         return _Domain(sum(values, ()), sum(classes, ()), all(is_finite))
     if origin is Annotated and arguments[0] is int and len(arguments) == 2:  # noqa: PLR2004
-        low, high = (getattr(arguments[1], bound, None) for bound in ("ge", "le"))
-        is_range = type(low) is type(high) is int and high - low < 1 << 12  # pyrefly: ignore
-        return _Domain(tuple(range(low, high + 1)), is_finite=True) if is_range else _Domain()
+        match [getattr(arguments[1], bound, None) for bound in ("ge", "le")]:
+            case [int(low), int(high)] if high - low < _MAX_RANGE:
+                return _Domain(tuple(range(low, high + 1)), is_finite=True)
+            case _:
+                return _Domain()
     if origin is Literal or hint in (bool, NoneType):
         members = arguments or ((False, True) if hint is bool else (None,))
     elif origin is None and isinstance(hint, type) and issubclass(hint, Sort | Enum):

@@ -3,12 +3,22 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Hashable, Sequence
+from collections.abc import Container, Sequence
 from random import Random
-from typing import Any
+from typing import Final
 
-from modelcheck.crosscheck.interface import CompiledCode, Difference, Engine, State, Step
-from modelcheck.crosscheck.values import Element, Plain, format_plain
+from modelcheck.crosscheck.interface import (
+    CompiledCode,
+    Difference,
+    Engine,
+    Packed,
+    State,
+    Step,
+)
+from modelcheck.crosscheck.values import Element, Plain, PyObject, format_plain
+from modelcheck.lang.order import is_a
+
+_MAX_RENAMED_STEPS: Final = 4
 
 
 class CodeChecker:
@@ -31,7 +41,7 @@ class CodeChecker:
             for step in steps
         ]
         lost = [step for step, key in zip(steps, keys, strict=True) if key not in actual]
-        invented = sorted(actual.difference(keys), key=str)
+        invented = sorted(actual - {*keys}, key=str)
         if not lost and not invented:
             return [], None
         action = lost[0].move.action if lost else invented[0][0]
@@ -41,7 +51,7 @@ class CodeChecker:
         subject = f"the step {lost[0].move}" if lost else f"a step of {action}"
         return lost, Difference(action, subject, compiled, python)
 
-    def compare_stored(self, packed: Hashable, random: Random) -> Difference | None:
+    def compare_stored(self, packed: Packed, random: Random) -> Difference | None:
         """Compare the steps of a stored state, and the claims and symmetry of one successor."""
         engine, code = self._engine, self._code
         state = code.unpack(packed)
@@ -65,7 +75,7 @@ class CodeChecker:
     ) -> Difference | None:
         code, action = self._code, step.move.action
         renaming = {sort: _shuffled(classes, random) for sort, classes in code.symmetric.items()}
-        target, renamed = (code.pack(state, step.target, names) for names in ({}, renaming))
+        target, renamed = code.pack(state, step.target, {}), code.pack(state, step.target, renaming)
         kept, other = code.representative(target), code.representative(renamed)
         subject = f"the representative of the state after {step.move}"
         if kept != other:
@@ -75,10 +85,13 @@ class CodeChecker:
             changes = self._changes(step.target, code.unpack(kept))
             return Difference(action, subject, changes, "that is not a permutation")
         actual = code.successors(code.pack(None, state, renaming))
-        expected = {(s.move.action, code.pack(state, s.target, renaming)) for s in steps}
-        if actual is None or actual == expected:
+        some = random.sample(steps, min(len(steps), _MAX_RENAMED_STEPS))
+        expected = ((s.move.action, code.pack(state, s.target, renaming)) for s in some)
+        action = next(
+            (key[0] for key in expected if actual is not None and key not in actual), None
+        )
+        if action is None:
             return None
-        action = min(name or "" for name, _ in actual ^ expected)
         subject = f"{action} in a permutation of the state"
         return Difference(action, subject, "other steps", "the permuted steps")
 
@@ -109,11 +122,11 @@ def _shuffled(classes: Sequence[Sequence[int]], random: Random) -> tuple[int, ..
     return tuple(images[index] for index in sorted(images))
 
 
-def _anonymised(value: Any, sorts: Any, kept: str) -> Plain:  # noqa: ANN401  # a `Plain`
+def _anonymised(value: PyObject, sorts: Container[str], kept: str) -> Plain:
     if isinstance(value, Element):
         return (value.type_name, value.name == kept) if value.type_name in sorts else value
-    if isinstance(value, frozenset):
+    if is_a(value, frozenset):
         return frozenset(Counter(_anonymised(part, sorts, kept) for part in value).items())
-    if isinstance(value, tuple):
+    if is_a(value, tuple):
         return tuple(_anonymised(part, sorts, kept) for part in value)
     return value

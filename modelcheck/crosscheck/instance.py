@@ -7,13 +7,23 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from operator import attrgetter
 from random import Random
-from typing import Any, Final, NamedTuple, NoReturn
+from typing import Final, NamedTuple, NoReturn
 
 from modelcheck.crosscheck import rules
-from modelcheck.crosscheck.values import OPAQUE, Element, Plain, Reader, build, format_plain
+from modelcheck.crosscheck.values import (
+    OPAQUE,
+    Element,
+    Plain,
+    PyObject,
+    Reader,
+    build,
+    format_plain,
+)
 from modelcheck.lang import Component, Disabled
 from modelcheck.lang.intrinsics import current_run
 from modelcheck.lang.marks import MARK, Mark, Role
+from modelcheck.lang.order import is_a
+from modelcheck.lang.sorts import Sort
 
 MAX_ATTEMPTS: Final = 300
 """The number of sequences of choices that are tried in order to follow one step."""
@@ -79,16 +89,18 @@ class LiveModule:
     def __init__(self, spec: SpecFile) -> None:
         self.spec, self.hooks = spec, rules.Hooks()
         namespaces = spec.execute(rules.rewrite, {rules.Hooks.NAME: self.hooks})
-        self.cls: type[Any] = namespaces[0][spec.name]
+        self.cls: type[PyObject] = namespaces[0][spec.name]
         objects = [obj for space in namespaces for name, obj in space.items() if name[:2] != "__"]
         self.constants = [obj for obj in objects if not callable(obj)]
         classes = [obj for obj in objects if isinstance(obj, type)]
         nested = [obj for cls in classes for obj in vars(cls).values() if isinstance(obj, type)]
         self.classes = {cls.__name__: cls for cls in reversed(classes + nested)}
+        sorts = (cls for cls in classes if issubclass(cls, Sort))
+        self.elements = {Reader().read(obj): obj for sort in sorts for obj in sort}
         self._marks: dict[type, dict[str, Mark]] = {}
 
     @cached_property
-    def constant_parts(self) -> list[tuple[Plain, Any]]:
+    def constant_parts(self) -> list[tuple[Plain, PyObject]]:
         """Every object within the modules' constants, with its value."""
         reader = Reader()
         for constant in self.constants:
@@ -147,7 +159,7 @@ class LiveInstance:
         rules.assign_defaults(self.root, own, module.constants)
         self.moves: list[Move] = []
         self.fields: tuple[Plain, ...] = ()
-        self.parts: list[tuple[Plain, Any]] = []
+        self.parts: list[tuple[Plain, PyObject]] = []
         """Every object within the fields, with its value."""
         self._behind: LiveInstance | None = None
         self._call: Call | None = None
@@ -216,9 +228,11 @@ class LiveInstance:
     def argument(self, value: Plain) -> object:
         """Return the object to pass for a value.  Raises: `Undecidable`."""
         module = self.module
+        if (element := module.elements.get(value)) is not None:
+            return element
         if value == OPAQUE:
             raise Undecidable
-        is_scalar = not isinstance(value, tuple | frozenset) or (
+        is_scalar = not is_a(value, (tuple, frozenset)) or (
             isinstance(value, Element) and value.type_name in module.classes
         )
         is_guess = module.spec.has_object_arguments and not is_scalar

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Hashable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
 from typing import Any, NamedTuple, Protocol, TypeAlias
@@ -12,6 +12,9 @@ from modelcheck.crosscheck.values import Plain
 
 State: TypeAlias = Any
 """A state in the engine's own representation; it is hashable and never `None`."""
+
+Packed: TypeAlias = Any
+"""A state in the representation of compiled code; it is hashable too."""
 
 Hits: TypeAlias = Mapping[str, bool]
 """By name, whether a cover or `@final` is true, or another claim false; missing if unknown."""
@@ -54,24 +57,24 @@ class Engine(Protocol):
 class CompiledCode(Protocol):
     """The machine code that searched an `Engine`'s states, in packed form."""
 
-    stored: Sequence[Hashable]
+    stored: Sequence[Packed]
     """A sample of the states that the search stored and expanded."""
     symmetric: Mapping[str, Sequence[Sequence[int]]]
     """For each reduced sort, the classes of interchangeable indexes."""
 
-    def pack(self, before: State | None, state: State, renaming: Renaming, /) -> Hashable | None:
+    def pack(self, before: State | None, state: State, renaming: Renaming, /) -> Packed | None:
         """Pack the renamed target of a step; return `None` if it does not fit."""
         ...
 
-    def unpack(self, packed: Hashable, /) -> State: ...
+    def unpack(self, packed: Packed, /) -> State: ...
 
-    def successors(self, packed: Hashable, /) -> AbstractSet[tuple[str, Hashable]] | None:
+    def successors(self, packed: Packed, /) -> AbstractSet[tuple[str, Packed]] | None:
         """Return each action with its target, or `None` if the code leaves the state to CPython."""
         ...
 
-    def hits(self, before: Hashable | None, packed: Hashable, /) -> Hits: ...
+    def hits(self, before: Packed | None, packed: Packed, /) -> Hits: ...
 
-    def representative(self, packed: Hashable, /) -> Hashable: ...
+    def representative(self, packed: Packed, /) -> Packed: ...
 
 
 @dataclass(frozen=True)

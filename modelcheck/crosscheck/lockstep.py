@@ -37,10 +37,12 @@ from modelcheck.crosscheck.values import Plain, are_same, format_plain
 from modelcheck.lang import Disabled
 from modelcheck.lang.marks import Role
 
-MAX_BINDINGS: Final = 32
+MAX_BINDINGS: Final = 16
 """A claim with more bindings is evaluated for a random sample of them."""
-_GUESSES: Final = 3
+_GUESSES: Final = 2
 """The arguments that are guessed for each method in each state."""
+_MAX_VISITS: Final = 3
+"""A walk may return to a state, with other hidden contents, but should not linger there."""
 _MAX_SHRUNK_MOVES: Final = 60
 _GOALS: Final = (Role.COVER, Role.FINAL)
 
@@ -66,7 +68,7 @@ class CrossChecker:
         self, module: LiveModule, engine: Engine, code: CompiledCode | None, verdicts: Verdicts
     ) -> None:
         self._module, self._engine, self._code, self._verdicts = module, engine, code, verdicts
-        self._checker = code and CodeChecker(engine, code, module.spec.fields)
+        self._checker = None if code is None else CodeChecker(engine, code, module.spec.fields)
         self._random = Random(0)  # noqa: S311  # for reproducible samples
         self._guesser = ArgumentGuesser(self._random)
         self._taken = Counter[object]()
@@ -87,15 +89,18 @@ class CrossChecker:
                 if finding := self._confirm(found.finding.moves):
                     return finding
             tries += max(1, self.steps - start)
-        for packed in self._code.stored if self._code else ():
-            if self._checker and (found := self._checker.compare_stored(packed, self._random)):
-                return replace(found, state=self._engine.fields(self._code.unpack(packed)))
+        if self._code is None or self._checker is None:
+            return None
+        for packed in self._code.stored:
+            if difference := self._checker.compare_stored(packed, self._random):
+                return replace(difference, state=self._engine.fields(self._code.unpack(packed)))
             self.stored_states += 1
         return None
 
     def _walk(self, length: int) -> None:
         """Make up to `length` moves on a new instance.  Raises: `_Found`; `Undecidable`."""
         live, state = LiveInstance(self._module), None
+        visits = Counter[State]()
         for _ in range(length):
             moves, (steps, lost, difference) = tuple(live.moves), self._steps(state)
             move = lost[0].move if lost else self._probe(live, state, steps)
@@ -111,7 +116,8 @@ class CrossChecker:
             self.steps += 1
             if difference:
                 raise _Found(replace(difference, moves=moves))
-            if state is None:
+            visits[state] += 1
+            if state is None or visits[state] > _MAX_VISITS:
                 return
 
     def _confirm(self, moves: Sequence[Move]) -> Finding | None:
@@ -155,12 +161,12 @@ class CrossChecker:
     def _select(self, state: State | None, steps: Sequence[Step]) -> Move:
         """Prefer the actions, and then the arguments, not yet taken: at all, or in this state."""
         taken = self._taken
-        for key in (lambda step: step.move.action, lambda step: step.move[:2]):
-            keys = [*dict.fromkeys(map(key, steps))]
+        for size in (1, 2):
+            keys = [*dict.fromkeys(step.move[:size] for step in steps)]
             weights = [(1 if taken[k] else 10) / (1 + taken[state, k]) for k in keys]
             (chosen,) = self._random.choices(keys, weights)
             taken.update([chosen, (state, chosen)])
-            steps = [step for step in steps if key(step) == chosen]
+            steps = [step for step in steps if step.move[:size] == chosen]
         move = self._random.choice(steps).move
         # Its own choices show the options that the engine lacks, and the engine's the reverse.
         return move._replace(picks=()) if self._random.getrandbits(1) else move
@@ -280,7 +286,8 @@ class CrossChecker:
         bindings = [*(declared or ())] if is_complete else []
         if declared and not is_complete:
             bindings = self._random.sample(declared, MAX_BINDINGS)
-        guesses = [a for a in self._guesser.guess(live, name, _GUESSES) if a not in bindings]
+        is_listed = is_complete and self._guesser.is_unguarded(live, name)
+        guesses = [] if is_listed else self._guesser.guess(live, name, _GUESSES)
         for arguments in (*bindings, *guesses):
             try:
                 if live.evaluate(name, arguments) is sought:

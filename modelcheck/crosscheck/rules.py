@@ -14,13 +14,13 @@ from collections import Counter
 from collections.abc import Callable, ItemsView, Iterable, KeysView, Mapping, Sequence, ValuesView
 from copy import deepcopy
 from dataclasses import MISSING, Field
-from typing import Any, Final, TypeAlias
+from typing import Final, TypeAlias
 
-from modelcheck.crosscheck.values import Reader, format_plain
+from modelcheck.crosscheck.values import PyObject, Reader, format_plain
 from modelcheck.lang import Map
 from modelcheck.lang.order import class_of, in_order, is_a
 
-Namespace: TypeAlias = Mapping[str, Any]
+Namespace: TypeAlias = Mapping[str, PyObject]
 Executor: TypeAlias = Callable[[Callable[[ast.Module], ast.Module], Namespace], Sequence[Namespace]]
 """Executes the spec's file with this rewrite and these extra globals.
 
@@ -44,7 +44,7 @@ def assign_defaults(instance: object, fields: Iterable[str], constants: Iterable
     """Give a new instance its own copy of each default.  Named sentinels keep their identity."""
     sentinels = {id(obj): obj for obj in constants if class_of(obj).__eq__ is object.__eq__}
     for name in fields:
-        default: Any = getattr(type(instance), name, MISSING)
+        default: PyObject = getattr(type(instance), name, MISSING)
         if is_a(default, Field):
             factory = default.default_factory
             default = default.default if factory is MISSING else factory()
@@ -52,7 +52,7 @@ def assign_defaults(instance: object, fields: Iterable[str], constants: Iterable
             object.__setattr__(instance, name, deepcopy(default, sentinels.copy()))
 
 
-def drop_zero_counts(objects: Iterable[Any]) -> None:
+def drop_zero_counts(objects: Iterable[PyObject]) -> None:
     """Delete the zero counts of the `Counter`s among `objects`."""
     for obj in objects:
         if is_a(obj, Counter):
@@ -104,7 +104,7 @@ class Hooks:
         return condition
 
     @staticmethod
-    def ordered(iterable: Any) -> Any:  # noqa: ANN401  # any object of the user's program
+    def ordered(iterable: PyObject) -> PyObject:
         """Return the members of a set or `Map` in canonical order, and anything else as it is."""
         cls = class_of(iterable)
         if cls is set or cls is frozenset:
@@ -115,16 +115,16 @@ class Hooks:
         is_map = cls is Map or (is_view and is_a(iterable._mapping, Map))  # noqa: SLF001  # ABC views
         return in_order(iterable) if is_map else iterable
 
-    def consumer(self, function: Any) -> Callable[..., object]:  # noqa: ANN401  # as above
+    def consumer(self, function: PyObject) -> Callable[..., object]:
         """Return `function`, with the sets among its arguments ordered if it is a library's."""
         home = getattr(function, "__module__", None) or "builtins"
         if home.lstrip("_").partition(".")[0] not in _LIBRARIES:
             return function
 
-        def call(*arguments: Any, **keywords: object) -> object:  # noqa: ANN401  # as above
+        def call(*arguments: PyObject, **keywords: object) -> object:
             if len(arguments) > 1 and function in (min, max):  # it compares them
                 return function(*arguments, **keywords)
-            is_copy = function is dict or is_a(function, type) and issubclass(function, dict)
+            is_copy = is_a(function, type) and issubclass(function, dict)
             positions = _ITERATED.get(function.__name__, range(len(arguments)))
             ordered = (
                 self.ordered(obj) if n in positions and not (is_copy and is_a(obj, Map)) else obj
@@ -134,7 +134,7 @@ class Hooks:
 
         return call
 
-    def pop(self, method: Any) -> Callable[[], object]:  # noqa: ANN401  # as above
+    def pop(self, method: PyObject) -> Callable[[], object]:
         """Return `method`; the `pop` of a set takes the first member in canonical order."""
         members = getattr(method, "__self__", None)
         if class_of(members) is not set or not members:

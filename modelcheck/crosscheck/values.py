@@ -14,9 +14,10 @@ from typing import Any, Final, NamedTuple, TypeAlias
 
 from modelcheck.lang import Component, Map, Spec
 from modelcheck.lang.order import class_of, is_a
-from modelcheck.lang.sorts import Sort
+from modelcheck.lang.sorts import Sort, element_at
 
 Plain: TypeAlias = Hashable
+PyObject: TypeAlias = Any  # an object of the user's program, known only at run time
 
 
 class Element(NamedTuple):
@@ -69,7 +70,7 @@ class Reader:
     """Describes objects, and remembers the parts that it met."""
 
     def __init__(self) -> None:
-        self.parts: list[tuple[Plain, Any]] = []
+        self.parts: list[tuple[Plain, PyObject]] = []
         self._is_opaque = False
 
     def read_field(self, obj: object) -> Plain:
@@ -81,7 +82,7 @@ class Reader:
             return OPAQUE
         return OPAQUE if self._is_opaque else value
 
-    def read(self, obj: Any) -> Plain:  # noqa: ANN401  # any object of the user's program
+    def read(self, obj: PyObject) -> Plain:
         """Return the plain value of `obj`."""
         cls = class_of(obj)
         value = obj if cls in _SCALARS else self._read_compound(obj, cls)
@@ -89,7 +90,7 @@ class Reader:
         self.parts.append((value, obj))
         return value
 
-    def _read_compound(self, obj: Any, cls: type[Any]) -> Plain:  # noqa: ANN401  # as above
+    def _read_compound(self, obj: PyObject, cls: type[PyObject]) -> Plain:
         read = self.read
         if issubclass(cls, Sort):
             return Element(cls.__name__, repr(obj))
@@ -112,7 +113,7 @@ class Reader:
             return obj if obj == obj else OPAQUE  # noqa: PLR0124  # NaN
         return self._read_instance(obj, cls)
 
-    def _read_instance(self, obj: Any, cls: type[Any]) -> Plain:  # noqa: ANN401  # as above
+    def _read_instance(self, obj: PyObject, cls: type[PyObject]) -> Plain:
         is_native = any(not base.__flags__ & _HEAP_TYPE for base in cls.__mro__[:-1])
         if is_native or issubclass(cls, Spec | Component) or cls is object:
             return OPAQUE
@@ -132,7 +133,7 @@ _HEAP_TYPE: Final = 1 << 9
 _SLOT: Final = type(vars(Sort)["index"])
 
 
-def build(value: Any, classes: Mapping[str, Any]) -> object:  # noqa: ANN401  # a `Plain`
+def build(value: PyObject, classes: Mapping[str, PyObject]) -> object:
     """Return a new object with this plain value, for use as an argument.
 
     Raises: `LookupError` if its class is unknown.
@@ -140,7 +141,8 @@ def build(value: Any, classes: Mapping[str, Any]) -> object:  # noqa: ANN401  # 
     match value:
         case Element(type_name, name):
             cls = classes[type_name]
-            return cls[name] if issubclass(cls, Enum) else [*cls][int(name[len(type_name) :]) - 1]
+            is_enum = issubclass(cls, Enum)
+            return cls[name] if is_enum else element_at(cls, int(name[len(type_name) :]) - 1)
         case Record(type_name, attributes):
             record = object.__new__(classes[type_name])
             for name, part in attributes:
@@ -150,13 +152,13 @@ def build(value: Any, classes: Mapping[str, Any]) -> object:  # noqa: ANN401  # 
             return Map((build(k, classes), build(v, classes)) for k, v in _sorted(pairs))
         case NamedItems():
             return tuple.__new__(classes[value.type_name], [build(v, classes) for v in value])
-        case tuple() | frozenset():
+        case _ if is_a(value, (tuple, frozenset)):
             return class_of(value)(build(part, classes) for part in value)
         case _:
             return value
 
 
-def format_plain(value: Any) -> str:  # noqa: ANN401  # a `Plain`
+def format_plain(value: PyObject) -> str:
     """Return the text of a plain value, which does not depend on hashes."""
     match value:
         case Element(_, name):

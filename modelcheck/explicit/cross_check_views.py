@@ -6,7 +6,7 @@ import ctypes
 from enum import Enum
 from functools import cache, cached_property
 from itertools import islice
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
+from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
 from modelcheck.crosscheck import values as plain
 from modelcheck.crosscheck.instance import Move, Pick
@@ -28,10 +28,11 @@ from modelcheck.semantics.shifts import shift_value
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping, Sequence
 
-    from modelcheck.crosscheck.interface import Hits, Renaming
+    from modelcheck.crosscheck.interface import Hits, Packed, Renaming
+    from modelcheck.explicit.abi.claim_bits import CheckedItem
     from modelcheck.explicit.cpython.choice_enumeration import InternedState
     from modelcheck.explicit.cpython.transition_system import Transition
-    from modelcheck.explicit.searched import NativeSample, Searched
+    from modelcheck.explicit.engines.searched import NativeSample, Searched
     from modelcheck.ir.types import Type
     from modelcheck.ir.values import Value
     from modelcheck.semantics.trace import State
@@ -134,11 +135,13 @@ class EngineView:
         self.has_all_initial_steps = len(initial) < MAX_INITIAL_STEPS
         self._field = cache(self._plain_field)
         self._arguments = cache(self._plain_argument)
-        self.bindings = cache(self._list_bindings)
-        self._steps = {None: [self._to_step(None, transition) for transition in initial]}
+        self._bindings = cache(self._list_bindings)
+        self._steps: dict[_State | None, list[Step]] = {
+            None: [self._to_step(None, transition) for transition in initial]
+        }
 
-    def steps(self, state: Any, /) -> Sequence[Step]:  # noqa: ANN401  # a `_State` or `None`
-        if state in self._steps:
+    def steps(self, state: _State | None, /) -> Sequence[Step]:
+        if state is None or state in self._steps:
             return self._steps[state]
         steps = [self._to_step(state, step) for step in [*self.system.successors(state.interned)]]
         if len(self._steps) < MAX_INITIAL_STEPS:  # all walks start alike
@@ -151,7 +154,7 @@ class EngineView:
         base = self.zero_base if before is None else before.base
         parameters = () if action is None else action.function.parameters
         move = Move(
-            action and action.name,
+            None if action is None else action.name,
             tuple(
                 self._arguments(to_declared_value(obj, parameter.type), parameter.type, base)
                 for obj, parameter in zip(arguments, parameters, strict=False)
@@ -189,7 +192,7 @@ class EngineView:
         hits: dict[str, bool] = {}
         for bound in self._claims:
             claim = bound.claim
-            if not claim.over_steps or (before is not None and is_evaluated(claim, before, state)):
+            if not claim.over_steps or (before is not None and _applies(claim, before, state)):
                 context.previous = over(before.interned) if before and claim.over_steps else None
                 truth = claim.kind.is_reachability_goal
                 found = bound.find_bindings(over(state.interned), truth=truth)
@@ -210,7 +213,10 @@ class EngineView:
             if refinement.name in self._names and self._module.has_bodies
         ]
 
-    def _list_bindings(self, name: str, /) -> Sequence[tuple[plain.Plain, ...]] | None:
+    def bindings(self, claim: str, /) -> Sequence[tuple[plain.Plain, ...]] | None:
+        return self._bindings(claim)
+
+    def _list_bindings(self, name: str) -> Sequence[tuple[plain.Plain, ...]] | None:
         function = next(claim.function for claim in self._module.claims if claim.name == name)
         runtime = self._program.runtime
         rows = runtime.bindings(name) if runtime else all_bindings(function, self._program.classes)
@@ -219,7 +225,7 @@ class EngineView:
         return [tuple(to_plain(to_value(obj), self._classes) for obj in row) for row in rows]
 
 
-def is_evaluated(claim: Any, before: Hashable, after: Hashable) -> bool:  # noqa: ANN401
+def _applies(claim: CheckedItem, before: Hashable, after: Hashable) -> bool:
     """Return whether a claim on steps applies to this one: no constraint excludes stuttering."""
     return before != after or claim.kind is not ClaimKind.CONSTRAINT
 
@@ -236,8 +242,10 @@ class CodeView:
         self._words = self._fallback.layout.words
         self._actions = [action.name for action in engine.system.program.module.actions]
         self._capacity = 64
-        self.stored = native.sample(size)
-        self.symmetric = {sort.sort.name: sort.classes for sort in native.group.sorts}
+        self.stored: Sequence[Packed] = native.sample(size)
+        self.symmetric: Mapping[str, Sequence[Sequence[int]]] = {
+            sort.sort.name: sort.classes for sort in native.group.sorts
+        }
         self._kernel.skip_claims(self._fallback.bits.masks(names).unselected)
         self._renamed = cache(self._rename_field)
 
@@ -264,10 +272,10 @@ class CodeView:
         value = permute_value(instances.field_value(field, value_id), dict(renaming))
         return instances.intern_field(field, value)
 
-    def unpack(self, packed: Any, /) -> _State:  # noqa: ANN401  # an `int`
+    def unpack(self, packed: int, /) -> _State:
         return _State(self._fallback.to_interned(packed), self._engine.zero_base)
 
-    def successors(self, packed: Any, /) -> set[tuple[str, Hashable]] | None:  # noqa: ANN401
+    def successors(self, packed: int, /) -> set[tuple[str, int]] | None:
         size, source = self._words * 8, self._buffer(packed)
         while True:
             targets = (ctypes.c_uint64 * (self._words * self._capacity))()
@@ -284,7 +292,7 @@ class CodeView:
             for n in range(count)
         }
 
-    def hits(self, before: Any, packed: Any, /) -> Hits:  # noqa: ANN401  # `int`s
+    def hits(self, before: int | None, packed: int, /) -> Hits:
         bits, kernel, target = self._fallback.bits, self._kernel, self._buffer(packed)
         state_mask = kernel.judge(target)
         step_mask = 0
@@ -295,14 +303,14 @@ class CodeView:
         rows = [(n, c, state_mask) for n, c in enumerate(bits.states) if not c.over_steps]
         if before is not None:
             steps = enumerate(bits.steps)
-            rows += [(n, c, step_mask) for n, c in steps if is_evaluated(c, before, packed)]
+            rows += [(n, c, step_mask) for n, c in steps if _applies(c, before, packed)]
         return {
             claim.name: bool(mask >> bit & 1)
             for bit, claim, mask in rows
             if claim.name in self._names or not claim.kind.is_selectable
         }
 
-    def representative(self, packed: Any, /) -> int:  # noqa: ANN401  # an `int`
+    def representative(self, packed: int, /) -> int:
         words = self._buffer(packed)
         if self._kernel.canonical is not None:
             self._kernel.canonical(ctypes.addressof(words))

@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from modelcheck.semantics.results.verdict import NO_LIMITS, Limits
 
 if TYPE_CHECKING:
     from collections.abc import Callable
-
-    from modelcheck.explicit.searched import Searched
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,7 +23,7 @@ class Options:
     actions other than faults under which they would hold.  With `finds_lassos_early`, liveness is
     also checked during the search, and when time, memory or Ctrl-C ends it.  A search in
     memory stops after the level in which the cover or safety claim `goal` has a hit.
-    `on_searched` receives each search that has ended, for the cross-check.
+    `on_searched` receives an `engines.searched.Searched` for each search, to cross-check it.
     """
 
     limits: Limits = NO_LIMITS
@@ -37,4 +35,4 @@ class Options:
     suggests_fairness: bool = False
     finds_lassos_early: bool = True
     goal: str | None = None
-    on_searched: Callable[[Searched], None] | None = field(default=None, compare=False)
+    on_searched: Callable[[Any], None] | None = field(default=None, compare=False)

@@ -53,7 +53,12 @@ def store_cached_row(job: Job, row: GateRow, source_hash: str) -> None:
     `source_hash` identifies the source that was checked, which may have changed since the job was
     collected.
     """
-    if row.found is None or job.source_hash != source_hash or has_package_changed():
+    if (
+        row.found is None
+        or job.source_hash != source_hash
+        or job.cross_check is not None
+        or has_package_changed()
+    ):
         return
     pickled = pickle.dumps(row)
     for as_declared in [False, *([True] if row.exit_code == ExitCode.HOLDS else [])]:

@@ -172,6 +172,8 @@ def _incomplete_diagnostic(
     if reason is Reason.CONSTRAINT:
         names = ", ".join(f'"{each}"' for each in actual.constraint_names)
         hint = f"to accept the constraint as a bound, add `within = [{names}]`"
+    elif reason is Reason.CROSS_CHECK:
+        hint = f"to see where the checker and CPython differ, run `{actual.command}`"
     span = expected.key_span("")
     return IncompleteCheck(actual.spec, f"reason {reason.value}", hint, span=span)
 

@@ -33,6 +33,7 @@ class Job:
     source_hash: str | None = None
     is_slow: bool = False
     resources: Resources = NO_RESOURCES
+    cross_check: int | None = None
 
     @property
     def is_variant(self) -> bool:

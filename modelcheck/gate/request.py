@@ -13,7 +13,7 @@ class GateRequest:
     """The arguments of `mc gate`. `path` is a folder or a spec.
 
     `slow` includes the slow models, `processes` defaults to the number of CPUs, and `fresh` ignores
-    cached results.
+    cached results.  For `cross_check`, see `EngineOptions`.
     """
 
     path: Path
@@ -21,3 +21,4 @@ class GateRequest:
     limits: Limits = NO_LIMITS
     processes: int | None = None
     fresh: bool = False
+    cross_check: int | None = None

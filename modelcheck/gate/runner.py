@@ -53,6 +53,7 @@ from modelcheck.manifests.errors import IncompleteCheck
 from modelcheck.manifests.folder_config import FolderManifest
 from modelcheck.manifests.manifest import NO_RESOURCES
 from modelcheck.manifests.parser import read_manifest
+from modelcheck.report.cross_check import cross_check_notes
 from modelcheck.report.docstring_summaries import claim_docstring, first_paragraph
 from modelcheck.report.python_tier import python_tier_note
 from modelcheck.report.results.gate import GateResult, GateRow
@@ -146,7 +147,7 @@ def run_job(job: Job, limits: Limits, workers: int | None) -> GateRow:
         return _rejected_row(job, unreduced)
     ((spec, orbits),) = reduced
     expected = job.expected
-    notes = result_notes(unreduced)
+    notes = [*result_notes(unreduced), *cross_check_notes(unreduced.result, orbits)]
     if (note := python_tier_note(unreduced)) is not None and expected.holds is not None:
         notes.append(f"`{job.spec}` is {note.text}")
     if note is not None:
@@ -224,7 +225,9 @@ def _search_with_and_without_symmetry(
     def search(spec: PreparedSpec, options: Options, _on_progress: object) -> Result:
         orbits: Result | None = None
         options = replace(options, picks_best_traces=False, finds_lassos_early=False)
-        engine_options = EngineOptions(workers=workers, liveness_memo={})
+        engine_options = EngineOptions(
+            workers=workers, liveness_memo={}, cross_check=job.cross_check
+        )
         without_symmetry = replace(engine_options, uses_symmetry=False)
         unreduced = explore(spec, options, with_resources(job, without_symmetry), log)
         module = spec.loaded.module
@@ -255,6 +258,7 @@ def _rejected_row(job: Job, rejected: RejectedSpec) -> GateRow:
 
 def run_jobs(jobs: list[Job], request: GateRequest, observer: GateObserver) -> list[GateRow]:
     """Run `jobs` and return their rows in the same order."""
+    jobs = [replace(job, cross_check=request.cross_check) for job in jobs]
     processes = min(request.processes or default_workers(), len(jobs))
     rows: dict[int, GateRow] = {}
     if jobs:

@@ -11,8 +11,9 @@ if TYPE_CHECKING:
 
     from modelcheck.report.json_values import Json
     from modelcheck.semantics.results.cross_check import CrossCheck, Disagreement
+    from modelcheck.semantics.results.verdict import Result
 
-_REPORT_IT = "this is a bug in modelcheck, or the spec is not deterministic; please report it"
+_REPORT_IT = "unless the spec is not deterministic, this is a bug in modelcheck: please report it"
 
 
 def cross_check_rows(check: CrossCheck | None) -> Iterator[tuple[str, str]]:
@@ -22,7 +23,7 @@ def cross_check_rows(check: CrossCheck | None) -> Iterator[tuple[str, str]]:
     if check.disagreement is not None:
         yield from _disagreement_rows(check.disagreement)
     elif check.refuted is not None:
-        yield "sampled", f"the search missed this trace to `{check.refuted}`; CPython took it"
+        yield "sampled", _missed_text(check.refuted)
         yield "help", _REPORT_IT
     elif check.steps:
         states = f" and {_count(check.stored_states, 'state')}" if check.stored_states else ""
@@ -30,8 +31,7 @@ def cross_check_rows(check: CrossCheck | None) -> Iterator[tuple[str, str]]:
 
 
 def _disagreement_rows(found: Disagreement) -> Iterator[tuple[str, str]]:
-    place = f"{escape_controls(found.span.path)}:{found.span.line}"
-    yield "differs", f"the checker and plain CPython disagree on {found.subject} ({place})"
+    yield "differs", escape_controls(_summary(found))
     for label, lines in (("after", found.steps), ("in state", found.state)):
         for number, line in enumerate(lines):
             yield "" if number else label, escape_controls(line)
@@ -40,16 +40,24 @@ def _disagreement_rows(found: Disagreement) -> Iterator[tuple[str, str]]:
     yield "help", _REPORT_IT
 
 
-def cross_check_note(check: CrossCheck | None) -> str | None:
-    """Return a disagreement as one line, for the commands that print no full report."""
-    found = check and check.disagreement
-    if found is None:
-        return None
-    where = f"after {', '.join(found.steps)}" if found.steps else "in a stored state"
-    return escape_controls(
-        f"{found.span.path}:{found.span.line}: {where}, the checker and plain CPython disagree on"
-        f" {found.subject}: {found.checker} against {found.python}"
-    )
+def cross_check_notes(*results: Result | None) -> Iterator[str]:
+    """Yield each failed cross-check as one line, for the commands that print no full report."""
+    for check in filter(None, (result.cross_check for result in results if result)):
+        if check.refuted is not None:
+            yield _missed_text(check.refuted)
+        elif (found := check.disagreement) is not None:
+            where = f"after {', '.join(found.steps)}" if found.steps else "in a stored state"
+            sides = f"checker: {found.checker}; CPython: {found.python}"
+            yield escape_controls(f"{where}, {_summary(found)}; {sides}")
+
+
+def _missed_text(claim: str) -> str:
+    return f"plain CPython violates `{claim}`, which the checker itself missed"
+
+
+def _summary(found: Disagreement) -> str:
+    place = f"{found.span.path}:{found.span.line}"
+    return f"the checker and plain CPython disagree on {found.subject} ({place})"
 
 
 def _count(number: int, noun: str) -> str:
@@ -61,15 +69,19 @@ def cross_check_json(check: CrossCheck | None) -> dict[str, Json]:
     if check is None:
         return {}
     found = check.disagreement
-    disagreement: Json = found and {
-        "subject": found.subject,
-        "checker": found.checker,
-        "python": found.python,
-        "path": found.span.path,
-        "line": found.span.line,
-        "steps": [*found.steps],
-        "state": [*found.state],
-    }
+    disagreement: Json = (
+        None
+        if found is None
+        else {
+            "subject": found.subject,
+            "checker": found.checker,
+            "python": found.python,
+            "path": found.span.path,
+            "line": found.span.line,
+            "steps": [*found.steps],
+            "state": [*found.state],
+        }
+    )
     return {
         "cross_check": {
             "steps": check.steps,

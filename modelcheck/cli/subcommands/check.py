@@ -12,6 +12,7 @@ import click
 from modelcheck.cli.options import (
     CHECK_FORMATS,
     color_option,
+    cross_check_option,
     engine_options,
     full_option,
     limit_options,
@@ -104,6 +105,7 @@ Exit codes: 0 holds, 2 usage error, 10 assumption is false, 11 deadlock, 12 safe
 )
 @limit_options
 @engine_options
+@cross_check_option
 @sharding_options
 @report_options(*CHECK_FORMATS)
 @full_option
@@ -123,6 +125,7 @@ def command(
     engine: str,
     symmetry: str | None,
     workers: int | None,
+    cross_check: int | None,
     store: str | None,
     cluster: str | None,
     regardless: bool,
@@ -143,7 +146,7 @@ def command(
     if show and graph is None:
         message = "`--show` needs `--graph FILE`"
         raise click.UsageError(message)
-    options = parse_engine_options(engine, symmetry, workers)
+    options = parse_engine_options(engine, symmetry, workers, cross_check)
     options = replace(options, store=None if store is None else Path(store), cluster=cluster)
     if watch and not (invocation := click.get_current_context().obj).is_watched:
         from modelcheck.cli.watch_mode import watch_spec

@@ -9,6 +9,7 @@ import click
 
 from modelcheck.cli.options import (
     color_option,
+    cross_check_option,
     engine_options,
     limit_options,
     parameter_option,
@@ -77,6 +78,7 @@ def _join(parts: Sequence[str], form: str, subject: str | None) -> str:
 @click.option("--model", metavar="NAME", help="Use the parameters of this model in the manifest.")
 @limit_options
 @engine_options
+@cross_check_option
 @report_options("text", "json", "html", "markdown")
 @color_option
 def command(
@@ -93,6 +95,7 @@ def command(
     engine: str,
     symmetry: str | None,
     workers: int | None,
+    cross_check: int | None,
     writer: ReportWriter,
 ) -> int:
     """Check every guarantee of the histories of each SPEC, promised or not.
@@ -121,7 +124,7 @@ def command(
         print_note(text)
 
     limits = Limits(max_states, max_depth, seconds, memory)
-    options = parse_engine_options(engine, symmetry, workers)
+    options = parse_engine_options(engine, symmetry, workers, cross_check)
     result = classify(
         ClassifyRequest(specs, parameters, limits, options, variant, model, within, note), observe
     )

@@ -125,7 +125,7 @@ def command(
             raise ConfigError(ExclusiveOptions("--trace", "--model", reason))
         loaded = load_saved_trace(spec, parameters, trace, name)
     else:
-        options = parse_engine_options(engine, symmetry, workers)
+        options = parse_engine_options(engine, symmetry, workers, cross_check=0)
         limits = Limits(max_states, max_depth, seconds, memory)
         loaded = find_trace(spec, parameters, name, options, limits, model)
     for note in loaded.notes:

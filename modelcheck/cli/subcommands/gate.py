@@ -12,6 +12,7 @@ import click
 
 from modelcheck.cli.options import (
     color_option,
+    cross_check_option,
     limit_options,
     report_options,
 )
@@ -97,6 +98,7 @@ def _join_gate_reports(parts: Sequence[str], form: str, subject: str | None) -> 
 )
 @click.option("--yes", "is_confirmed", is_flag=True, help="With --write: write without asking.")
 @limit_options
+@cross_check_option
 @report_options("text", "json", *CI_FORMATS)
 @color_option
 def command(
@@ -111,6 +113,7 @@ def command(
     memory: int | None,
     max_depth: int | None,
     max_states: int | None,
+    cross_check: int | None,
     writer: ReportWriter,
 ) -> int:
     """Check every model under PATH and compare the results with the manifests.
@@ -123,7 +126,9 @@ def command(
 
     limits = Limits(max_states, max_depth, seconds, memory)
     progress = ProgressLine(sys.stderr)
-    request = GateRequest(Path(folder), slow, limits, processes, fresh)
+    request = GateRequest(
+        Path(folder), slow, limits, processes, fresh or bool(cross_check), cross_check
+    )
 
     last_saved = 0.0
 

@@ -9,6 +9,7 @@ import click
 
 from modelcheck.cli.options import (
     color_option,
+    cross_check_option,
     engine_options,
     limit_options,
     parameter_option,
@@ -64,6 +65,7 @@ def _format_no_verdict(no_verdict: NoVerdict, form: str) -> str:
 @parameter_option
 @limit_options
 @engine_options
+@cross_check_option
 @report_options("text", "json", "html")
 @color_option
 def command(
@@ -77,6 +79,7 @@ def command(
     engine: str,
     symmetry: str | None,
     workers: int | None,
+    cross_check: int | None,
     writer: ReportWriter,
 ) -> int:
     """Check SPEC for every combination of parameter values.
@@ -99,7 +102,9 @@ def command(
 
     limits = Limits(max_states, max_depth, seconds, memory)
     result = sweep(
-        SweepRequest(spec, parameters, limits, parse_engine_options(engine, symmetry, workers)),
+        SweepRequest(
+            spec, parameters, limits, parse_engine_options(engine, symmetry, workers, cross_check)
+        ),
         observe,
     )
     progress.clear()

@@ -15,6 +15,7 @@ from modelcheck.report.classification.result import (
     GuaranteeVerdict,
     Row,
 )
+from modelcheck.report.cross_check import cross_check_notes
 from modelcheck.report.phrases import command_arguments, inconclusive_reason_text, model_text
 from modelcheck.report.python_tier import python_tier_note
 from modelcheck.report.slowdowns import slowdown_notes
@@ -121,6 +122,7 @@ def _notes(outcome: Outcome) -> Iterator[str]:
     if (note := python_tier_note(outcome)) is not None:
         yield f"{note.summary}: {note.cause}"
     yield from slowdown_notes(outcome)
+    yield from cross_check_notes(result)
 
 
 @dataclass(frozen=True)

@@ -47,19 +47,19 @@ if TYPE_CHECKING:
 
     from modelcheck.commands.common.loader import PreparedSpec
     from modelcheck.crosscheck.rules import Namespace
-    from modelcheck.explicit.searched import Searched
+    from modelcheck.explicit.engines.searched import Searched
     from modelcheck.ir.stmt import Parameter
     from modelcheck.ir.types import Type
     from modelcheck.ir.values import Value
     from modelcheck.semantics.results.verdict import Limits, Result
 
-MIN_STEPS: Final = 30
+MIN_STEPS: Final = 20
 """The least default budget.  A time limit that ends the cross-check sooner leaves no verdict."""
-_BASE_WORK: Final = 9000
+_BASE_WORK: Final = 6000
 """The work of the default budget, in method calls; it takes about a tenth of a second."""
 _STEPS_PER_EXTRA_CALL: Final = {"native": 4000, "python": 100}
 """A long search earns one more call for this many generated states, by engine."""
-_STEPS_PER_STORED_STATE: Final = 8
+_STEPS_PER_STORED_STATE: Final = 12
 _MAX_WALK_LENGTH: Final = 400
 
 
@@ -219,7 +219,11 @@ class _CrossCheck:
             engine = EngineView(searched, len(self._module.fields), checked, self._live.classes)
             steps = self._default_budget(engine) if budget is None else budget
             size = -(-steps // _STEPS_PER_STORED_STATE)
-            code = searched.native and CodeView(engine, searched.native, checked, size)
+            code = (
+                None
+                if searched.native is None
+                else CodeView(engine, searched.native, checked, size)
+            )
             checker = lockstep.CrossChecker(self._live, engine, code, Verdicts(selected, violated))
             try:
                 length = min(2 * result.statistics.depth + 6, max(steps // 2, 8), _MAX_WALK_LENGTH)
@@ -241,11 +245,11 @@ class _CrossCheck:
         bindings = (engine.bindings(claim.name) or () for claim in module.claims)
         calls_per_step = (
             4 * (len(module.actions) + len(module.fields))
-            + 4 * counts.generated // max(1, counts.distinct)
+            + 8 * counts.generated // max(1, counts.distinct)
             + sum(min(len(rows) + 1, lockstep.MAX_BINDINGS) for rows in bindings)
         )
         work = _BASE_WORK + counts.generated // _STEPS_PER_EXTRA_CALL[self.result.engine]
-        return MIN_STEPS + min(work // calls_per_step, 20 * counts.generated)
+        return MIN_STEPS + min(work // calls_per_step, 30 * counts.generated)
 
     def _record(self, difference: Difference) -> None:
         module = self._module

@@ -26,9 +26,9 @@ if TYPE_CHECKING:
     from modelcheck.explicit.abi.fallback_exceptions import Unsupported
     from modelcheck.explicit.cpython.loaded_spec import Program
     from modelcheck.explicit.engines.random_walk import SimulationOptions
+    from modelcheck.explicit.engines.searched import Searched
     from modelcheck.explicit.jit.native_engine_options import NativeOptions
     from modelcheck.explicit.options import Options
-    from modelcheck.explicit.searched import Searched
     from modelcheck.ir.module import Typed
 
 MAX_WORKERS: Final = 8

@@ -106,11 +106,11 @@ def _search(spec: PreparedSpec, options: Options, observer: ProgressObserver | N
     start, limits = time.monotonic(), options.limits
     if not spec.loaded.reasons and (limits.seconds is None or limits.seconds > _PYTHON_ENGINE_S):
         brief = replace(options, limits=replace(limits, seconds=_PYTHON_ENGINE_S))
-        result = explore(spec, brief, EngineOptions(Engine.PYTHON))
+        result = explore(spec, brief, EngineOptions(Engine.PYTHON, cross_check=0))
         if Reason.TIME not in {result.stopped, _reason_without_path(result)}:
             return result
     remaining = limits.remaining_after(time.monotonic() - start)
-    return explore(spec, replace(options, limits=remaining), EngineOptions(), observer)
+    return explore(spec, replace(options, limits=remaining), EngineOptions(cross_check=0), observer)
 
 
 def _replayed(spec: PreparedSpec, trace: Trace) -> Trace:

@@ -48,7 +48,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.results.verdict import Limits, Result
     from modelcheck.semantics.trace import Trace
 
-_ENGINE_OPTIONS: Final = EngineOptions(workers=1)
+_ENGINE_OPTIONS: Final = EngineOptions(workers=1, cross_check=0)
 
 
 def check_baseline(spec: PreparedSpec, limits: Limits) -> Reason | None:

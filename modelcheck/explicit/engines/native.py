@@ -21,6 +21,7 @@ from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.engines.native_counterexamples import TraceBuilder
 from modelcheck.explicit.engines.native_results import ResultBuilder
 from modelcheck.explicit.engines.native_search import NativeSearch, SafetySearch
+from modelcheck.explicit.engines.searched import NativeSample, Searched
 from modelcheck.explicit.jit.native_engine_options import NativeOptions
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, ProgressObserver
 from modelcheck.explicit.liveness.early_detection import EarlyCheck, EarlyDetection
@@ -33,7 +34,7 @@ from modelcheck.explicit.liveness.result import LivenessMemo, LivenessResult, me
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.search.interface import NONDETERMINISTIC_STOPS
 from modelcheck.explicit.search.python_fallback import SymmetryUnsound
-from modelcheck.explicit.searched import NativeSample, Searched, evenly_spaced
+from modelcheck.explicit.store.state_store import evenly_spaced
 from modelcheck.explicit.symmetry.group import asymmetric_constants, symmetry_group
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP, SymmetryGroup
 from modelcheck.explicit.vacuity.unused_ghosts import packed_wasteful_ghosts

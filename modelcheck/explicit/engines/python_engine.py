@@ -13,6 +13,7 @@ from modelcheck.explicit.cpython.clause_coverage import ClauseCoverage
 from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.cpython.parameter_domains import claim_bindings
 from modelcheck.explicit.cpython.spec_model import SpecModel, module_signature, spec_model
+from modelcheck.explicit.engines.searched import Searched
 from modelcheck.explicit.engines.sequential_bfs import SequentialBFS
 from modelcheck.explicit.limits import (
     STOP_EXCEPTIONS,
@@ -29,7 +30,6 @@ from modelcheck.explicit.model import INIT_ACTION, StepError
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.recovery.checker import check_recovery
 from modelcheck.explicit.recovery.python_graph import PythonRecoveryGraph
-from modelcheck.explicit.searched import Searched
 from modelcheck.explicit.vacuity.diagnostics import hidden_deadlock_diagnostic, vacuity_diagnostics
 from modelcheck.explicit.vacuity.hidden_deadlock import (
     CYCLE_SEARCH_LIMIT,

@@ -13,15 +13,16 @@ from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.engines.native_counterexamples import TraceBuilder
 from modelcheck.explicit.engines.native_results import ResultBuilder
 from modelcheck.explicit.engines.python_engine import empty_result
+from modelcheck.explicit.engines.searched import NativeSample, Searched
 from modelcheck.explicit.limits import Progress
 from modelcheck.explicit.liveness.checker import inconclusive_liveness
 from modelcheck.explicit.liveness.result import LivenessResult, merge_results
 from modelcheck.explicit.search.interface import NONDETERMINISTIC_STOPS
-from modelcheck.explicit.searched import NativeSample, Searched, evenly_spaced
 from modelcheck.explicit.sharded.cluster import LocalCluster
 from modelcheck.explicit.sharded.coordinator import Coordinator, ShardedSearch
 from modelcheck.explicit.sharded.record import sum_slowdowns
 from modelcheck.explicit.sharded.stored_levels import summarise
+from modelcheck.explicit.store.state_store import evenly_spaced
 from modelcheck.explicit.vacuity.unused_ghosts import SAMPLE_SIZE, packed_wasteful_ghosts
 from modelcheck.passes.unused_ghosts import unused_ghosts
 from modelcheck.semantics.results.slowdown import Effect, Slowdown, merge_slowdowns

@@ -20,7 +20,6 @@ from modelcheck.explicit.checkpoints.checkpoint import Checkpoint
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, Progress, stop_reason
 from modelcheck.explicit.search.interface import NONDETERMINISTIC_STOPS
 from modelcheck.explicit.search.python_fallback import SymmetryUnsound
-from modelcheck.explicit.searched import evenly_spaced
 from modelcheck.explicit.sharded import phases
 from modelcheck.explicit.sharded.cluster import NodeLost
 from modelcheck.explicit.sharded.messages import NodeConfig, Report, Tally
@@ -29,6 +28,7 @@ from modelcheck.explicit.sharded.program import reencoding_ir
 from modelcheck.explicit.sharded.record import HIDDEN_DEADLOCK, LevelState, SearchRecord
 from modelcheck.explicit.sharded.spec_code import SpecCode, build_spec_code
 from modelcheck.explicit.sharded.stored_levels import find_parents
+from modelcheck.explicit.store.state_store import evenly_spaced
 from modelcheck.explicit.store.worker_buffers import WORD_BYTES
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP
 from modelcheck.host.interrupts import current_latch

@@ -113,3 +113,8 @@ class StateStore(StoredStates, ABC):
     def states(self) -> Iterator[int]:
         """Yield the packed states that are within the constraints, in discovery order."""
         return (self.state(each) for each in range(self.stored_count) if not self.is_excluded(each))
+
+
+def evenly_spaced(count: int, size: int) -> list[int]:
+    """Return up to `size` indexes below `count`, in ascending order and including the last."""
+    return sorted({count - 1 - n * count // size for n in range(size if count else 0)})

@@ -79,7 +79,8 @@ def text_report(outcome: Outcome, options: RenderOptions) -> str:
     for label, text in sharding_rows(result):
         footer.add_wrapped(label, text)
     _add_python_tier_note(footer, outcome)
-    for name, depth in violated:
+    is_replayable = result.cross_check is None or result.cross_check.refuted is None
+    for name, depth in violated if is_replayable else ():
         footer.add_lines("look", debug_command_lines(outcome, name, depth))
     _add_cover_commands(footer, outcome, options)
     return "\n\n".join([*walk_sections(outcome, options), *parts, footer.text()])

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from itertools import islice
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -28,10 +27,12 @@ class NativeSample:
 
     def initial_count(self, limit: int) -> int:
         """Return the number of initial states, or `limit` if that is less."""
-        from modelcheck.explicit.search.initial_states import iter_packed_states  # loaded by now
-
-        states = iter_packed_states(self.initial_states, self.fallback.layout.words * 8)
-        return sum(1 for _ in islice(states, limit))
+        count = 0
+        for batch in self.initial_states.batches():
+            count += len(batch) // (self.fallback.layout.words * 8)
+            if count >= limit:
+                return limit
+        return count
 
 
 @dataclass(frozen=True)
@@ -40,8 +41,3 @@ class Searched:
 
     system: TransitionSystem
     native: NativeSample | None = None
-
-
-def evenly_spaced(count: int, size: int) -> list[int]:
-    """Return up to `size` indexes below `count`, in ascending order and including the last."""
-    return sorted({count - 1 - n * count // size for n in range(size if count else 0)})
