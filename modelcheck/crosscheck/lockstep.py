@@ -169,7 +169,8 @@ class CrossChecker:
             steps = [step for step in steps if step.move[:size] == chosen]
         move = self._random.choice(steps).move
         # Its own choices show the options that the engine lacks, and the engine's the reverse.
-        return move._replace(picks=()) if self._random.getrandbits(1) else move
+        is_listed = state is not None or self._engine.has_all_initial_steps
+        return move._replace(picks=()) if is_listed and self._random.getrandbits(1) else move
 
     def _probe(self, live: LiveInstance, state: State | None, steps: Sequence[Step]) -> Move | None:
         """Try moves that the engine does not offer; return one that CPython does not disable."""

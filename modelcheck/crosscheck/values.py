@@ -40,6 +40,12 @@ class Entries(NamedTuple):
     pairs: frozenset[tuple[Plain, Plain]]
 
 
+class DictEntries(Entries):
+    """A `dict` with fixed keys, which a compiled spec treats as a record."""
+
+    __slots__ = ()
+
+
 class NamedItems(tuple[Plain, ...]):  # noqa: SLOT001  # a tuple cannot have slots
     """A named tuple which, as in CPython, equals any tuple with these items."""
 
@@ -149,7 +155,8 @@ def build(value: PyObject, classes: Mapping[str, PyObject]) -> object:
                 object.__setattr__(record, name, build(part, classes))
             return record
         case Entries(pairs):
-            return Map((build(k, classes), build(v, classes)) for k, v in _sorted(pairs))
+            entries = {build(key, classes): build(item, classes) for key, item in _sorted(pairs)}
+            return entries if isinstance(value, DictEntries) else Map(entries)
         case NamedItems():
             return tuple.__new__(classes[value.type_name], [build(v, classes) for v in value])
         case _ if is_a(value, (tuple, frozenset)):

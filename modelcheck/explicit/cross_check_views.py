@@ -63,7 +63,7 @@ def to_plain(value: Value, classes: Mapping[str, type]) -> plain.Plain:
             case values.Record(name, _, parts) if values.is_tuple(name):
                 return tuple(map(convert, parts))
             case values.Record(name, keys, parts) if values.is_dict_name(name):
-                return plain.Entries(frozenset(zip(keys, map(convert, parts), strict=True)))
+                return plain.DictEntries(frozenset(zip(keys, map(convert, parts), strict=True)))
             case values.Record(name, keys, parts) if name in classes:
                 if issubclass(classes[name], tuple):
                     return plain.named_items(name, map(convert, parts))
