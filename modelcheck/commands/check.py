@@ -88,7 +88,7 @@ def _explicit_search(
     with sigterm_as_interrupt() if engine_options.is_sharded else nullcontext():
         observe = with_lasso_notes(spec.loaded.module, watch.observe)
         result = watch.add_growth(explore(spec, options, engine_options, observe))
-    if not request.has_diagrams:
+    if not request.has_diagrams or result.is_refuted:
         return result
     limits = options.limits.remaining_after(time.perf_counter() - start)
     return _add_points_of_no_return(spec, result, limits)

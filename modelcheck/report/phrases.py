@@ -92,8 +92,7 @@ def trace_length_text(outcome: Outcome, trace: Trace) -> str:
     if not trace.depth:
         return "an initial state"
     steps = steps_text(trace.depth)
-    check = outcome.result.cross_check
-    random = outcome.result.method is Method.SIMULATION or bool(check and check.refuted)
+    random = outcome.result.method is Method.SIMULATION or outcome.result.is_refuted
     return f"{steps} (random trace)" if random else f"{steps} (shortest trace)"
 
 

@@ -59,7 +59,7 @@ def explain_trace(spec: PreparedSpec, name: str, binding: Binding, trace: Trace)
 
 def explain_result(spec: PreparedSpec, result: Result) -> Result:
     """Return a result with the events of its counterexamples and witnesses, and explanations."""
-    if not spec.loaded.module.histories:
+    if not spec.loaded.module.histories or result.is_refuted:
         return result
     # A parameterized proof refutes a claim in another model.
     parameters = spec.loaded.module.parameters

@@ -264,8 +264,9 @@ def compute_outcome(
     start = time.perf_counter()
     if regardless or all(each.holds for each in assumptions):
         result = explain_result(spec, engine(spec))
-        properties = tuple(with_blocked_actions(spec, each) for each in result.properties)
-        result = replace(result, properties=properties)
+        if not result.is_refuted:
+            properties = tuple(with_blocked_actions(spec, each) for each in result.properties)
+            result = replace(result, properties=properties)
         result = replace(result, note=result.note or _abstract_assumptions_note(spec, result))
         if result.unused_ghosts:
             result = replace(

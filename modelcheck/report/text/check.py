@@ -79,8 +79,7 @@ def text_report(outcome: Outcome, options: RenderOptions) -> str:
     for label, text in sharding_rows(result):
         footer.add_wrapped(label, text)
     _add_python_tier_note(footer, outcome)
-    is_replayable = result.cross_check is None or result.cross_check.refuted is None
-    for name, depth in violated if is_replayable else ():
+    for name, depth in () if result.is_refuted else violated:
         footer.add_lines("look", debug_command_lines(outcome, name, depth))
     _add_cover_commands(footer, outcome, options)
     return "\n\n".join([*walk_sections(outcome, options), *parts, footer.text()])
@@ -280,6 +279,8 @@ def add_statistics(rows: LabeledRows, outcome: Outcome) -> None:
             rows.add_wrapped(
                 "", _incomplete_liveness_text(result.liveness_states, result.liveness_cutoff)
             )
+    elif result.stopped is Reason.CROSS_CHECK:
+        rows.add("states", f"{counted}, depth {figures.depth}")
     elif result.stopped is not None:
         rows.add_wrapped(
             "states",

@@ -405,6 +405,11 @@ class Result:
         return min(candidates, key=lambda each: each is Reason.CONSTRAINT, default=None)
 
     @property
+    def is_refuted(self) -> bool:
+        """Whether it has a trace of the cross-check, which the engines may be unable to follow."""
+        return self.cross_check is not None and self.cross_check.refuted is not None
+
+    @property
     def is_exhaustive_within_constraints(self) -> bool:
         """Whether the search was exhaustive, at least within the accepted constraints."""
         return self.complete or bool(self.within)
