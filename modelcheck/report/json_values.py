@@ -234,7 +234,7 @@ def _decode_union(json: object, members: Iterable[Type], type_: Type, path: str)
     if len(matches) > 1:  # `str` decodes every name, but the spec holds only its own strings
         strings = [each for member in string_types(type_) for each in member.members]
         matches = [each for each in matches if not isinstance(each, str) or each in strings]
-    if len(matches) == 1:
+    if len({*matches}) == 1:  # an integer matches each range of `Literal[1, 3]`
         return matches[0]
     if matches:
         description = describe_json(json)
