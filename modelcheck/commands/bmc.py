@@ -4,16 +4,19 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Generator, Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from typing import Final
 
 from modelcheck.commands.bmc_liveness import check_liveness_bounded
 from modelcheck.commands.check import check_with_search
 from modelcheck.commands.common.check_request import CheckRequest
-from modelcheck.commands.common.iteration_limits import explain_iteration_limits
+from modelcheck.commands.common.engine_options import DEFAULT_ENGINE_OPTIONS
+from modelcheck.commands.common.engines import explore
+from modelcheck.commands.common.iteration_limits import explain_iteration_limits, table_lookups
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.commands.common.spec_runner import SpecResult
+from modelcheck.commands.proofs.encoding_limits import describe_table_miss
 from modelcheck.commands.proofs.smt_encoding import not_encodable
 from modelcheck.explicit.claim_hits import Hit, HitLog, LocatedHit
 from modelcheck.explicit.cpython.claims import check_assumptions
@@ -40,6 +43,7 @@ from modelcheck.semantics.results.verdict import (
     Statistics,
 )
 from modelcheck.semantics.trace import Trace
+from modelcheck.source.diagnostic import InternalError
 from modelcheck.symbolic.bmc.safety import BmcOptions, BmcResult
 from modelcheck.symbolic.bmc.safety import run_bmc as run_safety_bmc
 from modelcheck.symbolic.encoding.encoder import (
@@ -97,7 +101,18 @@ def run_bmc(
         budget = _BmcBudget(options.limits, on_progress, interrupts, is_full)
         safety, steps = _check_safety(spec, options, budget)
         liveness = _check_liveness(spec, options, budget, safety, steps)
-    return _build_result(spec, options, safety, liveness)
+    has_error = any(each.kind is ClaimKind.EVALUATION for each in safety.counterexamples)
+    if not has_error or not table_lookups(spec.loaded.module):
+        return _build_result(spec, options, safety, liveness)
+    # The error may be a table's missing entry.  Even a real error hides the later ones.
+    with suppress(InternalError):
+        result = _build_result(spec, options, safety, liveness)
+        if not result.complete:
+            return result
+    depth = DEFAULT_MAX_DEPTH if options.limits.depth is None else options.limits.depth
+    bounded = replace(options, limits=replace(options.limits, depth=depth))
+    note = f"{describe_table_miss(spec)}, so the states were searched without z3"
+    return replace(explore(spec, bounded, DEFAULT_ENGINE_OPTIONS), note=note)
 
 
 @translate_z3_errors()

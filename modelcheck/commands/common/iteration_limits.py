@@ -1,14 +1,15 @@
-"""Refuse a solver's counterexample that only shows a `while` loop exceeding its iteration limit."""
+"""Find where the IR has an error and CPython goes on: unrolled loops and lookup tables."""
 
 from __future__ import annotations
 
-from collections.abc import Generator
+from collections.abc import Generator, Sequence
 from contextlib import contextmanager
 
 from modelcheck.frontend.checks.call_graph import CallGraph
 from modelcheck.frontend.errors.statements import WhileLoop
+from modelcheck.ir.expr import Lookup
 from modelcheck.ir.module import Module
-from modelcheck.ir.stmt import Fail
+from modelcheck.ir.stmt import Fail, Function
 from modelcheck.source.diagnostic import InternalError, SpecError
 from modelcheck.source.span import Span
 
@@ -22,6 +23,14 @@ def limited_loops(module: Module) -> list[Span]:
     graph = CallGraph()
     nodes = (node for each in graph.all_functions(module) for node in graph.nodes(each))
     return sorted({each.span for each in nodes if isinstance(each, Fail) and each.is_limit})
+
+
+def table_lookups(module: Module, roots: Sequence[Function] | None = None) -> list[Span]:
+    """Return the lookups in tables that may lack an entry: all, or those that `roots` reach."""
+    graph = CallGraph()
+    functions = graph.all_functions(module) if roots is None else graph.reachable(*roots)
+    nodes = (node for each in functions for node in graph.nodes(each))
+    return sorted({each.span for each in nodes if isinstance(each, Lookup) and each.is_tabulated})
 
 
 @contextmanager

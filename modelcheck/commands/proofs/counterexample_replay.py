@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
 
-from modelcheck.commands.common.iteration_limits import explain_iteration_limits
+from modelcheck.commands.common.iteration_limits import explain_iteration_limits, table_lookups
 from modelcheck.commands.common.loader import PreparedSpec, Target, load_target, prepare_spec
 from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.explicit.cpython.spec_model import spec_model
@@ -42,10 +42,17 @@ def try_instantiate_spec(spec: PreparedSpec, values: Mapping[str, int]) -> Prepa
 def confirm_violation(spec: PreparedSpec, name: str, trace: Trace) -> Violated | None:
     """Replay `trace` and return its violation of `name`; `None` if the claim raises instead.
 
+    The result is also `None` if the trace may only show that a table lacks an entry.
     Raises: `InternalError` if the trace cannot be replayed or does not violate the claim.
     """
-    with explain_iteration_limits(spec.loaded.module, is_evaluation_error=name == EVALUATION):
-        return _replay_violation(spec, name, trace)
+    module = spec.loaded.module
+    try:
+        with explain_iteration_limits(module, is_evaluation_error=name == EVALUATION):
+            return _replay_violation(spec, name, trace)
+    except InternalError:
+        if not table_lookups(module):
+            raise
+        return None
 
 
 def _replay_violation(spec: PreparedSpec, name: str, trace: Trace) -> Violated | None:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from modelcheck.commands.common.iteration_limits import limited_loops
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.commands.proofs.cross_check import NO_MODELS, search_small_counter_systems
+from modelcheck.commands.proofs.encoding_limits import EncodingLimits
 from modelcheck.commands.proofs.induction import InductionProver
 from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
 from modelcheck.commands.proofs.smt_encoding import encode_spec
@@ -26,7 +26,7 @@ def reprove_claims(
     Raises: `ConfigError` and `SpecError` as encoding does; `InternalError` if a claim that is
     proved for every size is violated at a small one.
     """
-    if not limited_loops(spec.loaded.module):
+    if not EncodingLimits(spec, for_all, Deadline.after(timeout_s)).may_be_reached:
         return _prove_claims(spec, names, timeout_s, for_all)
     proved = _prove_claims(spec, [*dict.fromkeys((*names, EVALUATION))], timeout_s, for_all)
     return proved & {*names} if EVALUATION in proved else frozenset()

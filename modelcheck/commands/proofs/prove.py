@@ -12,13 +12,13 @@ from functools import partial
 from typing import Final
 
 from modelcheck.commands.common.check_request import CheckRequest
-from modelcheck.commands.common.iteration_limits import limited_loops
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.commands.common.spec_runner import SpecResult, run_engine, validate_claim_names
 from modelcheck.commands.proofs.assumption_analysis import AssumptionAnalysis
 from modelcheck.commands.proofs.counterexample_replay import confirm_violation, instantiate_spec
 from modelcheck.commands.proofs.counterexample_search import SEARCH_TIMEOUT_S, find_counterexamples
 from modelcheck.commands.proofs.cross_check import NO_MODELS, search_small_counter_systems
+from modelcheck.commands.proofs.encoding_limits import EncodingLimits
 from modelcheck.commands.proofs.errors import (
     NotAnInvariant,
     RequiresFixedSize,
@@ -110,8 +110,6 @@ def prove_all(request: ProveRequest) -> Iterator[SpecResult]:
 
 def _prove_spec(request: ProveRequest, spec: PreparedSpec, file: LoadedFile) -> Result:
     require_compiled(spec.loaded, "`mc prove`")
-    if request.properties and limited_loops(spec.loaded.module):
-        request = replace(request, properties=(*dict.fromkeys((*request.properties, EVALUATION)),))
     with (
         latch_interrupts() as interrupts,
         memory_watchdog(request.memory_bytes) as is_out_of_memory,
@@ -145,6 +143,7 @@ class _ProofSession:
         reserved_s = min(SEARCH_TIMEOUT_S, deadline.remaining_s / _TIME_SHARE_DIVISOR)
         proof_time_s = None if self.request.seconds is None else deadline.remaining_s - reserved_s
         self.proof_deadline = self._make_deadline(proof_time_s)
+        self.limits = EncodingLimits(self.spec, self.request.for_all, self.proof_deadline)
         self.assumption_analysis: AssumptionAnalysis | None = None
         self.invariants: Mapping[str, tuple[str, ...]] = {}
         self.lemmas: tuple[InferredLemma, ...] = ()
@@ -185,7 +184,10 @@ class _ProofSession:
             raise ConfigError(*fixed, *both)
 
     def _run_proofs(self) -> Result:
-        names = self.request.for_all
+        names, selected = self.request.for_all, self.request.properties
+        # Decide this in any case now: the proofs may use up the time.
+        if self.limits.may_be_reached and selected and EVALUATION not in selected:
+            self.request = replace(self.request, properties=(*selected, EVALUATION))
         if sorts_among(self.module, names):
             return self._prove_for_all_sizes(names)
         if self.request.find:
@@ -202,7 +204,9 @@ class _ProofSession:
         wanted = [*self._selected_goals(base_context), *self._unselected_goals(base_context)]
         proofs = [(each, results.get(each.name, self.budget.unfinished_result)) for each in wanted]
         certificate = self._build_certificate(
-            partial(build_certificate, self.spec, base_context, self.inductions)
+            partial(
+                build_certificate, self.spec, base_context, self.limits.admissible(self.inductions)
+            )
         )
         return self._build_result(proofs, certificate)
 
@@ -217,7 +221,7 @@ class _ProofSession:
             self.spec, self.file, names, self.proof_deadline, self.request.wants_certificate
         )
         proofs, self.needs = prover.prove_claims()
-        outline = proof_outline(prover.conditions, prover.outcomes)
+        outline = self.limits.admissible(proof_outline(prover.conditions, prover.outcomes))
         certificate = self._build_certificate(
             partial(build_parameterized_certificate, prover, outline)
         )
@@ -384,7 +388,7 @@ class _ProofSession:
     def _build_result(
         self, proofs: list[tuple[Goal, ProofResult]], certificate: Certificate | None
     ) -> Result:
-        proofs = _within_iteration_limits(self.module, proofs)
+        proofs = self.limits.withdraw(proofs)
         self.small_models.check_not_violated(
             [goal.name for goal, each in proofs if isinstance(each, Proved)]
         )
@@ -533,18 +537,6 @@ def _mutually_inductive(
     claims = [each for each in goals if not each.over_steps and each.name != EVALUATION]
     rest = {each.name: each for each in (*candidates, *claims) if each.name not in known}
     return houdini(context, rest.values())[0]
-
-
-def _within_iteration_limits(
-    module: Module, proofs: list[tuple[Goal, ProofResult]]
-) -> list[tuple[Goal, ProofResult]]:
-    """Withdraw all proofs if a `while` loop may exceed its iteration limit."""
-    loops = limited_loops(module)
-    if not loops or any(goal.name == EVALUATION and isinstance(x, Proved) for goal, x in proofs):
-        return proofs
-    why = f"the `while` in line {loops[0].line} may run for more iterations than are unrolled"
-    unknown = Unknown(Reason.UNKNOWN, f"`{EVALUATION}` is not proved, so {why}")
-    return [(goal, unknown if isinstance(each, Proved) else each) for goal, each in proofs]
 
 
 def _is_decided(proof: ProofResult | None) -> bool:

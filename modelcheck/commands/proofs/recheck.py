@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import replace
+from itertools import filterfalse
 from pathlib import Path
 from typing import Final
 
-from modelcheck.commands.common.iteration_limits import limited_loops
 from modelcheck.commands.common.loader import (
     PreparedSpec,
     Target,
@@ -21,6 +21,7 @@ from modelcheck.commands.common.loader import (
 )
 from modelcheck.commands.proofs.assumption_analysis import spec_assumptions
 from modelcheck.commands.proofs.certificates import read_certificate, relative_spec_path
+from modelcheck.commands.proofs.encoding_limits import EncodingLimits
 from modelcheck.commands.proofs.errors import (
     CertificateSpecMismatch,
     ObligationFailed,
@@ -46,8 +47,10 @@ from modelcheck.semantics.results.certificate_check import RecheckResult, Unknow
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.symbolic.first_order.certificate_obligations import (
     generate_scripts,
+    proof_outline,
     sizes_obligation,
 )
+from modelcheck.symbolic.first_order.verification_conditions import STRING_BOUNDS, Query
 from modelcheck.symbolic.induction.certificate_obligations import (
     InvalidCertificateError,
     generate_obligations,
@@ -85,7 +88,7 @@ def build_certificate(
     Raises: `InvalidCertificateError` for an invalid induction; whatever `check_cancelled` raises.
     """
     system = context.system
-    inductions = generate_obligations(context, _admissible(spec, outline), check_cancelled)
+    inductions = generate_obligations(context, outline, check_cancelled)
     proved = {name for each in inductions for name in each.claims}
     lemma_names = [each.name for each in spec.loaded.module.claims if each.lemma]
     wanted = [*lemma_names, *(each.name for each in (*claim_goals(system), no_error_goal(system)))]
@@ -103,13 +106,6 @@ def build_certificate(
     )
 
 
-def _admissible(spec: PreparedSpec, outline: Iterable[InductionProof]) -> list[InductionProof]:
-    """Return the inductions, or none if a `while` loop may exceed its iteration limit."""
-    inductions = [*outline]
-    is_total = any(EVALUATION in each.claims for each in inductions)
-    return inductions if is_total or not limited_loops(spec.loaded.module) else []
-
-
 def build_parameterized_certificate(
     prover: ParameterizedProver,
     outline: Iterable[InductionProof],
@@ -120,7 +116,7 @@ def build_parameterized_certificate(
     Raises: `InvalidCertificateError` for an invalid induction; whatever `check_cancelled` raises.
     """
     spec, conditions = prover.spec, prover.conditions
-    inductions = generate_scripts(conditions, _admissible(spec, outline), check_cancelled)
+    inductions = generate_scripts(conditions, outline, check_cancelled)
     proved = {name for each in inductions for name in each.claims}
     lemma_names = {each.name for each in spec.loaded.module.claims if each.lemma}
     wanted = sorted(conditions.queries, key=lambda name: name not in lemma_names)
@@ -158,9 +154,7 @@ def recheck_certificate(path: Path, spec: str | None, timeout_s: float | None) -
         what = f"the induction of {error}"
         raise ConfigError(ObligationMismatch(str(path), prepared.spec, what)) from error
     regenerated = replace(regenerated, spec=certificate.spec)
-    difference = _describe_difference(
-        certificate, _downgrade_schema(certificate.version, regenerated)
-    )
+    difference = _describe_difference(certificate, _downgrade_schema(certificate, regenerated))
     if difference is not None:
         raise ConfigError(ObligationMismatch(str(path), prepared.spec, difference))
     return _check_obligations(path, regenerated, deadline)
@@ -170,24 +164,48 @@ def _regenerate_certificate(
     certificate: Certificate, spec: PreparedSpec, file: LoadedFile, deadline: Deadline
 ) -> Certificate:
     """Return the certificate of the same inductions, with obligations encoded from the spec."""
-    names, outline = certificate.unknowns, certificate.inductions
+    names = certificate.unknowns
+    outline = EncodingLimits(spec, names, deadline).admissible(certificate.inductions)
+    deadline.check_cancelled()
     if sorts_among(spec.loaded.module, names):
-        return build_parameterized_certificate(
-            ParameterizedProver(spec, file, names, deadline), outline, deadline.check_cancelled
-        )
+        prover = ParameterizedProver(spec, file, names, deadline)
+        outline = [_with_string_bounds(each, prover) for each in outline]
+        return build_parameterized_certificate(prover, outline, deadline.check_cancelled)
     return build_certificate(
         spec, encode_spec(spec, file, names, deadline), outline, deadline.check_cancelled
     )
 
 
-def _downgrade_schema(version: int, regenerated: Certificate) -> Certificate:
-    """Convert a regenerated certificate to an earlier schema version, for comparison.
+def _with_string_bounds(induction: InductionProof, prover: ParameterizedProver) -> InductionProof:
+    """Add hints for the obligations on `Literal` strings, which an earlier release left out."""
+    queries = prover.conditions.queries[EVALUATION] if EVALUATION in induction.claims else ()
+    if any(map(_is_string_bound, queries)) and not any(
+        map(_is_string_bound, induction.obligations)
+    ):
+        proved = proof_outline(prover.conditions, prover.outcomes)
+        added = (x for each in proved for x in each.obligations if _is_string_bound(x))
+        return replace(induction, obligations=(*induction.obligations, *added))
+    return induction
 
-    The obligations that the earlier version lacks are still checked.
+
+def _is_string_bound(each: Obligation | Query) -> bool:
+    return each.name.endswith(STRING_BOUNDS)
+
+
+def _downgrade_schema(stored: Certificate, regenerated: Certificate) -> Certificate:
+    """Drop the obligations that the release which wrote `stored` did not have, for comparison.
+
+    They are still checked.
     """
-    if version != 1 or regenerated.version == _SORTS_VERSION:
+    if stored.version == 1 and regenerated.version != _SORTS_VERSION:
+        return replace(regenerated, sizes=regenerated.sizes[:-1], version=1)
+    if any(_is_string_bound(x) for each in stored.inductions for x in each.obligations):
         return regenerated
-    return replace(regenerated, sizes=regenerated.sizes[:-1], version=version)
+    inductions = (
+        replace(each, obligations=tuple(filterfalse(_is_string_bound, each.obligations)))
+        for each in regenerated.inductions
+    )
+    return replace(regenerated, inductions=tuple(inductions))
 
 
 def _load_certified_spec(

@@ -7,8 +7,9 @@ from collections.abc import Set as AbstractSet
 from contextlib import suppress
 from typing import cast
 
+from modelcheck.commands.common.iteration_limits import table_lookups
 from modelcheck.commands.common.loader import PreparedSpec
-from modelcheck.commands.proofs.counterexample_replay import instantiate_spec
+from modelcheck.commands.proofs.counterexample_replay import instantiate_spec, try_instantiate_spec
 from modelcheck.frontend.errors.parametric import SizeDependentSpec, UnsupportedDependency
 from modelcheck.frontend.parametric.dependency_analysis import format_names, source_snippet
 from modelcheck.frontend.parametric.unbounded_sorts import sorts_among
@@ -59,3 +60,9 @@ def _neighbours(spec: PreparedSpec, names: tuple[str, ...]) -> Iterator[tuple[st
         with suppress(SpecError, ConfigError):
             other = instantiate_spec(spec, {name: value + 1})
         yield name, other or instantiate_spec(spec, {name: value - 1})
+        # A distant value exposes a quotient such as `N // 3`. Tables may differ there, since a
+        # proof shows that their lookups do not miss.
+        if not table_lookups(spec.loaded.module):
+            distant = try_instantiate_spec(spec, {name: 3 * value + 7})
+            if distant is not None and not distant.loaded.reasons:
+                yield name, distant

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Final
 
+from modelcheck.commands.common.iteration_limits import table_lookups
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.commands.proofs.assumption_analysis import (
     AssumptionAnalysis,
@@ -23,6 +24,7 @@ from modelcheck.commands.proofs.counterexample_search import (
     CounterexampleSearch,
     find_counterexamples,
 )
+from modelcheck.commands.proofs.encoding_limits import describe_table_miss
 from modelcheck.commands.proofs.errors import (
     InvalidAtAllowedSize,
 )
@@ -203,11 +205,17 @@ class VerdictBuilder:
                 sizes, self.spec.loaded.module.name, first.message, span=first.span
             )
             raise ConfigError(diagnostic) from error
-        verdict = confirm_violation(spec, goal.name, refuted.trace) or Inconclusive(
-            Reason.EVALUATION
+        claim = ClaimProof(
+            goal.name, values=tuple(refuted.values.items()), module=spec.loaded.module
         )
-        values = tuple(refuted.values.items())
-        return verdict, ClaimProof(goal.name, values=values, module=spec.loaded.module)
+        verdict = confirm_violation(spec, goal.name, refuted.trace)
+        if verdict is not None or not table_lookups(spec.loaded.module):
+            return verdict or Inconclusive(Reason.EVALUATION), claim
+        search = find_counterexamples(spec, [goal.name], self.budget.deadline)
+        if goal.name in search.violations:
+            return search.violations[goal.name].verdict, claim
+        message = describe_table_miss(self.spec)
+        return Inconclusive(Reason.UNKNOWN), ClaimProof(goal.name, solver_message=message)
 
 
 def symbolic_constant_values(spec: PreparedSpec, request: ProveRequest) -> Binding:

@@ -67,7 +67,6 @@ def analyse_symbolic_parameters(
     names = tuple(dict.fromkeys(names))
     dependencies = analyse_file_dependencies(loaded, names, {})
     diagnostics = [*dependencies.diagnostics]
-    diagnostics += reject_precomputed_values(loaded, spec.module, names)
     bounds: list[tuple[str, Bounds]] = []
     annotations = local_field_annotations(loaded, spec, dependencies)
     for field in spec.module.fields:
@@ -83,6 +82,7 @@ def analyse_symbolic_parameters(
         diagnostics += _reject_symbolic_domains(loaded, spec, dependencies)
     constants = {*names, *(name for name, _ in dependencies.definitions)}
     diagnostics += find_name_collisions(spec.module, constants)
+    diagnostics = diagnostics or [*reject_precomputed_values(loaded, spec.module, dependencies)]
     diagnostics = diagnostics or [*reject_folded_constants(spec, dependencies)]
     if diagnostics:
         raise ConfigError(*diagnostics)

@@ -65,7 +65,7 @@ def analyse_unbounded_sorts(
     module = spec.module
     sorts = sorts_among(module, names)
     dependencies = analyse_file_dependencies(loaded, names, sorts)
-    diagnostics = [*dependencies.diagnostics, *reject_precomputed_values(loaded, module, names)]
+    diagnostics = [*dependencies.diagnostics]
     annotations = local_field_annotations(loaded, spec, dependencies)
     fields = {
         loaded.source.span(annotations[each.name]): each
@@ -92,6 +92,7 @@ def analyse_unbounded_sorts(
     diagnostics += find_name_collisions(
         module, {*integers, *(name for name, _ in dependencies.definitions)}
     )
+    diagnostics = diagnostics or [*reject_precomputed_values(loaded, module, dependencies)]
     diagnostics = diagnostics or [*reject_folded_constants(spec, dependencies)]
     if diagnostics:
         raise ConfigError(*diagnostics)
@@ -111,7 +112,7 @@ def _dependent_annotations(
     def is_dependent(expression: ast.expr) -> bool:
         calls = (each for each in ast.walk(expression) if isinstance(each, ast.Call))
         return bool(_mentioned_names(expression) & dependent_names) or any(
-            _mentioned_names(each) & sorts.keys() for each in calls
+            map(dependencies.parameters_in, calls)
         )
 
     for name, value in dependencies.aliases.items():

@@ -5,9 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from modelcheck.ir.expr.scalars import Literal
 from modelcheck.ir.types import (
     INT,
     BagType,
+    EnumType,
     IntType,
     IterableType,
     ListType,
@@ -90,6 +92,15 @@ class Lookup:
     key: Expr
     type: Type
     span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
+
+    @property
+    def is_tabulated(self) -> bool:
+        """Whether this may be a table for the presumed values of `key`, so CPython has no error."""
+        table = self.operand
+        is_table = (
+            isinstance(table, Literal) and isinstance(table.type, MapType) and table.type.frozen
+        )
+        return is_table and type(self.key.type) is not EnumType
 
 
 @dataclass(frozen=True, slots=True)

@@ -474,6 +474,7 @@ class _Encoder:
             choices=tuple(side_conditions.chosen),
             completes=completes,
             fits=by_field,
+            table_misses=tuple(side_conditions.table_misses),
         )
 
     def _encode_claim(

@@ -42,6 +42,8 @@ class SideConditions:
     input_constraints: list[Formula] = field(default_factory=list[Formula])
     inputs: list[Input] = field(default_factory=list[Input])
     chosen: list[GuardedChoice] = field(default_factory=list[GuardedChoice])
+    table_misses: list[Formula] = field(default_factory=list[Formula])
+    """The error conditions of lookups in tables, where CPython may not raise."""
 
     @property
     def error_condition(self) -> Formula:
@@ -108,11 +110,13 @@ class SymbolicEnv:
         shared = self.algebra, self.constants, self.fields, self.side_conditions, self.before
         return SymbolicEnv(*shared, local_values, path, self.oracle)
 
-    def raise_if(self, test: Formula) -> None:
+    def raise_if(self, test: Formula, *, is_table_miss: bool = False) -> None:
         """Record that CPython raises on this path if `test` is true."""
         fault = conj(self.path, test)
         if fault is not False:
             self.side_conditions.error_conditions.append(fault)
+            if is_table_miss:
+                self.side_conditions.table_misses.append(fault)
 
     def constrain_choice(self, test: Formula) -> None:
         """Record that a choice made on this path satisfies `test`."""

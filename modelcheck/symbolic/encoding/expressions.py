@@ -300,7 +300,8 @@ def evaluate(expr: Expr, env: SymbolicEnv) -> Symbolic:  # noqa: PLR0915  # a ca
 
 def _unwrap_partial(result: PartialValue, expr: Expr, env: SymbolicEnv) -> Symbolic:
     """Record the error condition of a partial operation and return its value."""
-    env.raise_if(result.error_condition)
+    is_table_miss = isinstance(expr, Lookup) and expr.is_tabulated
+    env.raise_if(result.error_condition, is_table_miss=is_table_miss)
     return placeholder_value(expr.type) if result.error_condition is True else result.value
 
 

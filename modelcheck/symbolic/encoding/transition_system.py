@@ -78,6 +78,8 @@ class Transition:
     """The guards hold and the body does not raise; bounds are not considered."""
     fits: Mapping[str, Formula] = field(default_factory=dict[str, Formula])
     """For each written field, the condition that its new value is within bounds."""
+    table_misses: tuple[Formula, ...] = ()
+    """The conditions under which a table lacks an entry."""
 
     @property
     def writes(self) -> frozenset[int]:

@@ -36,6 +36,8 @@ class SideConditions:
     error_conditions: list[Formula] = field(default_factory=list[Formula])
     guards: list[Formula] = field(default_factory=list[Formula])
     definitions: list[Formula] = field(default_factory=list[Formula])
+    table_misses: list[Formula] = field(default_factory=list[Formula])
+    """The error conditions of lookups in tables, where CPython may not raise."""
     possible: list[Formula] = field(default_factory=list[Formula])
     """For each choice, the condition that it has an option."""
     cardinalities: dict[str, CardinalityDefinition] = field(
@@ -113,12 +115,13 @@ class FirstOrderEnv:
             raise EncodingError("unpacking a union of records")  # noqa: EM101, TRY003  # short
         return self.with_locals(targets, element.parts)
 
-    def raise_if(self, test: Formula) -> None:
+    def raise_if(self, test: Formula, *, is_table_miss: bool = False) -> None:
         """Record that CPython raises on this path if `test` is true."""
         # A choice without options averts the error only if it is certainly made first.
-        self.side_conditions.error_conditions.append(
-            conj(*self._dominating_guards, exists(self.bound, self.path, test))
-        )
+        fault = conj(*self._dominating_guards, exists(self.bound, self.path, test))
+        self.side_conditions.error_conditions.append(fault)
+        if is_table_miss:
+            self.side_conditions.table_misses.append(fault)
 
     def constrain_choice(self, test: Formula, possible: Formula) -> None:
         """Record that a choice made here satisfies `test`, and that there is no step otherwise.

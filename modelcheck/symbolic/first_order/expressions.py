@@ -170,7 +170,7 @@ def evaluate(expr: Expr, env: FirstOrderEnv) -> Value:  # noqa: PLR0915  # a cas
             return SymbolicInt(_evaluate_count(each, name, env))
         case Lookup(operand, key):
             collection, key_value = evaluate_map(operand, env), evaluate(key, env)
-            env.raise_if(neg(collection.has_key(key_value)))
+            env.raise_if(neg(collection.has_key(key_value)), is_table_miss=expr.is_tabulated)
             return collection.value_at(key_value)
         case GetOr(operand, key, default):
             collection, key_value = evaluate_map(operand, env), evaluate(key, env)

@@ -23,7 +23,16 @@ from modelcheck.ir.module import (
     NormalModule,
 )
 from modelcheck.ir.symbolic_parameters import Bounds, IntBounds, MapBounds, NoSymbolicBounds
-from modelcheck.ir.types import IntType, MapType, RecordType, SetType, SortType, Type, UnionType
+from modelcheck.ir.types import (
+    IntType,
+    MapType,
+    RecordType,
+    SetType,
+    SortType,
+    StrType,
+    Type,
+    UnionType,
+)
 from modelcheck.symbolic.first_order.environment import (
     CardinalityDefinition,
     FirstOrderEnv,
@@ -38,7 +47,7 @@ from modelcheck.symbolic.first_order.expressions import (
     evaluate_iterable,
 )
 from modelcheck.symbolic.first_order.signature import Signature, forall
-from modelcheck.symbolic.first_order.type_predicates import has_kind, in_bounds
+from modelcheck.symbolic.first_order.type_predicates import has_kind, has_type, in_bounds
 from modelcheck.symbolic.first_order.values import (
     GuardedUnion,
     MapFunction,
@@ -49,7 +58,17 @@ from modelcheck.symbolic.first_order.values import (
     guarded_alternatives,
     split_into_shapes,
 )
-from modelcheck.symbolic.smt.terms import Formula, Term, as_term, conj, conj_all, disj, neg, z3
+from modelcheck.symbolic.smt.terms import (
+    Formula,
+    Term,
+    as_term,
+    conj,
+    conj_all,
+    disj,
+    disj_all,
+    neg,
+    z3,
+)
 from modelcheck.symbolic.values.algebra import EncodingError
 
 
@@ -81,6 +100,8 @@ class Transition:
 
     They contain no guards.  `enabled` and `raises` both imply them.
     """
+    table_misses: tuple[Formula, ...]
+    """The conditions under which a table lacks an entry."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -252,6 +273,16 @@ class FirstOrderSystem:
             side_conditions.cardinalities,
             conj_all(side_conditions.possible) if is_unguarded else False,
             defined,
+            tuple(side_conditions.table_misses),
+        )
+
+    def within_string_bounds(self, step: Transition) -> Formula:
+        """Encode that the fields with `Literal` strings that `step` writes keep their types."""
+        return conj_all(
+            bounds_invariant(each.type, value, self.signature, is_exact=True)
+            for each in self.normal.module.fields
+            if any(isinstance(x, StrType) and x.is_literal for _, x in _leaves(each.type))
+            and (value := step.after.fields[each.name]) is not self.fields[each.name]
         )
 
     def encode_claim(
@@ -279,6 +310,8 @@ class FirstOrderSystem:
         # but would strengthen an assumption.
         excluded = False if claim.kind is ClaimKind.ASSUME else side_conditions.error_condition
         holds = conj(conj_all(instances), neg(excluded))
+        if claim.kind is ClaimKind.ASSUME and side_conditions.table_misses:
+            holds = disj(holds, *side_conditions.table_misses)  # its value there is unknown
         return EncodedClaim(
             holds,
             side_conditions.error_condition,
@@ -301,44 +334,57 @@ def _leaf_constants(value: Value) -> tuple[Term, ...]:
     return tuple(each for each in terms if z3.is_const(each))
 
 
-def bounds_invariant(type_: Type, value: Value, signature: Signature) -> Formula:
-    """Encode that the integers in `value` are within the bounds of `type_`."""
-    if not has_integers(type_):
+def bounds_invariant(
+    type_: Type, value: Value, signature: Signature, *, is_exact: bool = False
+) -> Formula:
+    """Encode that the integers in `value` are within the bounds of `type_`.
+
+    With `is_exact`, encode that `value` is of `type_`, which includes the bounds of strings.
+    """
+    if not (is_exact or any(isinstance(each, IntType) for _, each in _leaves(type_))):
         return True
+
+    def within(of: Type, part: Value) -> Formula:
+        return bounds_invariant(of, part, signature, is_exact=is_exact)
+
     match type_, value:
         case IntType(), SymbolicInt(number):
             return in_bounds(type_, number)
-        case RecordType(fields=fields), Struct(parts=parts):
-            pairs = zip(fields, parts, strict=True)
-            return conj_all(bounds_invariant(of, part, signature) for (_, of), part in pairs)
+        case RecordType(fields=fields), Struct(parts=parts) if not is_exact or has_kind(
+            value, type_
+        ):
+            return conj_all(within(of, part) for (_, of), part in zip(fields, parts, strict=True))
+        case UnionType(kinds), _ if is_exact or _has_rival_ranges(kinds):
+            return conj_all(
+                guarded_by(
+                    guard,
+                    disj_all(bounds_invariant(x, each, signature, is_exact=True) for x in kinds),
+                )
+                for guard, each in guarded_alternatives(value)
+            )
         case UnionType(kinds), _:
             return conj_all(
-                guarded_by(guard, bounds_invariant(kind, each, signature))
+                guarded_by(guard, within(kind, each))
                 for guard, each in guarded_alternatives(value)
                 for kind in kinds
                 if has_kind(each, kind)
             )
         case SetType(element), SetPredicate(of, has):
+            return signature.forall_values((of,), lambda e: guarded_by(has(e), within(element, e)))
+        case MapType(key, item), MapFunction(of, has, at):
             return signature.forall_values(
-                (of,), lambda e: guarded_by(has(e), bounds_invariant(element, e, signature))
+                (of,), lambda k: guarded_by(has(k), conj(within(key, k), within(item, at(k))))
             )
-        case MapType(key, value_type), MapFunction(of, has, at):
-            return signature.forall_values(
-                (of,),
-                lambda k: guarded_by(
-                    has(k),
-                    conj(
-                        bounds_invariant(key, k, signature),
-                        bounds_invariant(value_type, at(k), signature),
-                    ),
-                ),
-            )
+        case _, GuardedUnion(options):
+            return conj_all(guarded_by(guard, within(type_, each)) for guard, each in options)
         case _:
-            return conj_all(
-                guarded_by(guard, bounds_invariant(type_, each, signature))
-                for guard, each in guarded_alternatives(value)
-                if each is not value
-            )
+            return not is_exact or has_type(value, type_)
+
+
+def _has_rival_ranges(kinds: Sequence[Type]) -> bool:
+    """Return whether members of a union bound one integer differently, as in `Literal[1, 3]`."""
+    ranges = {(path, x) for kind in kinds for path, x in _leaves(kind) if isinstance(x, IntType)}
+    return len(ranges) > len(dict(ranges))
 
 
 def partial_maps(type_: Type, name: str, value: Value, signature: Signature) -> Iterator[str]:
@@ -370,18 +416,19 @@ def _is_syntactically_equal(left: Formula, right: Formula) -> bool:
     return left is right or (not isinstance(left, bool) and as_term(right).eq(left))
 
 
-def has_integers(type_: Type) -> bool:
-    """Return whether values of `type_` contain integers."""
+def _leaves(type_: Type, path: str = "") -> Iterator[tuple[str, Type]]:
+    """Yield the scalar types in `type_`, each with the path to it."""
     match type_:
-        case IntType():
-            return True
-        case RecordType(fields=fields):
-            return any(has_integers(of) for _, of in fields)
+        case RecordType(name, fields):
+            for part, of in fields:
+                yield from _leaves(of, f"{path}.{name}.{part}")
         case UnionType(kinds):
-            return any(map(has_integers, kinds))
+            for kind in kinds:
+                yield from _leaves(kind, path)
         case SetType(element):
-            return has_integers(element)
+            yield from _leaves(element, f"{path}.member")
         case MapType(key, value):
-            return has_integers(key) or has_integers(value)
+            yield from _leaves(key, f"{path}.key")
+            yield from _leaves(value, f"{path}.value")
         case _:
-            return False
+            yield path, type_

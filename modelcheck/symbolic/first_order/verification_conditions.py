@@ -28,6 +28,9 @@ from modelcheck.symbolic.values.algebra import EncodingError
 MANY_INVARIANTS: Final = 32
 """A spec with more invariants is large: most of them are irrelevant to any one step."""
 
+STRING_BOUNDS: Final = " stores a string outside its Literal"
+"""How the names of the queries about the bounds of strings end."""
+
 _EVALUATED_KINDS: Final = frozenset(
     (
         ClaimKind.INVARIANT,
@@ -155,6 +158,12 @@ class _QueryEncoder:
                     neg(spec.init_transition.possible),
                 )
             )
+        # These come last, so that they rename no symbol in the certificates that lack them.
+        errors += [
+            _make_query(f"{_step_label(step)}{STRING_BOUNDS}", step, (step.enabled,), neg(fits))
+            for step in steps
+            if (fits := spec.within_string_bounds(step)) is not True
+        ]
         ordered = [*invariants, *(name for name in queries if name not in invariants)]
         parts = (*steps, *(each for _, each in self.encoded))
         return VerificationConditions(

@@ -1,0 +1,309 @@
+"""No proof rests on an encoding that lacks a state or a step of the spec."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from modelcheck.cli.main import run
+from modelcheck.commands.common.loader import load_target, prepare_spec, resolve_single_target
+from modelcheck.commands.proofs.certificates import read_certificate
+from modelcheck.commands.proofs.encoding_limits import EncodingLimits
+from modelcheck.commands.proofs.manifest_proofs import reprove_claims
+from modelcheck.symbolic.first_order.transition_system import FirstOrderSystem
+
+CASES = Path(__file__).parent / "cases"
+FOR_SORT, FOR_N = ("--for-all", "Process"), ("--for-all", "N")
+IMPORTS = """\
+from enum import Enum
+from annotated_types import Interval
+from typing import Annotated, ClassVar, Literal
+from modelcheck import assume, invariant, one, require
+"""
+
+
+@pytest.fixture
+def mc(capsys):
+    """Run the checker; return its exit code with each claim's verdict, or with the error codes."""
+
+    def run_checker(command, path, *options):
+        code = run([command, str(path), *options, "--json"])
+        report = json.loads(capsys.readouterr().out)
+        if "properties" not in report:
+            return code, [each["code"] for each in report["findings"]]
+        return code, {each["name"]: each["verdict"] for each in report["properties"]}
+
+    return run_checker
+
+
+@pytest.fixture
+def edit(tmp_path):
+    """Write a copy of a case in which some texts are replaced."""
+
+    def write(name, *pairs):
+        text = case(name).read_text("utf-8").partition('\n"""\n')[2]
+        for before, after in pairs:
+            assert before in text
+            text = text.replace(before, after)
+        path = tmp_path / "spec.py"
+        path.write_text(IMPORTS + text, "utf-8")
+        return path
+
+    return write
+
+
+def case(name):
+    return CASES / f"false_proof_{name}.py"
+
+
+# Integers in unions
+
+
+def test_an_action_with_a_parameter_in_two_ranges_is_enabled(mc):
+    verdicts = {"balanced": "violated", "evaluation": "holds"}
+    assert mc("prove", case("literal_parameter"), *FOR_SORT) == (12, verdicts)
+
+
+def test_a_field_in_two_ranges_may_hold_an_integer(mc):
+    verdicts = {"undecided": "inconclusive", "evaluation": "holds"}
+    assert mc("prove", case("literal_integers"), *FOR_SORT) == (20, verdicts)
+
+
+@pytest.mark.parametrize(
+    ("annotation", "value", "evaluation"),
+    [
+        ("Literal[1, 3]", "2", "violated"),
+        ("tuple[Literal[1, 3], bool]", "(3, True)", "holds"),
+        ("frozenset[Literal[1, 3]]", "frozenset({3})", "holds"),
+    ],
+)
+def test_a_nested_integer_must_be_in_one_of_its_ranges(mc, edit, annotation, value, evaluation):
+    path = edit("literal_integers", ("Literal[1, 3]", annotation), ("] = 3", f"] = {value}"))
+    _, verdicts = mc("prove", path, *FOR_SORT)
+    assert verdicts["undecided"] == "inconclusive"
+    assert verdicts["evaluation"] == evaluation
+
+
+def test_the_gap_between_two_ranges_is_assumed_empty(mc, edit):
+    claim = "not self.decided", "all(self.vote[p] != 2 for p in Process)"
+    assert mc("prove", edit("literal_integers", claim), *FOR_SORT)[0] == 0
+
+
+# Bounds of strings
+
+MODE, STORE = 'Literal["open", "closed"] = "open"', "self.mode = self.status"
+STRING_FIELDS = [
+    (MODE, STORE),
+    ('Literal["open", "closed"] | None = None', STORE),
+    ('set[Literal["open", "closed"]] = set()', "self.mode.add(self.status)"),
+    ('dict[Literal["open", "closed"], bool] = {}', "self.mode[self.status] = True"),
+    ('dict[bool, Literal["open", "closed"]] = {}', "self.mode[True] = self.status"),
+    ('tuple[Literal["open", "closed"], bool] = ("open", True)', "self.mode = (self.status, False)"),
+]
+
+
+def test_a_string_that_leaves_its_literal_at_a_larger_size_is_not_proved_to_fit(mc):
+    assert mc("prove", case("string_bound"), *FOR_SORT) == (20, {"evaluation": "inconclusive"})
+
+
+@pytest.mark.parametrize(("field", "store"), STRING_FIELDS)
+@pytest.mark.parametrize(("status", "code"), [("full", 20), ("closed", 0)])
+def test_evaluation_is_proved_only_if_every_string_fits(mc, edit, field, store, status, code):
+    path = edit("string_bound", (MODE, field), (STORE, store), ('"full"', f'"{status}"'))
+    assert mc("prove", path, *FOR_SORT)[0] == code
+
+
+def test_a_certificate_that_omits_a_false_bound_on_strings_is_refused(tmp_path, monkeypatch):
+    certificate = str(tmp_path / "proof.json")
+    with monkeypatch.context() as patch:
+        patch.setattr(FirstOrderSystem, "within_string_bounds", lambda *_: True)
+        run(["prove", str(case("string_bound")), *FOR_SORT, "--certificate", certificate])
+    assert read_certificate(Path(certificate)).claims == ("evaluation",)
+    assert run(["prove", str(case("string_bound")), "--recheck", certificate]) == 2
+
+
+def test_a_certificate_with_bounds_on_strings_rechecks(edit, tmp_path):
+    path, certificate = str(edit("string_bound", ('"full"', '"closed"'))), tmp_path / "proof.json"
+    assert run(["prove", path, *FOR_SORT, "--certificate", str(certificate)]) == 0
+    assert run(["prove", path, "--recheck", str(certificate)]) == 0
+
+
+# Tabulated strings
+
+LABEL, LATE = 'f"t{self.now}"', ("--property", "never_late")
+BRIEFLY_LATE = [
+    [(LABEL, "str(self.now)"), ('"t4"', '"4"')],
+    [(LABEL, '"t%d" % self.now')],
+    [(LABEL, '"t" * self.now'), ('"t4"', '"tttt"')],
+    [(LABEL, '"abcde"[:self.now]'), ('"t4"', '"abcd"')],
+    [
+        ("Annotated[int, Interval(ge=0, le=3)] = 3", 'Literal["a"] = "a"\n    late: str = "T4"'),
+        ("self.now += 1", "self.now = self.late"),
+        (LABEL, "self.now.lower()"),
+        ("self.now %= 4", 'self.now = "a"'),
+    ],
+]
+
+
+@pytest.mark.parametrize("command", ["prove", "bmc"])
+@pytest.mark.parametrize("options", [(), LATE])
+def test_a_string_from_a_value_briefly_out_of_bounds_violates_the_claim(mc, command, options):
+    code, verdicts = mc(command, case("table_within_a_step"), *options)
+    assert (code, verdicts["never_late"]) == (12, "violated")
+
+
+@pytest.mark.parametrize("changes", BRIEFLY_LATE)
+def test_every_tabulated_operation_keeps_such_a_step(mc, edit, changes):
+    code, verdicts = mc("prove", edit("table_within_a_step", *changes), *LATE)
+    assert (code, verdicts["never_late"]) == (12, "violated")
+
+
+def test_inferred_lemmas_do_not_prove_a_claim_that_a_missing_entry_hides(mc):
+    code, verdicts = mc("prove", case("table_within_a_step"), *LATE, "--find")
+    assert (code, verdicts["never_late"]) == (12, "violated")
+
+
+def test_a_missing_entry_is_not_reported_as_an_error(mc, edit):
+    path = edit("table_within_a_step", ('"t4"', '"t5"'))
+    assert mc("prove", path) == (20, {"never_late": "inconclusive", "evaluation": "inconclusive"})
+    assert mc("bmc", path)[0] == 0
+
+
+@pytest.mark.parametrize("options", [(), ("--property", "one_shard")])
+def test_a_string_from_a_count_violates_the_claim_at_a_larger_value(mc, options):
+    verdicts = {"one_shard": "violated", "evaluation": "inconclusive"}
+    assert mc("prove", case("table_of_one_size"), *FOR_N, *options) == (12, verdicts)
+
+
+def test_a_claim_that_builds_a_string_from_a_count_is_violated_at_a_larger_value(mc, edit):
+    changes = ('f"s{self.keys // 5}"', '"s0"'), ("self.shard ==", 'f"s{self.keys // 5}" ==')
+    path = edit("table_of_one_size", *changes)
+    assert mc("prove", path, *FOR_N)[1]["one_shard"] == "violated"
+
+
+def test_a_string_from_the_size_of_a_set_violates_the_claim_at_a_larger_size(mc, edit):
+    path = edit(
+        "literal_parameter",
+        ("total: int = 0", 'total: str = "0"'),
+        ("require(len(self.joined) >= 5)", "pass"),
+        ("self.total += step", "self.total = str(len(self.joined) // 5)"),
+        ("== 0", '== "0"'),
+    )
+    code, verdicts = mc("prove", path, *FOR_SORT, "--property", "balanced")
+    assert (code, verdicts["balanced"]) == (12, "violated")
+
+
+def test_a_string_in_an_assumption_does_not_exclude_the_larger_sizes(mc, edit):
+    assumption = (
+        '@assume\n    def named(self) -> bool:\n        return str(len(Process) // 5) != ""'
+    )
+    path = edit("literal_parameter", ("@invariant", f"{assumption}\n\n    @invariant"))
+    assert mc("prove", path, *FOR_SORT)[1]["balanced"] == "violated"
+
+
+def test_an_unrelated_error_does_not_withdraw_a_proof(mc, edit):
+    changes = ("self.now += 1", "require(self.now == 3)"), ("self.now %= 4", "self.now = 7")
+    assert mc("prove", edit("table_within_a_step", *changes), *LATE) == (0, {"never_late": "holds"})
+
+
+def test_no_certificate_proves_a_claim_that_a_missing_entry_hides(tmp_path, monkeypatch):
+    path, certificate = str(case("table_within_a_step")), tmp_path / "proof.json"
+    run(["prove", path, *LATE, "--certificate", str(certificate)])
+    assert not certificate.exists() or read_certificate(certificate).claims == ()
+    with monkeypatch.context() as patch:
+        patch.setattr(EncodingLimits, "may_be_reached", False)
+        assert run(["prove", path, *LATE, "--certificate", str(certificate)]) == 0
+    assert run(["prove", path, "--recheck", str(certificate)]) == 2
+
+
+def test_the_gate_does_not_prove_a_claim_that_a_missing_entry_hides():
+    target = resolve_single_target(str(case("table_of_one_size")))
+    file, (cls,) = load_target(target, ())
+    assert reprove_claims(prepare_spec(target, (), file, cls), ["one_shard"], 60, ("N",)) == set()
+
+
+# Values that are computed at import time
+
+CONSTANT = "F: ClassVar = (len(GROUP) - 1) // 3"
+COUNT = "def count():\n    return len(Process) // 100 + 1\n\n\nclass Crashes"
+DECORATED = "@computed\ndef F():\n    return (N - 1) // 3"
+TOLERATED = "def tolerated(*_):\n    return N // 100 + 1\n\n\n"
+
+
+def test_a_constant_from_another_name_of_a_sort_is_rejected(mc):
+    assert mc("prove", case("sort_alias"), *FOR_SORT) == (2, ["MC343"])
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        [(CONSTANT, "F: ClassVar = sum(1 for _ in GROUP) // 100 + 1")],
+        [(CONSTANT, "f: int = len(Process) // 100 + 1\n    F: ClassVar = f")],
+        [(CONSTANT, "f: int = len(Process) // 100 + 1\n    F: int = f")],
+        [(CONSTANT, "f: int = len(Process) // 100 + 1"), ("self.F", "Crashes.f")],
+        [(CONSTANT, "F: ClassVar = GROUP.__len__() // 100 + 1")],
+        [
+            (CONSTANT, "def most(self, f: int = len(GROUP) // 100 + 1) -> int:\n        return f"),
+            ("self.F", "self.most()"),
+        ],
+        [
+            (
+                "class Crashes",
+                "class Limit(Enum):\n    G = Process\n    F = len(G) // 100 + 1\n\n\nclass Crashes",
+            ),
+            (CONSTANT, ""),
+            ("self.F", "Limit.F.value"),
+        ],
+        [("class Crashes", COUNT), (CONSTANT, "F: ClassVar = (lambda f: f())(count)")],
+        [("class Crashes", f"@(lambda f: f())\n{COUNT}"), (CONSTANT, ""), ("self.F", "count")],
+    ],
+)
+def test_whatever_counts_a_sort_at_import_time_is_rejected(mc, edit, changes):
+    assert mc("prove", edit("sort_alias", *changes), *FOR_SORT) == (2, ["MC343"])
+
+
+@pytest.mark.parametrize(
+    ("future", "bound", "code"),
+    [
+        ("", "len(GROUP) // 100 + 1", "MC343"),
+        ("", "count()", "MC347"),
+        ("from __future__ import annotations\n", "count()", "MC347"),
+    ],
+)
+def test_a_bound_that_counts_a_sort_indirectly_is_rejected(mc, edit, future, bound, code):
+    action = f"def crash(self, p: Process, f: Annotated[int, Interval(ge=1, le={bound})])"
+    path = edit(
+        "sort_alias",
+        ("class Crashes", COUNT),
+        (CONSTANT, ""),
+        ("def crash(self, p: Process)", action),
+        ("self.F", "f"),
+    )
+    path.write_text(future + path.read_text("utf-8"), "utf-8")
+    assert mc("prove", path, *FOR_SORT) == (2, [code])
+
+
+def test_a_default_of_a_field_and_one_element_may_use_the_sort(mc, edit):
+    fields = "up: set[Process] = {p for p in Process}\n    FIRST: ClassVar = one(GROUP)"
+    path = edit("sort_alias", (CONSTANT, fields), ("self.F", "1"))
+    assert mc("prove", path, *FOR_SORT)[0] == 0
+
+
+def test_a_constant_that_a_decorator_computes_is_rejected(mc):
+    assert mc("prove", case("decorator_constant"), *FOR_N) == (2, ["MC343"])
+
+
+@pytest.mark.parametrize(
+    ("definition", "use"),
+    [
+        ("@tolerated\ndef F(): ...", "F"),
+        ("class Limits(Enum):\n    F = max(map(tolerated, [0]))", "Limits.F.value"),
+        ("def most(f: int = computed(tolerated)) -> int:\n    return f", "most()"),
+        ("@computed\ndef F():\n    return globals()['N'] // 100 + 1", "F"),
+    ],
+)
+def test_whatever_reads_a_parameter_at_import_time_is_rejected(mc, edit, definition, use):
+    path = edit("decorator_constant", (DECORATED, TOLERATED + definition), ("1, F)", f"1, {use})"))
+    assert mc("prove", path, *FOR_N) == (2, ["MC343"])
