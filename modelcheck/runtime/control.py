@@ -74,6 +74,8 @@ class StepControl:
         self.is_reversed = False
         self.saw_set_order = False
         """Whether code that may depend on the order has iterated over a set."""
+        self.saw_ties = False
+        """Whether the order of its items may have decided a `min`, `max`, `sorted` or `sum`."""
         self.searched_dicts = 0
         """The number of dicts that the running searches have iterated over."""
         self.has_default_dicts = False
@@ -211,7 +213,13 @@ class StepControl:
             result = function(*ordered, **keywords)
             return self._counted(result) if is_endless else result
 
-        return call
+        def call_noting_ties(*arguments: PyObject, **keywords: PyObject) -> PyObject:
+            result = call(*arguments, **keywords)
+            if type(result) is not int and len(arguments) == 1 and "key" not in keywords:
+                self.saw_ties |= not _are_tie_free(result if function is sorted else (result,))
+            return result
+
+        return call_noting_ties if is_comparing or function is sum else call
 
     def _counted(self, iterator: Iterable[PyObject]) -> Iterator[PyObject]:
         return (each for each in iterator if self.tick())
@@ -224,6 +232,14 @@ def _is_totally_ordered(members: PyObject = ()) -> bool:
     """Return whether a set's members evidently have no ties."""
     is_set = is_a(members, (set, frozenset))
     return not is_set or all(is_a(each, (int, str, float, tuple, Sort)) for each in members)
+
+
+def _are_tie_free(values: Iterable[PyObject]) -> bool:
+    """Return whether the values are totally ordered, and cannot be told from equal ones."""
+    return all(
+        type(each) in {int, str} or is_a(each, Sort) or (is_a(each, tuple) and _are_tie_free(each))
+        for each in values
+    )
 
 
 def _while_unchanged(ordered: list[PyObject], members: set[PyObject]) -> Iterator[PyObject]:

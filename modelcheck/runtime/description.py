@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
+from numbers import Number
 from typing import Final
 
+from modelcheck.runtime.caches import CacheMonitor
 from modelcheck.runtime.control import StepControl
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.span import SourceFile, Span
@@ -56,11 +59,16 @@ class TypeHint:
         return (max(lows), min(highs)) if lows and highs else None
 
     def as_argument(self, obj: PyObject) -> PyObject:
-        """Return the named tuple that equals a plain tuple, if the hint has one; or else `obj`."""
-        if type(obj) is not tuple or self.admits_argument(obj):
+        """Return the value of this type that equals `obj`, such as `2` for `2.0`; or else `obj`."""
+        if self.admits_argument(obj):
             return obj
         for each in self.options or (self,):
-            names = getattr(each.cls, "_fields", None) if issubclass(each.cls, tuple) else None
+            if issubclass(each.cls, (Number, str, bytes, dict)):
+                with suppress(Exception):  # a constructor may refuse in any way
+                    if (converted := each.cls(obj)) == obj:
+                        return converted
+            is_named = type(obj) is tuple and issubclass(each.cls, tuple)
+            names = getattr(each.cls, "_fields", None) if is_named else None
             if names is not None and len(names) == len(obj):
                 hints = [each.attributes.get(name) or TypeHint() for name in names]
                 items = [*map(TypeHint.as_argument, hints, obj)]
@@ -146,6 +154,7 @@ class SpecDescription:
     methods: Mapping[str, MethodDescription]
     observations: Observations
     control: StepControl
+    caches: CacheMonitor
     namespaces: tuple[Mapping[str, object], ...]
     """The globals of the user's modules."""
     sources: Mapping[str, SourceFile]

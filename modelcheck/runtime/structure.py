@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import struct
 from collections import Counter, OrderedDict, defaultdict, deque
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Container, Hashable, Sequence
 from dataclasses import dataclass
 from enum import Enum
 from functools import cache, cached_property, partial
@@ -57,6 +57,10 @@ class UnsupportedObject(Exception):
     """The argument has state that is not visible from Python, like a generator or a file."""
 
 
+class MutatedKey(UnsupportedObject):
+    """The argument is a set or a mapping in which the hash of a key has changed."""
+
+
 @dataclass(frozen=True, eq=False)
 class Shape:
     """All that describes an object besides its children.  Equal shapes are identical.
@@ -89,7 +93,15 @@ class Shape:
         """Whether the object itself cannot change; its children may."""
         if self.base in (tuple, frozenset, Map, MethodType, *_PRIMITIVES):
             return not self.names and not self.cls.__dictoffset__
-        return _is_frozen_dataclass(self.cls) and not self.has_identity
+        return is_frozen_dataclass(self.cls) and not self.has_identity
+
+    @cached_property
+    def without_caches(self) -> Shape:
+        """The shape of a frozen dataclass without its `cached_property`s; otherwise this one."""
+        if not is_frozen_dataclass(self.cls):
+            return self
+        names = (e for e in self.names if not is_a(getattr(self.cls, e, None), cached_property))
+        return _exact_shape(self.cls, tuple(names), self.detail)
 
     @cached_property
     def has_identity(self) -> bool:
@@ -126,12 +138,52 @@ def leaf_rank(obj: PyObject) -> int:
     return int.from_bytes(leaf_text(obj).encode(errors="backslashreplace"))
 
 
-def decompose(obj: PyObject, *, keeps_order: bool = False) -> tuple[Shape, list[PyObject]]:
+def is_immutable(obj: PyObject, constants: Container[int] = ()) -> bool:
+    """Return whether nothing in an object can change, given the `id`s of some that do not."""
+    if id(obj) in constants or leaf_key(obj) is not None:
+        return True
+    try:
+        shape, children = _decompose(obj, keeps_order=False)
+    except UnsupportedObject:
+        return False
+    is_frozen = shape.is_frozen or is_frozen_dataclass(shape.cls)
+    return is_frozen and all(is_immutable(each, constants) for each in children)
+
+
+def check_keys(obj: PyObject, base: PyObject) -> None:
+    """Check that a set or a mapping stores each key under its present hash.
+
+    A lookup would not tell, since a dict may come across a key by chance.  A set that is made from
+    a set or a dict takes over the stored hashes.
+    Raises: `MutatedKey`.
+    """
+    try:
+        stored = frozenset(obj if base in _SETS else dict(obj) if base is Map else dict.copy(obj))
+    except KeyError:
+        raise MutatedKey(obj) from None
+    if stored != frozenset([*stored]):
+        raise MutatedKey(obj)
+
+
+def decompose(
+    obj: PyObject, *, keeps_order: bool = False, keeps_caches: bool = False
+) -> tuple[Shape, list[PyObject]]:
     """Return the shape and the children of an object that is not a leaf.
 
     A `Counter` loses its zero counts (decision 003).  Attributes are sorted unless `keeps_order`.
+    Unless `keeps_caches`, a deeply immutable dataclass loses the values of its `cached_property`s,
+    which follow from its fields.
     Raises: `UnsupportedObject`.
     """
+    shape, children = _decompose(obj, keeps_order=keeps_order)
+    bare = shape.without_caches
+    if bare is shape or keeps_caches or not all(map(is_immutable, children)):
+        return shape, children
+    count = len(children) - len(shape.names)
+    return bare, [*children[:count], *(children[count + shape.names.index(e)] for e in bare.names)]
+
+
+def _decompose(obj: PyObject, *, keeps_order: bool) -> tuple[Shape, list[PyObject]]:
     cls = class_of(obj)
     base, slots = _class_layout(cls)
     if base is None:
@@ -196,7 +248,10 @@ def _contents(obj: PyObject, base: type[PyObject]) -> tuple[list[PyObject], Hash
         counts = {key: n for key, n in dict.items(obj) if n != 0}
         return [*counts, *counts.values()], None
     if base in _MAPPINGS:
-        return [*base.keys(obj), *base.values(obj)], None
+        try:
+            return [*base.keys(obj), *base.values(obj)], None
+        except KeyError:  # `Map` and `OrderedDict` look up their keys.
+            raise MutatedKey(obj) from None
     if base in _PRIMITIVES:
         return [*base.__getnewargs__(obj)], None
     if base is bytearray:
@@ -269,7 +324,8 @@ def _builtin_exception(cls: type[PyObject]) -> type[PyObject]:
     return next(each for each in cls.__mro__ if each.__module__ == "builtins")
 
 
-def _is_frozen_dataclass(cls: type[PyObject]) -> bool:
+def is_frozen_dataclass(cls: type[PyObject]) -> bool:
+    """Return whether a class itself is declared as a frozen dataclass."""
     options = vars(cls).get("__dataclass_params__")
     return options is not None and options.frozen
 
@@ -314,8 +370,6 @@ def _shape(cls: type[PyObject], names: tuple[str, ...], detail: Hashable) -> Sha
     """Return the shape, with a dataclass's fields first and the other attributes sorted."""
     declared = [each for each in getattr(cls, "__dataclass_fields__", ()) if each in names]
     others = sorted(set(names).difference(declared, ["__orig_class__"]))
-    if _is_frozen_dataclass(cls):  # a cached value follows from the fields
-        others = [each for each in others if not is_a(getattr(cls, each, None), cached_property)]
     return _exact_shape(cls, (*declared, *others), detail)
 
 

@@ -81,6 +81,11 @@ class SourceFile:
         """Return the 1-based line `number`, or an empty string if it is out of range."""
         return self.lines[number - 1] if 0 < number <= len(self.lines) else ""
 
+    def line_span(self, number: int) -> Span:
+        """Return the span of a line, without the white space around it."""
+        text = self.line(number).rstrip()
+        return Span(self.path, number, len(text) - len(text.lstrip()) + 1, number, len(text) + 1)
+
     def span(self, node: HasLocation) -> Span:
         """Return the span of an AST node.  Memoised, since most are requested repeatedly."""
         location = node.lineno, node.col_offset, node.end_lineno, node.end_col_offset

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
-from functools import partial, wraps
+from functools import cached_property, partial, wraps
 from itertools import count
 from types import CoroutineType
 from typing import Final, NoReturn
@@ -16,7 +16,7 @@ from modelcheck.explicit.cpython.state_proxies import STATE_ATTRIBUTE
 from modelcheck.explicit.python_tier.bindings import Callee
 from modelcheck.explicit.python_tier.errors import (
     ClaimMutation,
-    GlobalMutation,
+    DroppedDictOrder,
     Nondeterminism,
     SetOrderDependence,
     StateDependentFormula,
@@ -64,14 +64,18 @@ class ClaimGuard:
         try:
             with runner.output:
                 control.saw_set_order, control.fuel = False, MAX_ITERATIONS
+                control.saw_ties = False
                 result = evaluate()
-                depends_on_order = control.saw_set_order
+                depends_on_order, has_ties = control.saw_set_order, control.saw_ties
                 runner.output.is_muted = True
                 self._check_purity(view, evaluate)
-                self._check_globals(evaluate)
+                if what := self._instances.globals.end_run():
+                    runner.reject_global_mutation(what, method.name, method.span, evaluate)
                 is_sampled = self._count <= THOROUGH_RUNS or self._count % SAMPLE_PERIOD == 0
                 if is_sampled:
                     self._check_determinism(view, evaluate, result)
+                if (is_sampled or has_ties) and self._instances.heap.has_unordered_dicts:
+                    self._check_dict_order(view, evaluate, result)
                 mirrors = self._mirrors(view) if runner.instances.has_mirrors else ()
                 if depends_on_order or mirrors:
                     self._check_reverse_order(view, evaluate, result, mirrors)
@@ -115,9 +119,9 @@ class ClaimGuard:
         return None
 
     def _without_defaults(self, node: Node) -> object:
-        """Return a node as nested tuples, without the default entries of `defaultdict`s."""
+        """Return a node as nested tuples, without cached properties and `defaultdict` defaults."""
         heap = self._instances.heap
-        if node in heap.immutable or node not in heap.parts:
+        if node not in heap.parts:
             return node
         if node not in self._normal_forms:
             shape, children = heap.parts[node]
@@ -128,7 +132,13 @@ class ClaimGuard:
                 default = factory and self._without_defaults(heap.freeze(factory(), 0))
                 pairs = zip(parts[:half], parts[half:], strict=False)
                 parts[: 2 * half] = [frozenset(pair for pair in pairs if pair[1] != default)]
-            self._normal_forms[node] = shape, *parts
+            count = len(parts) - len(shape.names)
+            parts[count:] = [
+                pair
+                for pair in zip(shape.names, parts[count:], strict=True)
+                if not is_a(getattr(shape.cls, pair[0], None), cached_property)
+            ]
+            self._normal_forms[node] = shape.cls, shape.detail, *parts
         return self._normal_forms[node]
 
     def _check_purity(self, view: PyObject, evaluate: Callable[[], PyObject]) -> None:
@@ -158,13 +168,29 @@ class ClaimGuard:
         if _verdict(self._again(view, evaluate)) != _verdict(result):
             raise SpecError(Nondeterminism(self._method.name, span=self._method.span))
 
-    def _check_globals(self, evaluate: Callable[[], PyObject]) -> None:
-        snapshot, method = self._instances.globals, self._method
-        if what := snapshot.changed():
-            snapshot.restore()
-            span = self._runner.locator.first_line(evaluate, snapshot.changed)
-            snapshot.restore()
-            raise SpecError(GlobalMutation(method.name, f"`{what}`", span=span or method.span))
+    def _check_dict_order(
+        self, view: PyObject, evaluate: Callable[[], PyObject], result: PyObject
+    ) -> None:
+        """Evaluate with the dicts reversed whose order is not stored."""
+        instances, control, results = self._instances, self._control, [result]
+        try:
+            instances.heap.reverses_dicts, control.fuel = True, MAX_ITERATIONS
+            for each in self._views(view):
+                instances.reset(each)
+            results.append(evaluate())
+        except CHECKER_EXCEPTIONS:
+            raise
+        except BaseException:  # noqa: BLE001  # user code may raise anything
+            results.append(_RAISED)
+        finally:
+            instances.heap.reverses_dicts = control.saw_ties = False
+            for each in self._views(view):
+                instances.reset(each)
+        # The witnesses may differ: equal objects are numbered in the order in which they are found.
+        first, second = (len(e) if is_a(e, list) else e for e in map(_verdict, results))
+        if first != second and first is not _RAISED:
+            span = self._runner.locator.first_line(evaluate, lambda: control.saw_ties)
+            raise SpecError(DroppedDictOrder(self._method.name, span=span or self._method.span))
 
     def _mirrors(self, view: PyObject) -> list[tuple[PyObject, InternedState]]:
         split = self._instances.split_mirror

@@ -115,6 +115,18 @@ class DictOrderDependence(Diagnostic):
     error: str
 
 
+class DroppedDictOrder(Diagnostic):
+    """A result changes when the dicts whose order is not stored are reversed."""
+
+    code: ClassVar[str] = "MC410"
+    message_template: ClassVar[str] = "the result of `{step}` depends on the order of a dict"
+    help_template: ClassVar[str] = (
+        "iterate over `list(...)` of the dict, to make its order part of the state"
+    )
+
+    step: str
+
+
 RUN_TIME_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     SharedMutation,
     GlobalMutation,
@@ -125,4 +137,5 @@ RUN_TIME_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (
     UnsupportedValue,
     StateDependentFormula,
     DictOrderDependence,
+    DroppedDictOrder,
 )

@@ -2,150 +2,292 @@
 
 from __future__ import annotations
 
+import dis
+import os
+import struct
+import sys
+import types
 from collections import UserDict, UserList, deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from datetime import tzinfo
 from enum import Enum
-from types import CellType, FunctionType, MappingProxyType, SimpleNamespace
+from functools import cached_property, partialmethod, singledispatchmethod
+from io import TextIOWrapper
+from operator import methodcaller
+from types import CellType, CodeType, FunctionType, MappingProxyType, SimpleNamespace
+from typing import Final, TypeAlias
 
+from modelcheck.explicit.python_tier.errors import UnsupportedValue
+from modelcheck.explicit.python_tier.shallow_copies import ShallowCopies, is_special
+from modelcheck.explicit.python_tier.unfreezable import Unfreezable
 from modelcheck.lang import Map
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.lang.sorts import Sort
+from modelcheck.runtime.caches import CacheEntry
 from modelcheck.runtime.description import SpecDescription
-from modelcheck.runtime.structure import PyObject, UnsupportedObject, attributes_of, decompose
+from modelcheck.runtime.structure import (
+    PyObject,
+    UnsupportedObject,
+    attributes_of,
+    decompose,
+    is_immutable,
+    leaf_key,
+)
+from modelcheck.source.diagnostic import SpecError
+from modelcheck.source.span import Span
+
+_Named: TypeAlias = tuple[PyObject, str]
+"""An object, and an expression that names it."""
+
+_INERT_CLASSES: Final = (
+    *(types.GenericAlias, types.UnionType, types.EllipsisType, types.NotImplementedType, CodeType),
+    *(types.MemberDescriptorType, types.GetSetDescriptorType, types.WrapperDescriptorType),
+    *(slice, struct.Struct, tzinfo, methodcaller, Sort),
+)
+_INERT_PACKAGES: Final = frozenset(
+    {"modelcheck", "typing", "typing_extensions", "__future__", "_abc", "dataclasses", "ipaddress"}
+    | {"logging", "loguru", "structlog", "prometheus_client", "opentelemetry"}
+)
+"""Their objects are declarations or values, or only receive output."""
+_WRAPPERS: Final = (staticmethod, classmethod, property, cached_property, partialmethod)
+_WRAPPED: Final = ("__func__", "fget", "fset", "fdel", "func", "dispatcher")
+_CONTAINERS: Final = (dict, list, set, deque, bytearray)
 
 
 class GlobalsSnapshot:
     """Detects changes to globals, class attributes, default arguments and what they contain.
 
-    Objects of libraries, such as loggers and caches, are not followed.
+    It includes the values in the spec's caches, and the objects of libraries that the spec's code
+    may name.  The modules, classes and functions of libraries are taken to be constant.
+    Raises: `SpecError` if the code may name an object whose changes cannot be detected.
     """
 
     def __init__(self, description: SpecDescription) -> None:
-        namespaces = description.namespaces
-        self._watches_frozen_objects = description.observations.writes_frozen_objects
-        self.constants: dict[int, tuple[PyObject, str]] = {}
-        """The containers and instances by `id`, each with an expression that names it."""
-        self._modules = {each.get("__name__") for each in namespaces}
-        self._lookup_tables = description.observations.lookup_tables
-        self._seen: set[int] = set()
-        self._owners: list[tuple[PyObject, str]] = []
-        self._live: list[PyObject] = []
-        self._copies: list[PyObject] = []
-        self._records: list[tuple[PyObject, str, list[PyObject]]] = []
-        """The objects that have no live view of their contents, with their children."""
-        pending: deque[tuple[PyObject, str]] = deque()
-        for each in namespaces:
-            self._watch(each, "", each)
+        self._description = description
+        self.constants: dict[int, _Named] = {}
+        """The containers and instances by `id`."""
+        self._modules = {each.get("__name__") for each in description.namespaces}
+        self._children: dict[int, list[_Named]] = {}
+        """What each visited object refers to."""
+        self._globals = ShallowCopies()
+        self._results: dict[CacheEntry, ShallowCopies] = {}
+        """The copies of each cached value."""
+        self._active = {self._globals: None}
+        """The groups that the running code has had access to."""
+        pending: deque[_Named] = deque()
+        for each in description.namespaces:
+            self._globals.watch(each, "", each)
             pending += _entries(each, "")
         while pending:
             obj, name = pending.popleft()
-            if id(obj) not in self._seen:
-                self._seen.add(id(obj))
-                pending += self._visit(obj, name)
+            if id(obj) not in self._children and not self._is_from_library(obj):
+                self._children[id(obj)] = [*self._visit(obj, name, self._globals)]
+                pending += self._children[id(obj)]
+        self._watch_library_objects()
+        description.caches.constants.update(self.constants)
+        description.caches.listeners.append(self._watch_result)
 
-    def _visit(self, obj: PyObject, name: str) -> Iterator[tuple[PyObject, str]]:
-        is_users = class_of(obj).__module__ in self._modules
-        if is_a(obj, (staticmethod, classmethod, property)):
-            yield getattr(obj, "__func__", None) or obj.fget, name
+    def _is_from_library(self, obj: PyObject) -> bool:
+        known = (type, FunctionType, Enum, tuple, frozenset, Map, SimpleNamespace, CellType)
+        return not (
+            class_of(obj).__module__ in self._modules
+            or class_of(obj) is object
+            or is_a(obj, (*known, UserDict, UserList, *_WRAPPERS, *_CONTAINERS))
+        )
+
+    def _watch_library_objects(self) -> None:
+        """Search from the spec's class, and from each function to the globals that it names."""
+        root, seen = self._description.root.cls, set[int]()
+        pending: deque[tuple[PyObject, str, tuple[CodeType, str] | None]]
+        pending = deque([(root, root.__name__, None)])
+        while pending:
+            obj, name, use = pending.popleft()
+            if id(obj) in seen:
+                continue
+            seen.add(id(obj))
+            if id(obj) not in self._children:
+                try:
+                    self._children[id(obj)] = [*self._visit(obj, name, self._globals)]
+                except Unfreezable as error:
+                    step, span = self._place(use)
+                    raise SpecError(UnsupportedValue(step, *error.args, span=span)) from None
+            pending += ((*each, use) for each in self._children[id(obj)])
+            if is_a(obj, FunctionType) and obj.__globals__.get("__name__") in self._modules:
+                namespaces = (*self._description.namespaces, {"environ": os.environ})
+                pending += (
+                    (namespace[word], word, (code, word))
+                    for code, word in _words(obj.__code__)
+                    for namespace in namespaces
+                    if word in namespace and not is_special(word)
+                )
+
+    def _place(self, use: tuple[CodeType, str] | None) -> tuple[str, Span]:
+        """Return the function and the line in which a global is named."""
+        source = use and self._description.sources.get(use[0].co_filename)
+        if use is None or source is None:
+            return self._description.root.cls.__name__, self._description.init.span
+        named = (each.positions for each in dis.get_instructions(use[0]) if each.argval == use[1])
+        line = getattr(next(named, None), "lineno", None) or use[0].co_firstlineno
+        return use[0].co_name, source.line_span(line)
+
+    def _watch_result(self, entry: CacheEntry) -> None:
+        """Watch a cached value until the run ends.  Raises: `Unfreezable` if it may be stale."""
+        if entry.is_ambiguous:
+            problem = f"the cached `{entry.name}` has different results for equal arguments"
+            raise Unfreezable(problem, "remove the decorator that caches it")
+        if entry not in self._results:
+            for each in entry.arguments:
+                if not is_immutable(each, self.constants):
+                    kind = class_of(each).__name__
+                    problem = f"`{entry.name}` is cached, but its `{kind}` argument is mutable"
+                    raise Unfreezable(problem, "remove the decorator that caches it")
+            self._results[entry] = self._copies_of(entry)
+        self._active[self._results[entry]] = None
+
+    def _copies_of(self, entry: CacheEntry) -> ShallowCopies:
+        copies, seen = ShallowCopies(), set[int]()
+        pending: list[_Named] = [(entry.result, f"{entry.name}(...)")]
+        for obj, name in pending:
+            if id(obj) not in seen and id(obj) not in self._children:
+                seen.add(id(obj))
+                pending += self._visit(obj, name, copies)
+        return copies
+
+    def _visit(self, obj: PyObject, name: str, copies: ShallowCopies) -> Iterator[_Named]:
+        """Watch an object, and yield those that it refers to.  Raises: `Unfreezable`."""
+        cls = class_of(obj)
+        if cls.__module__ in self._modules:
+            yield cls, cls.__name__
+        if is_a(obj, (*_WRAPPERS, singledispatchmethod)):
+            yield from ((getattr(obj, each, None), name) for each in _WRAPPED)
         elif is_a(obj, type):
             if obj.__module__ in self._modules:
-                self._watch(obj, f"{name}.", attributes_of(obj))
+                copies.watch(obj, f"{name}.", attributes_of(obj))
                 yield from _entries(attributes_of(obj), f"{name}.")
+                yield from _entries(obj.__members__ if issubclass(obj, Enum) else {}, f"{name}.")
+                yield from ((each, each.__name__) for each in obj.__bases__)
         elif is_a(obj, FunctionType):
             if obj.__module__ in self._modules:
-                yield from self._visit_function(obj, name)
-        elif is_a(obj, (tuple, frozenset, Map, dict, list, set, deque, bytearray)):
-            self.constants[id(obj)] = obj, name
-            if not is_a(obj, (tuple, frozenset, Map)) and name not in self._lookup_tables:
-                self._watch(obj, name, obj)
-            items = obj.items() if is_a(obj, Mapping) else enumerate(obj)
-            for key, item in items:
-                yield key, f"a key of {name}"
-                is_indexed = is_a(key, (int, str, Sort)) and not is_a(obj, (set, frozenset))
-                yield item, f"{name}[{key!r}]" if is_indexed else f"{name}[...]"
+                yield from self._visit_function(obj, name, copies)
+        elif is_a(obj, (tuple, frozenset, Map, MappingProxyType, *_CONTAINERS)):
+            yield from self._visit_container(obj, name, copies)
         elif is_a(obj, Enum):
             yield obj.value, f"{name}.value"
-        elif not is_a(obj, Sort) and (
-            is_users
-            or is_a(obj, (SimpleNamespace, UserDict, UserList, CellType))
-            or class_of(obj) is object
-        ):
-            yield from self._visit_instance(obj, name)
+            if cls.__module__ in self._modules:
+                yield from _visit_attributes(obj, f"{name}.", copies)
+        elif leaf_key(obj) is None and not self._is_inert(obj):
+            yield from self._visit_instance(obj, name, copies)
 
-    def _visit_function(self, function: FunctionType, name: str) -> Iterator[tuple[PyObject, str]]:
-        self.constants[id(function)] = function, name
-        self._watch(vars(function), f"{name}.", vars(function))
-        yield from _entries(vars(function), f"{name}.")
+    def _is_inert(self, obj: PyObject) -> bool:
+        module = class_of(obj).__module__
+        return (
+            is_a(obj, _INERT_CLASSES)
+            or (module.partition(".")[0] in _INERT_PACKAGES and module not in self._modules)
+            or (is_a(obj, TextIOWrapper) and (obj.closed or not obj.readable()))
+            or any(obj is each for each in (sys.stdout, sys.stderr))
+            or class_of(obj).__name__ == "_tuplegetter"
+        )
+
+    def _visit_container(self, obj: PyObject, name: str, copies: ShallowCopies) -> Iterator[_Named]:
+        self.constants.setdefault(id(obj), (obj, name))
+        if is_a(obj, _CONTAINERS) and name not in self._description.observations.lookup_tables:
+            copies.watch(obj, name, obj)
+        elif is_a(obj, MappingProxyType):
+            copies.probe(name, lambda: [*obj.items()])
+        if class_of(obj).__module__ in self._modules and hasattr(obj, "__dict__"):
+            yield from _visit_attributes(obj, f"{name}.", copies)
+        for key, item in obj.items() if is_a(obj, Mapping) else enumerate(obj):
+            yield key, f"a key of {name}"
+            is_indexed = is_a(key, (int, str, Sort)) and not is_a(obj, (set, frozenset))
+            yield item, f"{name}[{key!r}]" if is_indexed else f"{name}[...]"
+
+    def _visit_function(
+        self, function: FunctionType, name: str, copies: ShallowCopies
+    ) -> Iterator[_Named]:
+        self.constants.setdefault(id(function), (function, name))
         yield getattr(function, "__wrapped__", None), name
+        if function.__globals__.get("__name__") in {"functools", "modelcheck.runtime.caches"}:
+            copies.watch(function, f"{name}.", vars(function))
+            yield from ((each, name) for each in getattr(function, "registry", {}).values())
+            return  # The rest is the cache of `singledispatch`, or is monitored.
+        yield from _visit_attributes(function, f"{name}.", copies)
         defaults = (*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values())
         yield from ((each, f"a default argument of {name}") for each in defaults)
         cells = zip(function.__code__.co_freevars, function.__closure__ or (), strict=True)
         yield from ((cell, variable) for variable, cell in cells if variable != "__class__")
 
-    def _visit_instance(self, obj: PyObject, name: str) -> Iterator[tuple[PyObject, str]]:
+    def _visit_instance(self, obj: PyObject, name: str, copies: ShallowCopies) -> Iterator[_Named]:
         try:
-            shape, children = decompose(obj)
+            shape, children = decompose(obj, keeps_caches=True)
         except UnsupportedObject:
+            yield from self._visit_opaque(obj, name, copies)
             return
-        self.constants[id(obj)] = obj, name
-        if self._watches_frozen_objects or not shape.is_frozen:
-            self._records.append((obj, name, children))
-        names = [f"{name}.{each}" for each in shape.names]
+        self.constants.setdefault(id(obj), (obj, name))
+        if shape.is_frozen and not self._description.observations.writes_frozen_objects:
+            pass
+        elif shape.base is object and shape.cls.__dictoffset__ and len(vars(obj)) == len(children):
+            copies.watch(obj, name, attributes_of(obj))
+        else:
+            copies.probe(name, lambda: decompose(obj, keeps_caches=True))
+        is_users = shape.cls.__module__ in self._modules
+        names = [name if e[0] == "_" and not is_users else f"{name}.{e}" for e in shape.names]
         yield from zip(children, [name] * (len(children) - len(names)) + names, strict=True)
+
+    def _visit_opaque(self, obj: PyObject, name: str, copies: ShallowCopies) -> Iterable[_Named]:
+        if is_a(obj, (types.BuiltinMethodType, types.MethodWrapperType)):
+            return [(obj.__self__, name)]
+        if hasattr(obj, "cache_info"):  # of a library, or made in a way that is not instrumented
+            if obj.__module__ in self._modules:
+                copies.probe(name, obj.cache_info)
+        elif is_a(getattr(obj, "mapping", None), MappingProxyType):  # a view of a dict
+            return [(obj.mapping, name)]
+        elif not copies.probe_opaque(obj, name):
+            problem = f"changes to `{name}`, a `{class_of(obj).__name__}`, cannot be detected"
+            raise Unfreezable(problem, "model it with plain data in a field of the spec")
+        return []
 
     def watch_class(self, cls: type) -> None:
         """Also watch the attributes of a proxy class, which the spec sees as `type(self)`."""
-        self._watch(cls, f"{cls.__name__}.", attributes_of(cls))
-
-    def _watch(self, owner: PyObject, name: str, live: PyObject) -> None:
-        self._owners.append((owner, name))
-        self._live.append(live)
-        self._copies.append(live.copy())
+        self._globals.watch(cls, f"{cls.__name__}.", attributes_of(cls))
 
     def changed(self) -> str | None:
         """Return the name of something that differs from the snapshot, if anything does."""
-        for obj, name, children in self._records:
-            if decompose(obj)[1] != children:
+        for each in self._active:
+            if name := each.changed():
                 return name
-        if self._live == self._copies:
-            return None
-        for index, (live, copy) in enumerate(zip(self._live, self._copies, strict=True)):
-            name = self._owners[index][1]
-            if live == copy:
-                continue
-            if name and not name.endswith("."):
-                return name
-            for key in sorted(live.keys() | copy.keys()):
-                if not _is_special(key) and live.get(key, self) is not copy.get(key, self):
-                    return name + key
-            self._copies[index] = live.copy()  # Python caches some things in special names.
         return None
 
-    def restore(self) -> None:
-        """Undo the changes as far as possible, so that the code that made them can run again."""
-        for (owner, _), live, copy in zip(self._owners, self._live, self._copies, strict=True):
-            if live == copy:
-                continue
-            if is_a(live, MappingProxyType):
-                for key in live.keys() - copy.keys():
-                    delattr(owner, key)
-                for key in (each for each in copy if live.get(each) is not copy[each]):
-                    setattr(owner, key, copy[key])
-            else:
-                live.clear()
-                (live.update if is_a(live, (dict, set)) else live.extend)(copy)
-        for obj, _, children in self._records:
-            shape, current = decompose(obj)
-            if shape.base is object and current != children and len(current) == len(children):
-                for name, value in zip(shape.names, children, strict=True):
-                    object.__setattr__(obj, name, value)
-        self._records = [(obj, name, decompose(obj)[1]) for obj, name, _ in self._records]
+    def end_run(self) -> str | None:
+        """Return `changed()`.  If nothing has, stop watching the cached values that were used."""
+        if len(self._active) == 1:
+            return self._globals.changed()
+        name = self.changed()
+        if name is None:
+            self._active = {self._globals: None}
+        return name
+
+    def restore(self) -> bool:
+        """Undo the changes as far as possible; return whether the code can now run again."""
+        return all([each.restore() for each in self._active])  # noqa: C419  # each must run
 
 
-def _is_special(name: str) -> bool:
-    return name.startswith("_") and name.endswith("_")
+def _visit_attributes(obj: PyObject, prefix: str, copies: ShallowCopies) -> Iterator[_Named]:
+    copies.watch(obj, prefix, attributes_of(obj))
+    return _entries(attributes_of(obj), prefix)
 
 
-def _entries(namespace: Mapping[str, object], prefix: str) -> Iterator[tuple[PyObject, str]]:
-    is_followed = {"__init__", "__post_init__", "__call__"}.__contains__
-    return ((o, prefix + n) for n, o in namespace.items() if is_followed(n) or not _is_special(n))
+def _entries(namespace: Mapping[str, object], prefix: str) -> Iterator[_Named]:
+    return (
+        (obj, prefix + name)
+        for name, obj in namespace.items()
+        if not is_special(name) or is_a(obj, (FunctionType, *_WRAPPERS))
+    )
+
+
+def _words(code: CodeType) -> Iterator[tuple[CodeType, str]]:
+    """Yield the names and strings in some code, each with the innermost code that has it."""
+    for each in (*code.co_names, *code.co_consts):
+        if isinstance(each, CodeType):
+            yield from _words(each)
+        elif isinstance(each, str):
+            yield code, each

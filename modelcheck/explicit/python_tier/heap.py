@@ -24,6 +24,7 @@ from modelcheck.runtime.structure import (
     PyObject,
     Shape,
     UnsupportedObject,
+    check_keys,
     compose,
     decompose,
     leaf_key,
@@ -61,6 +62,11 @@ class Heap:
         """The shape and children of each node that is not a leaf."""
         self.with_identity: set[Node] = set()
         """The nodes that contain an object that `==` compares by identity."""
+        self.has_unordered_dicts = False
+        """Whether the order of some dict has been dropped."""
+        self.reverses_dicts = False
+        """Whether the fields that are thawed have such dicts in reverse order."""
+        self._with_mutable_keys: set[Node] = set()
         self.by_id: dict[int, Node] = {}
         self._known = self.by_id.get
         self._by_content: dict[Hashable, Node] = {}
@@ -109,6 +115,8 @@ class Heap:
         node = self._by_content.get(tuple(key))
         if node is None:
             node = self._by_content[tuple(key)] = self._intern(self._shapes[cls], key[2:], mask)
+        if node in self._with_mutable_keys:
+            check_keys(obj, cls)
         return node
 
     def _freeze_other(self, obj: PyObject, mask: int) -> Node:
@@ -136,11 +144,34 @@ class Heap:
         node = self._by_content.get(key)
         if node is None:
             node = self._by_content[key] = self._intern(shape, nodes, mask)
+        if node in self._with_mutable_keys:
+            check_keys(obj, shape.base)
         return node
+
+    def reverse_dicts(self, obj: PyObject, mask: int, skipped: set[int]) -> None:
+        """Reverse the dicts in a thawed object whose order is not stored; extend `skipped`."""
+        if (
+            mask == -1
+            or id(obj) in self.by_id
+            or id(obj) in skipped
+            or is_a(obj, (Spec, Component))
+        ):
+            return
+        skipped.add(id(obj))
+        if leaf_key(obj) is None:
+            shape, children = self.decompose(obj)
+            if is_a(obj, dict) and not (shape.is_always_ordered or mask & 1):
+                for key in [*reversed(obj)]:
+                    obj[key] = obj.pop(key)
+            masks = self.child_masks(shape, len(children), mask)
+            for each, inner in zip(children, masks, strict=True):
+                self.reverse_dicts(each, inner, skipped)
 
     def decompose(self, obj: PyObject) -> tuple[Shape, list[PyObject]]:
         """Return the shape and children of an object as the heap stores them."""
-        shape, children = decompose(obj, keeps_order=self._keeps_attribute_order)
+        shape, children = decompose(
+            obj, keeps_order=self._keeps_attribute_order, keeps_caches=self._writes_frozen_objects
+        )
         if shape.cls is defaultdict and not self._compares_identities:
             children[-1] = self._shared_factory(children[-1])
         return shape, children
@@ -185,6 +216,7 @@ class Heap:
         values = nodes[size:count] if shape.is_mapping else nodes
         ranks = [*zip(map(self.key, nodes[:size]), nodes, values, strict=False)]
         order = sorted(range(size), key=ranks.__getitem__)
+        self.has_unordered_dicts |= shape.is_mapping and size > 1
         values = [n + size for n in order] if shape.is_mapping else []
         return [*order, *values, *range(count, len(nodes))]
 
@@ -202,6 +234,10 @@ class Heap:
             self.thawers.append(self._thawer(shape, children, is_flat=is_flat))
         if shape.has_identity or not self.with_identity.isdisjoint(children):
             self.with_identity.add(node)
+        if shape.is_set or shape.is_mapping:
+            keys = children[: (len(children) - len(shape.names)) // (1 + shape.is_mapping)]
+            if not all(map(self.immutable.__contains__, keys)):
+                self._with_mutable_keys.add(node)
         self.parts[node] = shape, children
         self._by_content[shape, children] = node
         return node

@@ -140,7 +140,7 @@ class GenericInstances(InstanceFactory):
             is_unique = class_of(obj).__eq__ is object.__eq__ and leaf_key(obj) is None
             if is_unique and not _is_copied_default(obj, name, description.root):
                 self.heap.pin(obj, name)
-        self._constant_ids = frozenset(self.globals.constants)
+        self._constant_ids = self.globals.constants.keys()
         self._is_eager = description.observations.is_reflective
         self._compares_identities = description.observations.compares_identities
         self.reads: list[int] = []
@@ -226,10 +226,17 @@ class GenericInstances(InstanceFactory):
                 ordered = {n: attributes[n] for n in thawer.thaw((layout.order.index,))}
                 attributes.clear()
                 attributes.update(ordered)
+        if self.heap.reverses_dicts:
+            skipped = {*self._constant_ids}
+            for slot, obj in self._thawed_fields(self._root, instance):
+                self.heap.reverse_dicts(obj, slot.mask, skipped)
         return [(each, thawer.thaw(each.place)) for each in pattern]
 
     def blank_instance(self) -> PyObject:
-        """Return a new instance that has only copies of the fields' defaults."""
+        """Return a new instance that has only copies of the fields' defaults.
+
+        Raises: `Unfreezable`.
+        """
         instance: PyObject = object.__new__(self._root.eager)
         for name in self._root.description.fields:
             default = getattr(self._root.description.cls, name, self)
@@ -238,7 +245,8 @@ class GenericInstances(InstanceFactory):
                 value = default.default if factory is dataclasses.MISSING else factory()
                 _set_attribute(instance, name, value)
             elif is_a(default, (list, set, dict)) or id(default) in self._constant_ids:
-                is_frozen = self.heap.freeze(default, 0) in self.heap.immutable
+                node = freeze_or_refuse(self.heap, default, 0, f"the default of `{name}`")
+                is_frozen = node in self.heap.immutable
                 _set_attribute(instance, name, default if is_frozen else deepcopy(default))
         return instance
 
@@ -503,7 +511,7 @@ class _LazyField:
     def __init__(
         self, heap: Heap, reads: list[int], slot: _Slot, layout: _Layout, *, is_root: bool
     ) -> None:
-        self._reads = reads
+        self._reads, self._mask = reads, slot.mask
         self._heap, self._index, self._name = heap, slot.index, slot.attribute
         self._immutable, self._thawers = heap.immutable, heap.thawers
         self._cls, self._is_root = layout.description.cls, is_root
@@ -523,6 +531,8 @@ class _LazyField:
             )
         self._heap.root = instance if self._is_root else instance.modelcheck_root
         obj = instance.__dict__[self._name] = self._thawers[node]()
+        if self._heap.reverses_dicts:
+            self._heap.reverse_dicts(obj, self._mask, set())
         return obj
 
 

@@ -68,10 +68,7 @@ class Locator:
 
     def _span(self, frame: FrameType, line: int) -> Span | None:
         source = self._sources.get(frame.f_code.co_filename)
-        if source is None or line < 1:
-            return None
-        text = source.line(line).rstrip()
-        return Span(source.path, line, len(text) - len(text.lstrip()) + 1, line, len(text) + 1)
+        return None if source is None or line < 1 else source.line_span(line)
 
     def raised_at(self, error: BaseException, path: str | None = None) -> Span | None:
         """Return the innermost line of an exception's traceback, in the file `path` or in any."""

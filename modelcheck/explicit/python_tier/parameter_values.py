@@ -40,7 +40,7 @@ class HintedValues(ParameterValues):
         return type(value) is self.scalars
 
     def admit(self, value: PyObject, /) -> Sequence[PyObject]:
-        value = self._hint.as_argument(value)
+        value = self._hint.as_argument(value) if type(value) is tuple else value
         if self._is_listed and self.scalars is None:
             if equal := [each for each in self._listed if each == value][:1]:
                 return equal

@@ -5,12 +5,13 @@ with shared objects is kept as a shadow of it, whose steps run too: they must no
 object, and they pass the sharing on to their successors.
 
 Runs are memoised by the fields that they read.  A sample of the states, and every step of a
-replayed trace, run again without that cache, to detect nondeterminism.
+replayed trace, run again without that cache, to detect nondeterminism.  That sample, and every
+method in which a tie may have been broken, also run with the dicts reversed whose order is dropped.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final, NoReturn, TypeAlias
 
 from modelcheck.explicit.cpython.choice_enumeration import InternedState, OutOfBounds
@@ -19,6 +20,7 @@ from modelcheck.explicit.model import INIT_ACTION, StepError
 from modelcheck.explicit.python_tier.bindings import Binding, Callee, Effect
 from modelcheck.explicit.python_tier.choices import Options, StepChooser
 from modelcheck.explicit.python_tier.errors import (
+    DroppedDictOrder,
     GlobalMutation,
     Nondeterminism,
     SetOrderDependence,
@@ -43,6 +45,7 @@ from modelcheck.runtime.description import SpecDescription
 from modelcheck.runtime.limits import MAX_ITERATIONS
 from modelcheck.runtime.structure import PyObject, UnsupportedObject
 from modelcheck.source.diagnostic import SpecError
+from modelcheck.source.span import Span
 
 THOROUGH_RUNS: Final = 16
 SAMPLE_PERIOD: Final = 31
@@ -82,6 +85,8 @@ class StepRunner:
         self._thorough_runs = dict.fromkeys(range(INIT_ACTION, len(self._actions)), THOROUGH_RUNS)
         self._effects: list[Effect] | None = None
         """The effects of the current binding's runs, except errors and those that share."""
+        self._tie_breakers: dict[Callee, None] = {}
+        """The methods whose runs have set `saw_ties` since this was last cleared."""
         self._last: tuple[InternedState | None, list[Transition]] | None = None
         self._selection: tuple[Callee, _Selector] | None = None
         """The only action to run, and its bindings."""
@@ -114,6 +119,8 @@ class StepRunner:
         # A claim may be running, which asks through `possible` or `happened`.
         control, output = self.control, self.output
         saved = control.is_reversed, control.saw_set_order, control.fuel, output.is_muted
+        heap = self.instances.heap
+        for_dicts, heap.reverses_dicts = (control.saw_ties, heap.reverses_dicts), False
         token, control.is_reversed = current_run.set(self._chooser), False
         try:
             with self.output:
@@ -121,6 +128,7 @@ class StepRunner:
         finally:
             current_run.reset(token)
             control.is_reversed, control.saw_set_order, control.fuel, output.is_muted = saved
+            control.saw_ties, heap.reverses_dicts = for_dicts
 
     def _mirrored_transitions(
         self, state: InternedState | None, *, is_replay: bool
@@ -145,6 +153,8 @@ class StepRunner:
     def _checked_transitions(
         self, state: InternedState | None, *, is_replay: bool
     ) -> list[Transition]:
+        self.control.saw_ties = False
+        self._tie_breakers.clear()
         if self._selection is not None:
             return self._expand_selection(state)
         previous = self._fingerprints.get(state)
@@ -154,13 +164,13 @@ class StepRunner:
         else:
             transitions = self._expand_with_cache(state)
         self.output.is_muted = True
-        if self.instances.globals.changed():
-            self._reject_global_mutation(state)
-        fingerprint = _fingerprint(transitions)
+        fingerprint, suspects = _fingerprint(transitions), [*self._tie_breakers]
         if previous is None and self._is_sampled(transitions):
             previous = _fingerprint(self._expand(state))
+            suspects = [*self._callees(state, [*transitions])]
         if previous not in (None, fingerprint) or self._chooser.has_diverged:
             self._reject_nondeterminism(state, transitions)
+        self._check_dict_order(state, transitions, suspects)
         self._worklist += self._waiting.pop(state, ())
         self._fingerprints[state] = fingerprint
         while self._worklist:
@@ -170,11 +180,28 @@ class StepRunner:
     def _expand_selection(self, state: InternedState | None) -> list[Transition]:
         self.output.is_muted = True
         transitions = self._expand(state)
-        if self.instances.globals.changed():
-            self._reject_global_mutation(state)
+        self._check_dict_order(state, transitions, [*self._tie_breakers])
         for shadow in [*self._waiting.get(state, ())]:
             self._expand(shadow)  # It must not mutate a shared object.
         return transitions
+
+    def _check_dict_order(
+        self, state: InternedState | None, transitions: list[Transition], callees: Iterable[Callee]
+    ) -> None:
+        """Check that methods have the same targets if the dicts without an order are reversed.
+
+        Arguments may differ: equal objects are numbered in the order in which they are found.
+        """
+        heap, control = self.instances.heap, self.control
+        for callee in callees if heap.has_unordered_dicts and state is not None else ():
+            others: list[Transition] = []
+            heap.reverses_dicts = True
+            for binding in self.bindings(callee, state or ()):
+                self._run_choices(callee, binding, state, others)
+            heap.reverses_dicts = control.saw_ties = False
+            own = [each for each in transitions if each[0] == callee.index]
+            if differing := _differing(own, others, lambda each: _comparable(each)[2]):
+                self._reject_dict_order(callee, differing[0][1], state or ())
 
     def _check_shadow(self, shadow: InternedState) -> None:
         """Check that a shadow has the transitions of its state; `deepcopy` preserves sharing."""
@@ -237,11 +264,21 @@ class StepRunner:
         self.control.fuel = MAX_ITERATIONS
         name, span = callee.method.name, callee.method.span
         try:
-            return select(callee, self.instances.instance_over(state))
+            bindings = select(callee, self.instances.instance_over(state))
         except REJECTING_EXCEPTIONS as error:
             raise self.locator.rejection(error, name, span) from None
         except Unfreezable as error:
             raise SpecError(UnsupportedValue(name, *error.args, span=span)) from None
+        self._note_ties(callee)
+        if what := self.instances.globals.end_run():
+            self.reject_global_mutation(
+                what, name, span, lambda: select(callee, self.instances.instance_over(state))
+            )
+        return bindings
+
+    def _note_ties(self, callee: Callee) -> None:
+        if self.control.saw_ties:
+            self._tie_breakers[callee], self.control.saw_ties = None, False
 
     def domain_error(self, callee: Callee, error: BaseException) -> SpecError:
         """Return the rejection for a constant domain that cannot be listed."""
@@ -302,10 +339,19 @@ class StepRunner:
         chooser.script.clear()
         while True:
             outcome = self._run(callee, binding, state)
+            self._note_ties(callee)
+            if what := self.instances.globals.end_run():  # The next run may undo the change.
+                self.reject_global_mutation(
+                    what,
+                    callee.describe(labels),
+                    callee.method.span,
+                    lambda: self._call(callee, binding, self._fresh_instance(state)),
+                )
             if not chooser.script:
                 if outcome is not None:
                     out.append((callee.index, labels, (), outcome))
                 return
+            chooser.has_diverged |= chooser.position < len(chooser.script)
             if outcome is not None:
                 out.append((callee.index, labels, chooser.choices, outcome))
             if not chooser.advance():
@@ -324,7 +370,7 @@ class StepRunner:
         """Run a method once, with the current script; return `None` if it is disabled."""
         instances, is_mutated = self.instances, None
         if state is None:
-            instance = instances.blank_instance()
+            instance = self._fresh_instance(None)
         elif len(state) == instances.size:
             instance = instances.instance_over(state)
         else:
@@ -417,8 +463,13 @@ class StepRunner:
         raise SpecError(SharedMutation(step, *places, span=span or callee.method.span))
 
     def _fresh_instance(self, state: InternedState | None) -> PyObject:
-        instances = self.instances
-        return instances.blank_instance() if state is None else instances.instance_over(state)
+        if state is not None:
+            return self.instances.instance_over(state)
+        try:
+            return self.instances.blank_instance()
+        except Unfreezable as error:
+            method = self._init.method
+            raise SpecError(UnsupportedValue(method.name, *error.args, span=method.span)) from None
 
     def _reject_value(
         self, callee: Callee, binding: Binding, state: InternedState | None, error: Unfreezable
@@ -431,19 +482,24 @@ class StepRunner:
         step = callee.describe(binding.labels)
         raise SpecError(UnsupportedValue(step, *error.args, span=span or callee.method.span))
 
-    def _reject_global_mutation(self, state: InternedState | None) -> NoReturn:
+    def reject_global_mutation(
+        self, what: str, step: str, default: Span, run: Callable[[], object]
+    ) -> NoReturn:
+        """Reject the spec because `run` has changed the global `what`."""
         snapshot = self.instances.globals
-        what, culprit = snapshot.changed(), (self._init.method.name, self._init.method.span)
+        span = self.locator.first_line(run, snapshot.changed) if snapshot.restore() else None
         snapshot.restore()
-        for callee, binding in self._calls(state, []):
-            span = self.locator.first_line(
-                lambda c=callee, b=binding: self._run_choices(c, b, state, []), snapshot.changed
-            )
-            if span is not None:
-                what, culprit = snapshot.changed() or what, (callee.describe(binding.labels), span)
-                break
-        snapshot.restore()
-        raise SpecError(GlobalMutation(culprit[0], f"`{what}`", span=culprit[1]))
+        raise SpecError(GlobalMutation(step, f"`{what}`", span=span or default))
+
+    def _reject_dict_order(
+        self, callee: Callee, labels: tuple[PyObject, ...], state: InternedState
+    ) -> NoReturn:
+        def run() -> None:
+            for binding in self.bindings(callee, state):
+                self._run_choices(callee, binding, state, [])
+
+        span = self.locator.first_line(run, lambda: self.control.saw_ties)
+        raise SpecError(DroppedDictOrder(callee.describe(labels), span=span or callee.method.span))
 
     def _reject_nondeterminism(
         self, state: InternedState | None, transitions: list[Transition]
@@ -477,8 +533,6 @@ class StepRunner:
             return
         again: list[Transition] = []
         self._run_choices(callee, binding, state, again)
-        if self.instances.globals.changed():
-            self._reject_global_mutation(state)
         if _fingerprint(again) != _fingerprint(transitions):
             self._reject_nondeterminism(state, transitions)
         control.saw_set_order = False

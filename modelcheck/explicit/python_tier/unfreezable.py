@@ -7,7 +7,13 @@ from collections.abc import Iterator
 from modelcheck.explicit.python_tier.heap import Heap, Node
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.order import class_of, is_a
-from modelcheck.runtime.structure import PyObject, UnsupportedObject, decompose, leaf_key
+from modelcheck.runtime.structure import (
+    MutatedKey,
+    PyObject,
+    UnsupportedObject,
+    decompose,
+    leaf_key,
+)
 
 
 class Unfreezable(BaseException):
@@ -18,6 +24,10 @@ def freeze_or_refuse(heap: Heap, obj: PyObject, mask: int, place: str) -> Node:
     """Return the node of the object at `place`.  Raises: `Unfreezable`."""
     try:
         return heap.freeze(obj, mask)
+    except MutatedKey:
+        problem = f"{place} holds a key whose hash has changed, so lookups no longer find it"
+        hint = "remove the key before changing it, or use a key that does not change, such as an id"
+        raise Unfreezable(problem, hint) from None
     except UnsupportedObject as error:
         (part,) = error.args
         problem = f"{place} holds a `{class_of(part).__name__}`, which cannot be part of a state"

@@ -265,10 +265,12 @@ class _UserModuleFinder(MetaPathFinder):
         earlier = self._earlier.get(fullname)
         if is_component_module(fullname) or values is not None or is_in_folder(self._folder, file):
             spec.loader = _RewritingLoader(name, file, earlier, values or {}, self._instrumentation)
-        elif is_user_module(fullname, file):
-            spec.loader = _UserModuleLoader(name, file, earlier)
-        else:
+        elif not is_user_module(fullname, file):
             return None
+        elif (external := self._instrumentation.external) is not None:
+            spec.loader = _RewritingLoader(name, file, earlier, {}, external)
+        else:
+            spec.loader = _UserModuleLoader(name, file, earlier)
         return spec
 
     def _find_installed(self, fullname: str, path: Sequence[str] | None) -> ModuleSpec | None:

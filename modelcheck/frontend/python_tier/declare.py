@@ -5,10 +5,12 @@ from __future__ import annotations
 import ast
 import dis
 import inspect
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
+from copy import deepcopy
 from dataclasses import replace
 from enum import Enum
+from functools import cache
 from types import CodeType, FunctionType, ModuleType
 from typing import Final
 
@@ -28,7 +30,6 @@ from modelcheck.frontend.loader.loader import LoadedFile, find_spec_classes
 from modelcheck.frontend.loader.user_modules import is_component_module
 from modelcheck.frontend.lowering.core.component_instances import Instance
 from modelcheck.frontend.lowering.core.context import LoweringContext, LoweringError, Visitors
-from modelcheck.frontend.lowering.core.iterator_locals import inline_iterators
 from modelcheck.frontend.lowering.declarations.parameter_usage import analyse_parameter_usage
 from modelcheck.frontend.lowering.expression_visitor import lower_expression
 from modelcheck.frontend.lowering.resolution.constants import (
@@ -38,7 +39,8 @@ from modelcheck.frontend.lowering.resolution.constants import (
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
 from modelcheck.frontend.lowering.statement_visitor import lower_block
 from modelcheck.frontend.pipeline import LoadedSpec
-from modelcheck.frontend.python_tier.instrumentation import instrument, instrumentation
+from modelcheck.frontend.python_tier.cache_hooks import instrumentation_with_caches
+from modelcheck.frontend.python_tier.instrumentation import instrument
 from modelcheck.frontend.python_tier.members import MemberCollector, Method
 from modelcheck.frontend.python_tier.observations import find_observations
 from modelcheck.frontend.python_tier.type_hints import HintAnalyser, finite_values, is_compound
@@ -46,6 +48,7 @@ from modelcheck.frontend.syntax.generic_bases import type_variables
 from modelcheck.frontend.syntax.guards.guard_domains import (
     domain_hint,
     find_domains,
+    other_domains,
     without_hashing,
 )
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
@@ -60,6 +63,7 @@ from modelcheck.lang import Spec, Symmetric, happened, old
 from modelcheck.lang.marks import Role
 from modelcheck.lang.order import is_a
 from modelcheck.lang.sorts import Sort
+from modelcheck.runtime.caches import CacheMonitor
 from modelcheck.runtime.control import StepControl
 from modelcheck.runtime.description import (
     MethodDescription,
@@ -67,7 +71,7 @@ from modelcheck.runtime.description import (
     SpecDescription,
     TypeHint,
 )
-from modelcheck.runtime.domains import DOMAIN_FUNCTIONS
+from modelcheck.runtime.domains import DOMAIN_FUNCTIONS, UnknownMembers
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import Diagnostic, NotCompilable, SpecError
 from modelcheck.source.spelling import did_you_mean
@@ -87,7 +91,8 @@ def declare(loaded: LoadedFile, name: str, reasons: tuple[Diagnostic, ...] = ())
     Raises: `SpecError` with all diagnostics; `ConfigError` if there is no such class.
     """
     control = StepControl()
-    executed = loaded.executed.run_instrumented(instrumentation(control))
+    caches = CacheMonitor(control)
+    executed = loaded.executed.run_instrumented(instrumentation_with_caches(control, caches))
     file = replace(
         loaded,
         namespace=executed.namespace,
@@ -95,14 +100,14 @@ def declare(loaded: LoadedFile, name: str, reasons: tuple[Diagnostic, ...] = ())
         imported=executed.imported,
         executed=executed,
     )
-    return _Declarer(file, name, control, reasons).declare(loaded, is_refined=False)
+    return _Declarer(file, name, caches, reasons).declare(loaded, is_refined=False)
 
 
 class _Declarer:
     def __init__(
-        self, loaded: LoadedFile, name: str, control: StepControl, reasons: tuple[Diagnostic, ...]
+        self, loaded: LoadedFile, name: str, caches: CacheMonitor, reasons: tuple[Diagnostic, ...]
     ) -> None:
-        self.loaded, self.control, self.reasons = loaded, control, reasons
+        self.loaded, self.caches, self.reasons = loaded, caches, reasons
         self.spec = loaded.get_spec(name)
         self.hints = HintAnalyser(
             lambda module: getattr(
@@ -148,16 +153,18 @@ class _Declarer:
             span=spec.span,
             has_bodies=False,
         )
+        external = self.loaded.executed.external
         description = SpecDescription(
             self.root,
             self.descriptions[init.name],
             tuple(self.descriptions[each.name] for each in actions),
             self.descriptions,
             find_observations(
-                [inline_iterators(each.tree, each.namespace) for each in self.modules]
+                self.modules, [*filter(None, map(self.loaded.user_module, external))]
             ),
-            self.control,
-            (*(each.namespace for each in self.modules), *self.loaded.executed.external.values()),
+            self.caches.control,
+            self.caches,
+            (*(each.namespace for each in self.modules), *external.values()),
             {str(each.namespace.get("__file__")): each.source for each in self.modules},
             is_abstract=is_refined,
         )
@@ -242,7 +249,7 @@ class _Declarer:
             return None
         file = load_abstract_module(self.loaded, module)
         self.diagnostics += check_parameters_match(self.loaded, file, name, method.span)
-        declarer = _Declarer(file, name, self.control, self.reasons)
+        declarer = _Declarer(file, name, self.caches, self.reasons)
         declarer.modules = self.modules
         abstract = self.abstract[method.name] = declarer.declare(file, is_refined=True)
         function = self._function(method)
@@ -298,7 +305,8 @@ class _Declarer:
         if values is None:
             guard = find_domains(definition, method.site, role, is_untyped=True).get(argument.arg)
             if guard is not None and (guard.is_constant or role not in _STATE_INDEPENDENT):
-                return ParameterDomain(_compile_domain(method, argument, guard.guarded), hint)
+                first = _compile_domain(method, argument, guard.guarded)
+                return ParameterDomain(_with_fallbacks(first, method, argument, hint), hint)
             values = finite_values(hint)
         if values is None and self.loaded.is_grown:  # it had few enough at the default sizes
             return ParameterDomain((), hint, is_listed=False)
@@ -355,6 +363,39 @@ def _compile_domain(method: Method, argument: ast.arg, collection: ast.expr) -> 
         instrument(tree)
     code = compile(tree, str(namespace.get("__file__")), "eval")
     return eval(code, namespace)  # noqa: S307  # the user's own expression
+
+
+def _with_fallbacks(
+    first: Callable[..., PyObject], method: Method, argument: ast.arg, hint: TypeHint
+) -> Callable[..., PyObject]:
+    """Return a domain that tries the other guards, then the type, if members cannot be listed."""
+    role = method.mark.role
+
+    @cache
+    def fallbacks() -> list[Callable[..., PyObject]]:
+        others = other_domains(method.definition, method.site, role, argument.arg)
+        usable = (each for each in others if each.is_constant or role not in _STATE_INDEPENDENT)
+        domains = [_compile_domain(method, argument, each.guarded) for each in usable]
+        values = finite_values(hint)
+        return domains if values is None else [*domains, lambda *_: deepcopy(values)]
+
+    def domain(*earlier: PyObject) -> PyObject:
+        try:
+            return first(*earlier)
+        except UnknownMembers as error:
+            (container,) = error.args
+        for each in fallbacks():
+            with suppress(UnknownMembers):
+                return each(*earlier)
+        name, text = argument.arg, ast.unparse(argument.annotation or ast.Name("object"))
+        help_ = (
+            f"add `require({name} in ...)` with a range, list or set: "
+            f"the code of `{container}` decides what it contains"
+        )
+        span = method.module.source.span(argument)
+        raise SpecError(UnboundedParameter(name, text, help_, span=span, is_mistake=True))
+
+    return domain
 
 
 def _reads_step(function: object, cls: type, seen: set[object]) -> bool:

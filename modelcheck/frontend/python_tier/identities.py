@@ -3,21 +3,31 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from enum import Enum
 from typing import Final
 
 from modelcheck.frontend.python_tier.effects import last_name
+from modelcheck.lang.sorts import Sort
 
 _ENUMERATIONS: Final = frozenset({"Symmetric", "Ordered", "Enum", "IntEnum", "StrEnum"})
 
 
-def compares_identities(nodes: Sequence[ast.AST]) -> bool:
-    """Return whether `id` is called, or `is` compares operands that may be compound objects."""
+def compares_identities(
+    nodes: Sequence[ast.AST], namespaces: Sequence[Mapping[str, object]]
+) -> bool:
+    """Return whether `id` is used, or `is` compares operands that may be compound objects."""
     enums = {
         each.name
         for each in nodes
         if isinstance(each, ast.ClassDef) and _ENUMERATIONS & {*map(last_name, each.bases)}
     }
+    enums.update(
+        name
+        for namespace in namespaces
+        for name, each in namespace.items()
+        if isinstance(each, type) and issubclass(each, Sort | Enum)
+    )
     # A name holds a singleton if each of its bindings is a parameter or a loop over such a class.
     loops = {
         each.target
@@ -35,15 +45,16 @@ def compares_identities(nodes: Sequence[ast.AST]) -> bool:
 
     def is_singleton(node: ast.AST) -> bool:
         match node:
-            case ast.Attribute(value=ast.Name(id=owner), attr=member):
-                is_named_so = owner[0].isupper() and not owner.isupper() and member.isupper()
-                return owner in enums or is_named_so
+            case ast.Attribute(value=ast.Name(id=owner)):
+                return owner in enums
             case ast.Name(id=name):
                 return name in singletons
             case _:
                 return isinstance(node, ast.Constant) or last_name(node) == "type"
 
-    return any(isinstance(each, ast.Call) and last_name(each) == "id" for each in nodes) or any(
+    return any(
+        _uses_identity_function(each, has_id_variable="id" in others) for each in nodes
+    ) or any(
         isinstance(operator, ast.Is | ast.IsNot) and not (is_singleton(a) or is_singleton(b))
         for each in nodes
         if isinstance(each, ast.Compare)
@@ -51,3 +62,15 @@ def compares_identities(nodes: Sequence[ast.AST]) -> bool:
             (each.left, *each.comparators), each.ops, each.comparators, strict=False
         )
     )
+
+
+def _uses_identity_function(node: ast.AST, *, has_id_variable: bool) -> bool:
+    match node:
+        case ast.alias(name=name) | ast.Attribute(attr=name):
+            return name in {"is_", "is_not"}
+        case ast.Call(ast.Name("map"), [ast.Name("id"), *_]) | ast.keyword("key", ast.Name("id")):
+            return True
+        case ast.Name("id"):
+            return not has_id_variable
+        case _:
+            return isinstance(node, ast.Call) and last_name(node) == "id"

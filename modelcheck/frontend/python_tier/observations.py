@@ -8,10 +8,14 @@ at nesting depth `d` may be observed.  A use that is not known to ignore order s
 from __future__ import annotations
 
 import ast
+import sys
 from collections import Counter, OrderedDict
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from typing import Final, TypeAlias
 
+from modelcheck.frontend.loader.execution import UserModule
+from modelcheck.frontend.lowering.core.iterator_locals import inline_iterators
 from modelcheck.frontend.python_tier.effects import (
     COPIES,
     IGNORE_ARGUMENTS,
@@ -39,45 +43,64 @@ _LOOKUPS: Final = frozenset({"get", "pop", "setdefault", "popleft"})
 _QUERIES: Final = frozenset({"discard", "remove", "clear", "count", "index", "total"})
 _STORES: Final = frozenset({"add", "append", "appendleft", "insert", "extend", "update"})
 _DICT_METHODS: Final = frozenset({*dir(Counter), *dir(OrderedDict)})
+_KNOWN_PACKAGES: Final = ("modelcheck", "annotated_types", "typing_extensions", "pytest")
+"""Like the standard library, they neither compare identities nor change frozen objects."""
 
 
-def find_observations(trees: Sequence[ast.Module]) -> Observations:
-    """Analyse the modules of a spec together."""
-    analysis = _OrderAnalysis(trees)
+def find_observations(local: Sequence[UserModule], external: Sequence[UserModule]) -> Observations:
+    """Analyse the modules of a spec together.
+
+    The order of dicts is traced only through the `local` ones; what reaches other code keeps it.
+    """
+    modules = (*local, *external)
+    trees = [inline_iterators(each.tree, each.namespace) for each in local]
+    all_trees = [*trees, *(each.tree for each in external)]
+    effects = EffectAnalysis([node for tree in all_trees for node in ast.walk(tree)])
+    nodes = effects.nodes
+    is_partial = _imports_unknown_code(nodes, modules)
+    analysis = _OrderAnalysis(trees, nodes)
     analysis.solve()
     masks = {name: mask for (scope, name), mask in analysis.masks.items() if scope == _ATTRIBUTE}
-    inspecting = inspecting_classes(analysis.nodes)
+    inspecting = inspecting_classes(nodes)
     return Observations(
         masks,
         is_reflective="" in inspecting or analysis.is_reflective(),
-        compares_identities=compares_identities(analysis.nodes),
+        compares_identities=is_partial
+        or compares_identities(nodes, [e.namespace for e in modules]),
         inspecting_classes=inspecting,
-        writes_frozen_objects=bool(inspecting) or writes_frozen_objects(analysis.nodes),
+        writes_frozen_objects=is_partial or bool(inspecting) or writes_frozen_objects(nodes),
         has_default_dicts=analysis.has_default_dicts,
-        lookup_tables=find_lookup_tables(trees, analysis),
+        lookup_tables=find_lookup_tables(all_trees, effects),
     )
 
 
+def _imports_unknown_code(nodes: Sequence[ast.AST], modules: Sequence[UserModule]) -> bool:
+    """Return whether an installed package is imported, whose source is not analysed."""
+    names = [e.module or "" for e in nodes if isinstance(e, ast.ImportFrom) and not e.level]
+    names += [alias.name for each in nodes if isinstance(each, ast.Import) for alias in each.names]
+    known = {*sys.stdlib_module_names, *_KNOWN_PACKAGES}
+    known.update(each.name.partition(".")[0] for each in modules)
+    return any(each.partition(".")[0] not in known for each in names)
+
+
 class _OrderAnalysis(EffectAnalysis):
-    def __init__(self, trees: Sequence[ast.Module]) -> None:
+    def __init__(self, trees: Sequence[ast.Module], all_nodes: Sequence[ast.AST]) -> None:
         super().__init__([node for tree in trees for node in ast.walk(tree)])
         self.trees = trees
         self.masks: dict[_Variable, int] = {}
         self.scope: ast.AST | None = None
         self.scopes: dict[ast.FunctionDef, ast.AST] = {}
         self.function = ""
-        self.set_holders = {
-            each.attr if isinstance(each, ast.Attribute) else each.id
-            for node in self.nodes
-            if isinstance(node, ast.Assign | ast.AnnAssign) and _mentions_set(node)
-            for target in (node.targets if isinstance(node, ast.Assign) else [node.target])
-            for each in [target.value if isinstance(target, ast.Subscript) else target]
-            if isinstance(each, ast.Attribute | ast.Name)
+        self.set_holders = _holders(self.nodes, _mentions_set)
+        ordered = {"list", "deque", "bytearray"} | {
+            each.name for each in all_nodes if isinstance(each, ast.ClassDef) and _is_ordered(each)
         }
-        """The variables and attributes whose declaration or assignment mentions a set."""
-        self.has_ties = any(map(_suggests_ties, self.nodes))
-        self.has_floats = any(map(_suggests_floats, self.nodes))
-        self.has_default_dicts = has_default_dicts(self.nodes)
+        self.object_holders = _holders(self.nodes, partial(_mentions_objects, classes=ordered))
+        """Those that may hold mutable objects that `<` compares: equal ones are still distinct."""
+        self.has_ties = any(map(_suggests_ties, all_nodes))
+        self.has_floats = any(map(_suggests_floats, all_nodes))
+        self.has_default_dicts = has_default_dicts(all_nodes)
+        self.has_ordered_dicts = "OrderedDict" in map(last_name, all_nodes)
         self.searches = {
             inner
             for tree in trees
@@ -138,6 +161,7 @@ class _OrderAnalysis(EffectAnalysis):
                     operator, ast.Add | ast.BitOr
                 )
                 mask = self.target_mask(target) | isinstance(operator, ast.Add)
+                mask |= self.merges_in_order(operator)
                 self.use(value, _ALL if is_aliased else mask)
             case ast.For(target=target, iter=iterable):
                 self.use(iterable, self.target_mask(target) << 1 | (node not in self.searches))
@@ -232,6 +256,7 @@ class _OrderAnalysis(EffectAnalysis):
             case ast.UnaryOp(op=operator, operand=operand):
                 self.use(operand, 0 if isinstance(operator, ast.Not) else mask)
             case ast.BinOp(left, operator, right):
+                mask |= self.merges_in_order(operator)
                 self.use(left, mask)
                 self.use(right, _ALL if isinstance(operator, ast.Mod) else mask)
             case ast.NamedExpr(target=target, value=value):
@@ -258,6 +283,10 @@ class _OrderAnalysis(EffectAnalysis):
                 for each in ast.iter_child_nodes(node):
                     self.visit(each)
 
+    def merges_in_order(self, operator: ast.operator) -> bool:
+        """Return whether an operator may put a dict's items where `==` compares their order."""
+        return self.has_ordered_dicts and isinstance(operator, ast.BitOr)
+
     def use_comprehension(
         self,
         node: ast.ListComp | ast.GeneratorExp | ast.SetComp | ast.DictComp,
@@ -267,7 +296,7 @@ class _OrderAnalysis(EffectAnalysis):
         is_exhausted: bool = False,
     ) -> None:
         if isinstance(node, ast.DictComp):
-            is_ordered = bool(mask & 1) or not _has_distinct_keys(node)
+            is_ordered = bool(mask & 1) or not _has_distinct_keys(node.key, node.generators)
             self.use_all((node.key, node.value), mask >> 1)
         else:
             self.use(node.elt, mask >> 1)
@@ -340,16 +369,29 @@ class _OrderAnalysis(EffectAnalysis):
 
     def ignores_order(self, call: ast.Call) -> bool:
         name = last_name(call)
-        if name == "Map" and call.args and isinstance(call.args[0], ast.GeneratorExp | ast.Call):
+        if name == "Map" and call.args and _may_repeat_keys(call.args[0]):
             return False
         return (
             name in IGNORE_ORDER
             and len(call.args) == 1
             and not any(each.arg in {"key", "start", None} for each in call.keywords)
-            and not (name in {"sorted", "min", "max"} and self.may_yield_sets(call.args[0]))
+            and not (name in {"sorted", "min", "max"} and self.may_tie(call.args[0]))
             and not (name == "sum" and self.has_floats)
             and not (name not in {"all", "any", "sum"} and self.has_ties)
         )
+
+    def may_tie(self, iterable: ast.expr) -> bool:
+        """Return whether distinct items are likely to tie; the engine detects other ties."""
+        match iterable:
+            case ast.GeneratorExp(item, [loop]) | ast.ListComp(item, [loop]):
+                is_whole = isinstance(item, ast.Subscript) or (
+                    isinstance(item, ast.Name) and last_name(loop.iter) in {"values", "items"}
+                )
+            case _:
+                is_whole = last_name(iterable) == "values"
+        names = map(last_name, ast.walk(iterable))
+        has_objects = is_whole and not self.object_holders.isdisjoint(names)
+        return has_objects or self.may_yield_sets(iterable)
 
     def may_yield_sets(self, iterable: ast.expr) -> bool:
         """Return whether the items may be sets, which `<` orders only partially."""
@@ -395,6 +437,34 @@ class _OrderAnalysis(EffectAnalysis):
                 self.use_all(call.args, _ALL)
 
 
+def _holders(nodes: Sequence[ast.AST], is_relevant: Callable[[ast.AST], bool]) -> set[str]:
+    """Return the variables and attributes that have a relevant declaration or assignment."""
+    return {
+        last_name(each)
+        for node in nodes
+        if isinstance(node, ast.Assign | ast.AnnAssign) and is_relevant(node)
+        for target in (node.targets if isinstance(node, ast.Assign) else [node.target])
+        for each in [target.value if isinstance(target, ast.Subscript) else target]
+        if isinstance(each, ast.Attribute | ast.Name)
+    }
+
+
+def _is_ordered(definition: ast.ClassDef) -> bool:
+    """Return whether a dataclass is ordered, and is mutable or may have a list among its fields."""
+    calls = (each for each in definition.decorator_list if isinstance(each, ast.Call))
+    options = {each.arg for call in calls for each in call.keywords}
+    return "order" in options and (
+        "frozen" not in options or "list" in map(last_name, ast.walk(definition))
+    )
+
+
+def _mentions_objects(node: ast.AST, classes: set[str]) -> bool:
+    return any(
+        isinstance(each, ast.List | ast.ListComp) or last_name(each) in classes
+        for each in ast.walk(node)
+    )
+
+
 def _mentions_set(node: ast.AST) -> bool:
     return any(
         isinstance(each, ast.Set | ast.SetComp) or last_name(each) in {"set", "frozenset"}
@@ -415,8 +485,17 @@ def _suggests_floats(node: ast.AST) -> bool:
     return is_literal or isinstance(node, ast.Div) or last_name(node) in {"float", "math"}
 
 
-def _has_distinct_keys(node: ast.DictComp) -> bool:
-    match node.key, node.generators:
+def _may_repeat_keys(items: ast.expr) -> bool:
+    """Return whether the argument of `Map` may be pairs from a dict, of which the last wins."""
+    match items:
+        case ast.ListComp(ast.Tuple([key, _]), generators):
+            return not _has_distinct_keys(key, generators)
+        case _:
+            return isinstance(items, ast.ListComp | ast.GeneratorExp | ast.Call)
+
+
+def _has_distinct_keys(element: ast.expr, generators: list[ast.comprehension]) -> bool:
+    match element, generators:
         case ast.Name(id=key), [ast.comprehension(ast.Name(id=name), iterable)]:
             return key == name and last_name(iterable) != "values"
         case ast.Name(id=key), [ast.comprehension(ast.Tuple([ast.Name(id=name), _]), iterable)]:

@@ -101,6 +101,8 @@ class Instrumentation(NamedTuple):
 
     rewrite: Callable[[ast.Module], ast.Module]
     globals: Mapping[str, object]
+    external: Instrumentation | None = None
+    """Applies to the user's modules outside the spec's folder."""
 
 
 CANONICAL_ITERATION: Final = Instrumentation(canonicalise_iteration, INJECTED_GLOBALS)

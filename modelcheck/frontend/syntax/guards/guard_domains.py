@@ -30,7 +30,7 @@ from modelcheck.frontend.syntax.traversal import module_classes
 from modelcheck.lang.marks import Role
 from modelcheck.lang.monotonic import is_monotonic
 from modelcheck.lang.sorts import Sort
-from modelcheck.runtime.domains import INTEGERS, MEMBERS, substrings
+from modelcheck.runtime.domains import INTEGERS, KEYS, MEMBERS, substrings
 
 _E = TypeVar("_E", bound=ast.expr)
 
@@ -94,6 +94,17 @@ def find_domains(
         ]
         domains |= {name: each for name, each in finder.domains().items() if each.is_constant}
     return domains
+
+
+def other_domains(
+    definition: ast.FunctionDef, site: MethodSite, role: Role, name: str
+) -> Iterator[GuardDomain]:
+    """Yield every untyped domain of one parameter, for when the first cannot be evaluated."""
+    finder = _DomainFinder(
+        definition, site, leading_guards(definition, site, role), is_untyped=True
+    )
+    names = list(finder.parameters)
+    return finder.all_domains(name, frozenset(names[: names.index(name)]), frozenset({name}))
 
 
 def compile_domain(
@@ -195,6 +206,11 @@ class _DomainFinder:
         self, name: str, known: frozenset[str], pending: frozenset[str]
     ) -> GuardDomain | None:
         """Return a domain that reads only the `known` parameters, and none that are `pending`."""
+        return next(self.all_domains(name, known, pending), None)
+
+    def all_domains(
+        self, name: str, known: frozenset[str], pending: frozenset[str]
+    ) -> Iterator[GuardDomain]:
         for collection, guards, is_exact in self._candidates(name, known):
             unknown = [each for each in self._parameters_in(collection) if each not in known]
             if pending.isdisjoint(unknown):
@@ -202,8 +218,7 @@ class _DomainFinder:
                 if loops is not None:
                     domain = self._build(collection, guards, loops, known, is_exact=is_exact)
                     if not self._hides_failure(name, domain, known):
-                        return domain
-        return None
+                        yield domain
 
     def _hides_failure(self, name: str, domain: GuardDomain, known: frozenset[str]) -> bool:
         """Return whether something before the guards may fail only for values that are left out."""
@@ -286,11 +301,14 @@ class _DomainFinder:
                     is_direct = len(first) == len(second) == 1
                     yield _located(call, first[0].test), (*first, *second), is_direct
         for guard, left, operator, right in self._comparisons():
-            if isinstance(operator, ast.In) and (items := self._items(name, left, right)):
+            if isinstance(operator, ast.In) and (
+                items := self._items(name, left, self._members(right) if self.is_untyped else right)
+            ):
                 yield items, (guard,), False
         for guard in self.guards:
             if table := table_containing(name, guard.test, self.site, frozenset(self.parameters)):
-                yield table, (guard,), False
+                keys = ast.Call(ast.Name(KEYS, ast.Load()), [table], [])
+                yield _located(keys, table) if self.is_untyped else table, (guard,), False
 
     def _is_integer(self, name: str) -> bool:
         annotation = self.parameters[name]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import count
 from pathlib import Path
 
 import pytest
@@ -149,14 +150,14 @@ def test_a_claim_may_read_a_missing_key_of_a_defaultdict() -> None:
 @pytest.mark.parametrize(
     "method",
     [
-        "@action;;def draw(self):  # here;;     self.x = next(IDS)",
-        "@action;;def draw(self):  # here;;     require(next(IDS) % 2)",
-        "@invariant;;def draw(self):  # here;;     return next(IDS) % 2",
+        "@action;;def draw(self):  # here;;     self.x = next(types.ids)",
+        "@action;;def draw(self):  # here;;     require(next(types.ids) % 2)",
+        "@invariant;;def draw(self):  # here;;     return next(types.ids) % 2",
     ],
 )
-def test_nondeterminism_is_rejected(method: str) -> None:
-    text = spec_with("self.x = 0", "pass", method, "IDS = itertools.count()")
-    assert rejection(text).code == "MC404"
+def test_nondeterminism_is_rejected(method: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("types.ids", count(), raising=False)  # the hidden state of a library
+    assert rejection(spec_with("self.x = 0", "pass", method)).code == "MC404"
 
 
 @pytest.mark.parametrize(

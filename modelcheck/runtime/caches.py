@@ -1,0 +1,109 @@
+"""Versions of the caching decorators of `functools` that report each use of a cached value.
+
+A cache outlives the step that fills it, but is not part of the state.  The engine therefore checks
+that its keys cannot change, and watches its values like globals.
+"""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Final
+
+from modelcheck.lang.order import class_of
+from modelcheck.runtime.control import StepControl
+from modelcheck.runtime.structure import PyObject, is_frozen_dataclass
+
+CACHE_NAMES: Final = frozenset({"cache", "lru_cache", "cached_property"})
+"""The names of the decorators that `CacheMonitor.decorator` replaces."""
+
+
+@dataclass(eq=False)
+class CacheEntry:
+    """A call of a cached function, and its result."""
+
+    name: str
+    arguments: tuple[PyObject, ...]
+    result: PyObject
+    is_ambiguous: bool = False
+    """Whether equal arguments, such as `1` and `1.0`, would have had another result."""
+
+
+class CacheMonitor:
+    """The caches of one execution of a spec's file."""
+
+    def __init__(self, control: StepControl) -> None:
+        self.control = control
+        self.listeners: list[Callable[[CacheEntry], None]] = []
+        """There are none while the file is executed."""
+        self.constants: set[int] = set()
+        """The `id` of each object that the globals hold."""
+
+    def decorator(self, original: PyObject) -> PyObject:
+        """Return the monitored version of a caching decorator, and any other object as it is."""
+        if self.listeners:  # A cache that a step creates ends with that step.
+            return original
+        if original is functools.cached_property:
+            return functools.partial(_CachedProperty, self)
+        if original is functools.cache or original is functools.lru_cache:
+            return self._lru_cache
+        return original
+
+    def is_shared(self, obj: PyObject) -> bool:
+        """Return whether an object outlives a step: it is interned, or a global holds it."""
+        return id(obj) in self.control.keys or id(obj) in self.constants
+
+    def use(self, entry: CacheEntry) -> PyObject:
+        """Report an entry, and return its result."""
+        for listener in self.listeners:
+            listener(entry)
+        return entry.result
+
+    def _lru_cache(self, maxsize: PyObject = 128, typed: bool = False) -> PyObject:  # noqa: FBT002
+        if callable(maxsize):
+            return self._cached(maxsize, is_typed=typed)
+        if maxsize == 0:
+            return functools.lru_cache(0)
+        return functools.partial(self._cached, is_typed=typed)
+
+    def _cached(self, function: PyObject, *, is_typed: bool) -> PyObject:
+        """Cache a function.  A search evicts nothing, so that a call has only one result."""
+        key, name = self.control.key, getattr(function, "__qualname__", repr(function))
+
+        @functools.lru_cache(None, is_typed)
+        def entry_of(*arguments: PyObject, **keywords: PyObject) -> CacheEntry:
+            result = function(*arguments, **keywords)
+            return CacheEntry(name, (*arguments, *keywords.values()), result)
+
+        @functools.wraps(function)
+        def call(*arguments: PyObject, **keywords: PyObject) -> PyObject:
+            entry = entry_of(*arguments, **keywords)
+            for old, new in zip(entry.arguments, (*arguments, *keywords.values()), strict=True):
+                if old is not new and self.listeners and key(old) != key(new):
+                    entry.is_ambiguous |= key(function(*arguments, **keywords)) != key(entry.result)
+            return self.use(entry)
+
+        vars(call).update(
+            cache_info=entry_of.cache_info,
+            cache_parameters=entry_of.cache_parameters,
+            cache_clear=lambda: None if self.listeners else entry_of.cache_clear(),
+        )
+        return call
+
+
+class _CachedProperty(functools.cached_property[PyObject]):
+    """Keeps the values of a shared frozen object outside it, since nothing looks at it again."""
+
+    def __init__(self, monitor: CacheMonitor, function: PyObject) -> None:
+        super().__init__(function)
+        self._monitor = monitor
+        self._entries: dict[int, CacheEntry] = {}
+
+    def __get__(self, instance: PyObject, owner: PyObject = None) -> PyObject:
+        if not (self._monitor.is_shared(instance) and is_frozen_dataclass(class_of(instance))):
+            return super().__get__(instance, owner)
+        if id(instance) not in self._entries:
+            name = f"{class_of(instance).__name__}.{self.attrname}"
+            self._entries[id(instance)] = CacheEntry(name, (), self.func(instance))
+        return self._monitor.use(self._entries[id(instance)])
