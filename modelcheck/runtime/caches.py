@@ -7,13 +7,13 @@ that its keys cannot change, and watches its values like globals.
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from dataclasses import dataclass
 from typing import Final
 
 from modelcheck.lang.order import class_of
 from modelcheck.runtime.control import StepControl
-from modelcheck.runtime.structure import PyObject, is_frozen_dataclass
+from modelcheck.runtime.structure import PyObject
 
 CACHE_NAMES: Final = frozenset({"cache", "lru_cache", "cached_property"})
 """The names of the decorators that `CacheMonitor.decorator` replaces."""
@@ -37,8 +37,8 @@ class CacheMonitor:
         self.control = control
         self.listeners: list[Callable[[CacheEntry], None]] = []
         """There are none while the file is executed."""
-        self.constants: set[int] = set()
-        """The `id` of each object that the globals hold."""
+        self.constants: list[Container[int]] = []
+        """For each listener, the `id`s of the objects that the globals and the caches hold."""
 
     def decorator(self, original: PyObject) -> PyObject:
         """Return the monitored version of a caching decorator, and any other object as it is."""
@@ -51,8 +51,8 @@ class CacheMonitor:
         return original
 
     def is_shared(self, obj: PyObject) -> bool:
-        """Return whether an object outlives a step: it is interned, or a global holds it."""
-        return id(obj) in self.control.keys or id(obj) in self.constants
+        """Return whether an object outlives a step: it is interned, or it is a constant."""
+        return any(id(obj) in each for each in (self.control.keys, *self.constants))
 
     def use(self, entry: CacheEntry) -> PyObject:
         """Report an entry, and return its result."""
@@ -93,7 +93,7 @@ class CacheMonitor:
 
 
 class _CachedProperty(functools.cached_property[PyObject]):
-    """Keeps the values of a shared frozen object outside it, since nothing looks at it again."""
+    """Keeps the values of a shared object outside it, as the entries of a cache."""
 
     def __init__(self, monitor: CacheMonitor, function: PyObject) -> None:
         super().__init__(function)
@@ -101,7 +101,7 @@ class _CachedProperty(functools.cached_property[PyObject]):
         self._entries: dict[int, CacheEntry] = {}
 
     def __get__(self, instance: PyObject, owner: PyObject = None) -> PyObject:
-        if not (self._monitor.is_shared(instance) and is_frozen_dataclass(class_of(instance))):
+        if not self._monitor.is_shared(instance):
             return super().__get__(instance, owner)
         if id(instance) not in self._entries:
             name = f"{class_of(instance).__name__}.{self.attrname}"

@@ -93,12 +93,12 @@ class Shape:
         """Whether the object itself cannot change; its children may."""
         if self.base in (tuple, frozenset, Map, MethodType, *_PRIMITIVES):
             return not self.names and not self.cls.__dictoffset__
-        return is_frozen_dataclass(self.cls) and not self.has_identity
+        return _is_frozen_dataclass(self.cls) and not self.has_identity
 
     @cached_property
     def without_caches(self) -> Shape:
         """The shape of a frozen dataclass without its `cached_property`s; otherwise this one."""
-        if not is_frozen_dataclass(self.cls):
+        if not _is_frozen_dataclass(self.cls):
             return self
         names = (e for e in self.names if not is_a(getattr(self.cls, e, None), cached_property))
         return _exact_shape(self.cls, tuple(names), self.detail)
@@ -146,7 +146,7 @@ def is_immutable(obj: PyObject, constants: Container[int] = ()) -> bool:
         shape, children = _decompose(obj, keeps_order=False)
     except UnsupportedObject:
         return False
-    is_frozen = shape.is_frozen or is_frozen_dataclass(shape.cls)
+    is_frozen = shape.is_frozen or _is_frozen_dataclass(shape.cls)
     return is_frozen and all(is_immutable(each, constants) for each in children)
 
 
@@ -324,8 +324,7 @@ def _builtin_exception(cls: type[PyObject]) -> type[PyObject]:
     return next(each for each in cls.__mro__ if each.__module__ == "builtins")
 
 
-def is_frozen_dataclass(cls: type[PyObject]) -> bool:
-    """Return whether a class itself is declared as a frozen dataclass."""
+def _is_frozen_dataclass(cls: type[PyObject]) -> bool:
     options = vars(cls).get("__dataclass_params__")
     return options is not None and options.frozen
 

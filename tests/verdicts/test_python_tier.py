@@ -127,6 +127,11 @@ SLOTS: Final = "class Box:;;     __slots__ = ('n',);;G = Box();;G.n = 0"
             "global G;; G = C(1)",
             "pass",
         ),
+        (
+            "@dataclass(frozen=True);;class C:;;     n: int = field(compare=False);;G = [C(0)]",
+            "G[0] = C(1)",
+            "pass",
+        ),
         ("", "os.environ['TIER_FLAG'] = '1'", "os.environ.pop('TIER_FLAG')"),
     ],
 )
@@ -157,6 +162,10 @@ def test_a_global_that_cannot_be_watched_is_rejected_only_if_the_spec_may_use_it
         ("from sys import stderr", "stderr.write('')"),
         ("G = enum.Flag('G', 'A B')", "~G.A | G.B"),
         ("G = threading.Lock()", "with G: pass"),
+        (
+            "class K(enum.Enum):;;     A = 1;;     @cached_property;;     def n(s): return 1",
+            "K.A.n",
+        ),
         ("G = threading.Condition()", "with G: G.notify_all()"),
         ("G = threading.Event()", "G.is_set()"),
         ("G = queue.Queue()", "G.put(1);; G.get();; G.task_done()"),
@@ -202,7 +211,13 @@ FROZEN: Final = "@dataclass(frozen=True);;class R:;;     n: object;;     @cached
         ("@cache;;def f(): return [];;@cache;;def g(): return [f()]", "g()[0].append(1)", "MC402"),
         ("@cache;;def f(): return []", "self.x = self.x or [f()]", "holds"),
         ("@cache;;def f(): return []", "if self.x: self.x[0].append(1);; self.x = [f()]", "MC401"),
-        ("memo = cache;;@memo;;def f(): return []", "f().append(1)", "MC402"),
+        ("memo = cache;;@memo;;def f(): return 1", "f()", "holds"),
+        ("memo = [cache][0];;@memo;;def f(): return []", "f().append(1)", "MC402"),
+        (
+            "class C:;;     @cached_property;;     def n(s): return set();;G = C()",
+            "G.n.add(1)",
+            "MC402",
+        ),
         ("class C: pass;;@cache;;def f(c): return 1", "f((C(),))", "MC407"),
         ("class C:;;     @property;;     @cache;;     def n(self): return 1", "C().n", "MC407"),
         ("@cache;;def f(n, m): return str(n)", "f(oneof((1, 1.0)), 0)", "MC407"),
@@ -265,6 +280,18 @@ def test_code_elsewhere_may_compare_identities(check: Check, folder: str, body: 
 
 
 @pytest.mark.parametrize("folder", ["src", "site-packages"])
+@pytest.mark.parametrize(
+    "library",
+    [
+        "class C:;;     def put(self): self.n = 1;;put = C().put",
+        "def make(seen): return lambda: seen.add(1);;put = make(set())",
+    ],
+)
+def test_an_object_from_elsewhere_is_watched(check: Check, folder: str, library: str) -> None:
+    assert check("self.x = 0", "put()", library=library, folder=folder) == "MC402"
+
+
+@pytest.mark.parametrize("folder", ["src", "site-packages"])
 def test_code_elsewhere_may_write_to_a_frozen_object(check: Check, folder: str) -> None:
     top = "@dataclass(frozen=True);;class T:;;     n: int"
     library = "def bump(t): object.__setattr__(t, 'n', 1)"
@@ -316,6 +343,22 @@ def test_a_claim_that_breaks_a_tie_by_a_dropped_order_is_rejected(check: Check) 
     holds = claim("self.t != 40 or min(self.d.values()) is self.d[1]")
     init, step = "self.d, self.t = {2: new(), 1: new()}, 0", "self.t = min(self.t + 1, 41)"
     assert check(init, step, holds, top=WORKER) == "MC410"
+
+
+@pytest.mark.parametrize(
+    ("values", "step"),
+    [
+        ("{2: J(0), 1: J(0)}", "for j in set(self.d.values()): j.n = 1"),
+        ("{2: 1.0, 1: 1}", "self.x = min(self.d.values())"),
+        ("{2: True, 1: 1}", "self.x = {v for v in self.d.values()}"),
+    ],
+)
+def test_a_step_that_keeps_one_of_equal_values_is_rejected(
+    check: Check, values: str, step: str
+) -> None:
+    top = "@dataclass(unsafe_hash=True);;class J:;;     n: int"
+    late = f"self.t = min(self.t + 1, 41);; if self.t == 40:;;     {step}"
+    assert check(f"self.d, self.t, self.x = {values}, 0, 0", late, top=top) == "MC410"
 
 
 def test_equal_objects_in_a_dict_may_be_arguments(check: Check) -> None:
@@ -384,7 +427,10 @@ def test_a_parameter_takes_every_value_that_passes_its_guard(
 
 # Keys
 
-JOB: Final = "@dataclass(unsafe_hash=True);;class J:;;     n: int;;     note: int = field(default=0, compare=False)"
+JOB: Final = (
+    "@dataclass(unsafe_hash=True);;class J:;;     n: int;;"
+    "     note: int = field(default=0, compare=False)"
+)
 
 
 @pytest.mark.parametrize(

@@ -67,6 +67,7 @@ class ClaimGuard:
                 control.saw_ties = False
                 result = evaluate()
                 depends_on_order, has_ties = control.saw_set_order, control.saw_ties
+                has_ties |= self._instances.heap.has_tied_values
                 runner.output.is_muted = True
                 self._check_purity(view, evaluate)
                 if what := self._instances.globals.end_run():
@@ -82,7 +83,8 @@ class ClaimGuard:
         except REJECTING_EXCEPTIONS as error:
             raise runner.locator.rejection(error, method.name, method.span) from None
         except Unfreezable as error:
-            raise SpecError(UnsupportedValue(method.name, *error.args, span=method.span)) from None
+            span = runner.locator.raised_at(error) or method.span
+            raise SpecError(UnsupportedValue(method.name, *error.args, span=span)) from None
         except (Exception, *CHECKER_EXCEPTIONS):
             raise
         except BaseException as error:  # noqa: BLE001  # the callers catch only `Exception`

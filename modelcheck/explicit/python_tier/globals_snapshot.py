@@ -51,6 +51,8 @@ _INERT_PACKAGES: Final = frozenset(
 """Their objects are declarations or values, or only receive output."""
 _WRAPPERS: Final = (staticmethod, classmethod, property, cached_property, partialmethod)
 _WRAPPED: Final = ("__func__", "fget", "fset", "fdel", "func", "dispatcher")
+_WRAPPING_MODULES: Final = ("functools", "dataclasses", "reprlib", "modelcheck.runtime.caches")
+"""The wrappers that they make have no state that a spec can see, or it is monitored."""
 _CONTAINERS: Final = (dict, list, set, deque, bytearray)
 
 
@@ -84,11 +86,13 @@ class GlobalsSnapshot:
                 self._children[id(obj)] = [*self._visit(obj, name, self._globals)]
                 pending += self._children[id(obj)]
         self._watch_library_objects()
-        description.caches.constants.update(self.constants)
+        description.caches.constants.append(self.constants)
         description.caches.listeners.append(self._watch_result)
 
     def _is_from_library(self, obj: PyObject) -> bool:
-        known = (type, FunctionType, Enum, tuple, frozenset, Map, SimpleNamespace, CellType)
+        if is_a(obj, FunctionType):
+            return obj.__module__ not in self._modules
+        known = (type, Enum, tuple, frozenset, Map, SimpleNamespace, CellType)
         return not (
             class_of(obj).__module__ in self._modules
             or class_of(obj) is object
@@ -167,11 +171,14 @@ class GlobalsSnapshot:
                 yield from _entries(obj.__members__ if issubclass(obj, Enum) else {}, f"{name}.")
                 yield from ((each, each.__name__) for each in obj.__bases__)
         elif is_a(obj, FunctionType):
-            if obj.__module__ in self._modules:
+            package = str(obj.__module__).partition(".")[0]
+            is_known = package in sys.stdlib_module_names or package in _INERT_PACKAGES
+            if obj.__module__ in self._modules or (obj.__closure__ and not is_known):
                 yield from self._visit_function(obj, name, copies)
         elif is_a(obj, (tuple, frozenset, Map, MappingProxyType, *_CONTAINERS)):
             yield from self._visit_container(obj, name, copies)
         elif is_a(obj, Enum):
+            self.constants.setdefault(id(obj), (obj, name))
             yield obj.value, f"{name}.value"
             if cls.__module__ in self._modules:
                 yield from _visit_attributes(obj, f"{name}.", copies)
@@ -206,13 +213,15 @@ class GlobalsSnapshot:
     ) -> Iterator[_Named]:
         self.constants.setdefault(id(function), (function, name))
         yield getattr(function, "__wrapped__", None), name
-        if function.__globals__.get("__name__") in {"functools", "modelcheck.runtime.caches"}:
+        if function.__globals__.get("__name__") in _WRAPPING_MODULES:
             copies.watch(function, f"{name}.", vars(function))
             yield from ((each, name) for each in getattr(function, "registry", {}).values())
-            return  # The rest is the cache of `singledispatch`, or is monitored.
+            return
         yield from _visit_attributes(function, f"{name}.", copies)
         defaults = (*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values())
         yield from ((each, f"a default argument of {name}") for each in defaults)
+        if function.__code__.co_filename == "<string>" and is_special(function.__name__):
+            return  # `dataclass` has generated it.
         cells = zip(function.__code__.co_freevars, function.__closure__ or (), strict=True)
         yield from ((cell, variable) for variable, cell in cells if variable != "__class__")
 

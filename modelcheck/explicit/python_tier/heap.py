@@ -64,6 +64,8 @@ class Heap:
         """The nodes that contain an object that `==` compares by identity."""
         self.has_unordered_dicts = False
         """Whether the order of some dict has been dropped."""
+        self.has_tied_values = False
+        """Whether such a dict has had distinct values of which a set would keep only the first."""
         self.reverses_dicts = False
         """Whether the fields that are thawed have such dicts in reverse order."""
         self._with_mutable_keys: set[Node] = set()
@@ -216,9 +218,26 @@ class Heap:
         values = nodes[size:count] if shape.is_mapping else nodes
         ranks = [*zip(map(self.key, nodes[:size]), nodes, values, strict=False)]
         order = sorted(range(size), key=ranks.__getitem__)
-        self.has_unordered_dicts |= shape.is_mapping and size > 1
+        if shape.is_mapping and size > 1:
+            self.has_unordered_dicts = True
+            self.has_tied_values |= self._has_ties(values)
         values = [n + size for n in order] if shape.is_mapping else []
         return [*order, *values, *range(count, len(nodes))]
+
+    def _has_ties(self, nodes: Sequence[Node]) -> bool:
+        """Return whether some hashable objects are equal but not alike, or may be so."""
+        immutable = self.immutable.keys() & nodes
+        shapes = (
+            self.parts[each][0] for each in nodes if each in self.parts and each not in immutable
+        )
+        if any(
+            each.base is object and each.cls.__hash__ and not each.has_identity for each in shapes
+        ):
+            return len({*nodes}) < len(nodes)
+        try:
+            return len({*map(self.immutable.__getitem__, immutable)}) < len(immutable)
+        except Exception:  # noqa: BLE001  # not hashable
+            return False
 
     def _intern(self, shape: Shape, nodes: list[Node], mask: int) -> Node:
         children = tuple(map(nodes.__getitem__, self.child_order(shape, nodes, mask)))

@@ -39,10 +39,12 @@ class ShallowCopies:
         is_mapping = is_a(live, (dict, MappingProxyType))
         if is_mapping and live is owner and name:
             self.probe(name, partial(list, live))  # `==` ignores the order
-        # An item's own `__eq__` may ignore some of its attributes.
-        for key, item in live.items() if is_mapping else ():
-            if is_a(class_of(item).__eq__, FunctionType) and _is_namespace(name):
+        items = live.values() if is_mapping else live
+        if _is_namespace(name):
+            for key in (each for each in live if _has_own_eq(live[each]) and not is_special(each)):
                 self.probe(name + key, lambda key=key: id(live.get(key)))
+        elif any(map(_has_own_eq, items)):
+            self.probe(name, lambda: {*map(id, items)} if is_a(live, set) else [*map(id, items)])
 
     def probe(self, name: str, observe: Callable[[], object]) -> None:
         """Watch the result of a function."""
@@ -86,10 +88,10 @@ class ShallowCopies:
                     continue
                 if _is_namespace(name) and not is_special(key):
                     return name + key
-                is_cached = is_a(getattr(class_of(owner), key, None), cached_property)
+                is_cached = type(getattr(class_of(owner), key, None)) is cached_property
                 if not _is_namespace(name) and (key in copy or not is_cached):
                     return name
-            self._copies[index] = live.copy()  # Only Python's or the object's caches have changed.
+            self._copies[index] = live.copy()  # Only Python's or a library's caches have changed.
         return None
 
     def restore(self) -> bool:
@@ -105,6 +107,11 @@ class ShallowCopies:
                 (live.update if is_a(live, (dict, set)) else live.extend)(copy)
         self._probes = [(name, observe, _result(observe)) for name, observe, _ in self._probes]
         return not any(each.locked() for each in self._locks)
+
+
+def _has_own_eq(obj: PyObject) -> bool:
+    """Return whether `==` may ignore part of an object, and so miss that it has been replaced."""
+    return is_a(class_of(obj).__eq__, FunctionType)
 
 
 def _result(observe: Callable[[], object]) -> object:

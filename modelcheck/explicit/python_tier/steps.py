@@ -86,7 +86,7 @@ class StepRunner:
         self._effects: list[Effect] | None = None
         """The effects of the current binding's runs, except errors and those that share."""
         self._tie_breakers: dict[Callee, None] = {}
-        """The methods whose runs have set `saw_ties` since this was last cleared."""
+        """The methods whose runs may have broken a tie since this was last cleared."""
         self._last: tuple[InternedState | None, list[Transition]] | None = None
         self._selection: tuple[Callee, _Selector] | None = None
         """The only action to run, and its bindings."""
@@ -277,7 +277,7 @@ class StepRunner:
         return bindings
 
     def _note_ties(self, callee: Callee) -> None:
-        if self.control.saw_ties:
+        if self.control.saw_ties or self.instances.heap.has_tied_values:
             self._tie_breakers[callee], self.control.saw_ties = None, False
 
     def domain_error(self, callee: Callee, error: BaseException) -> SpecError:

@@ -39,6 +39,8 @@ def _hook_caches(tree: ast.Module) -> ast.Module:
     for node in nodes:
         if isinstance(node, ast.Call):
             node.func = hooked(node.func)
+        elif isinstance(node, ast.Assign):
+            node.value = hooked(node.value)
         elif isinstance(node, ast.FunctionDef):
             node.decorator_list = [*map(hooked, node.decorator_list)]
     return tree
