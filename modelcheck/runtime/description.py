@@ -63,9 +63,10 @@ class TypeHint:
         if self.admits_argument(obj):
             return obj
         for each in self.options or (self,):
+            cls: PyObject = each.cls
             if issubclass(each.cls, (Number, str, bytes, dict)):
                 with suppress(Exception):  # a constructor may refuse in any way
-                    if (converted := each.cls(obj)) == obj:
+                    if (converted := cls(obj)) == obj:
                         return converted
             is_named = type(obj) is tuple and issubclass(each.cls, tuple)
             names = getattr(each.cls, "_fields", None) if is_named else None
@@ -73,7 +74,7 @@ class TypeHint:
                 hints = [each.attributes.get(name) or TypeHint() for name in names]
                 items = [*map(TypeHint.as_argument, hints, obj)]
                 if all(map(TypeHint.admits_argument, hints, items)):
-                    return tuple.__new__(each.cls, items)
+                    return tuple.__new__(cls, items)
         return obj
 
     def admits_class_of(self, obj: PyObject) -> bool:

@@ -45,7 +45,7 @@ def _members(container: PyObject) -> Iterable[object]:
     if owner is bytes or owner is bytearray:
         return [*container, *substrings(bytes(container))]
     if owner.__module__ == "builtins":  # A subclass may iterate in its own way.
-        return [*owner.__iter__(container)]
+        return [*vars(owner)["__iter__"](container)]
     method = cls.__getitem__ if owner is Mapping else vars(owner)["__contains__"]
     code = getattr(method, "__code__", None)
     if code and code.co_code == (_item_of if owner is Mapping else _is_in).__code__.co_code:

@@ -145,7 +145,14 @@ def test_changing_a_global_is_rejected_although_the_next_choice_undoes_it(check:
     assert check("self.x = 0", "G[0] = oneof((0, 1))", top="G = [1]") == "MC402"
 
 
-@pytest.mark.parametrize("value", ["queue.SimpleQueue()", "(n for n in range(9));;next(G)"])
+@pytest.mark.parametrize(
+    "value",
+    [
+        "queue.SimpleQueue()",
+        "type('Q', (queue.SimpleQueue,), {})()",
+        "(n for n in range(9));;next(G)",
+    ],
+)
 @pytest.mark.parametrize(("step", "expected"), [("use()", "MC407"), ("pass", "holds")])
 def test_a_global_that_cannot_be_watched_is_rejected_only_if_the_spec_may_use_it(
     check: Check, value: str, step: str, expected: str
@@ -412,6 +419,11 @@ EMPTY: Final = "__iter__(self): return iter(())"
         (container("collections.UserDict"), "n in C({2: 1})", "c"),
         (container("collections.UserDict"), "C({2: 1}).get(n)", "c"),
         ("", "n in Map({1: 2}).values()", "c"),
+        ("", "n in {1: 2}.values()", "c"),
+        ("", "n in {2: 1}.keys()", "c"),
+        ("", "n in types.MappingProxyType({2: 1})", "c"),
+        ("", "n in deque([2])", "c"),
+        ("", "n in bytearray([2])", "c"),
         ("", "n in [Fraction(4, 2)]", "c"),
         ("", "n == 4 / 2", "c"),
         ("", "(n, 0) in [(2.0, 0)]", "c"),

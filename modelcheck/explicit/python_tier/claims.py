@@ -189,7 +189,8 @@ class ClaimGuard:
             for each in self._views(view):
                 instances.reset(each)
         # The witnesses may differ: equal objects are numbered in the order in which they are found.
-        first, second = (len(e) if is_a(e, list) else e for e in map(_verdict, results))
+        verdicts: list[PyObject] = [*map(_verdict, results)]
+        first, second = (len(each) if is_a(each, list) else each for each in verdicts)
         if first != second and first is not _RAISED:
             span = self._runner.locator.first_line(evaluate, lambda: control.saw_ties)
             raise SpecError(DroppedDictOrder(self._method.name, span=span or self._method.span))

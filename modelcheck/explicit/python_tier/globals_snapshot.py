@@ -9,6 +9,7 @@ import sys
 import types
 from collections import UserDict, UserList, deque
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from datetime import tzinfo
 from enum import Enum
 from functools import cached_property, partialmethod, singledispatchmethod
@@ -83,8 +84,9 @@ class GlobalsSnapshot:
         while pending:
             obj, name = pending.popleft()
             if id(obj) not in self._children and not self._is_from_library(obj):
-                self._children[id(obj)] = [*self._visit(obj, name, self._globals)]
-                pending += self._children[id(obj)]
+                with suppress(Unfreezable):  # That matters only if the spec may use the object.
+                    self._children[id(obj)] = [*self._visit(obj, name, self._globals)]
+                    pending += self._children[id(obj)]
         self._watch_library_objects()
         description.caches.constants.append(self.constants)
         description.caches.listeners.append(self._watch_result)
@@ -234,7 +236,11 @@ class GlobalsSnapshot:
         self.constants.setdefault(id(obj), (obj, name))
         if shape.is_frozen and not self._description.observations.writes_frozen_objects:
             pass
-        elif shape.base is object and shape.cls.__dictoffset__ and len(vars(obj)) == len(children):
+        elif (
+            shape.base is object
+            and shape.cls.__dictoffset__
+            and len(attributes_of(obj)) == len(children)
+        ):
             copies.watch(obj, name, attributes_of(obj))
         else:
             copies.probe(name, lambda: decompose(obj, keeps_caches=True))

@@ -530,9 +530,10 @@ class _LazyField:
                 inherited.__get__(instance, owner) if hasattr(inherited, "__get__") else inherited
             )
         self._heap.root = instance if self._is_root else instance.modelcheck_root
-        obj = instance.__dict__[self._name] = self._thawers[node]()
+        obj: PyObject = self._thawers[node]()
+        instance.__dict__[self._name] = obj
         if self._heap.reverses_dicts:
-            self._heap.reverse_dicts(obj, self._mask, set())
+            self._heap.reverse_dicts(obj, self._mask, set[int]())
         return obj
 
 

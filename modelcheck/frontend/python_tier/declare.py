@@ -10,7 +10,7 @@ from contextlib import suppress
 from copy import deepcopy
 from dataclasses import replace
 from enum import Enum
-from functools import cache
+from functools import cache, partial
 from types import CodeType, FunctionType, ModuleType
 from typing import Final
 
@@ -377,7 +377,7 @@ def _with_fallbacks(
         usable = (each for each in others if each.is_constant or role not in _STATE_INDEPENDENT)
         domains = [_compile_domain(method, argument, each.guarded) for each in usable]
         values = finite_values(hint)
-        return domains if values is None else [*domains, lambda *_: deepcopy(values)]
+        return domains if values is None else [*domains, partial(_copies, values)]
 
     def domain(*earlier: PyObject) -> PyObject:
         try:
@@ -396,6 +396,10 @@ def _with_fallbacks(
         raise SpecError(UnboundedParameter(name, text, help_, span=span, is_mistake=True))
 
     return domain
+
+
+def _copies(values: PyObject, *_: object) -> PyObject:
+    return deepcopy(values)
 
 
 def _reads_step(function: object, cls: type, seen: set[object]) -> bool:
