@@ -142,7 +142,7 @@ class Observations:
     writes_frozen_objects: bool
     has_default_dicts: bool
     lookup_tables: frozenset[str]
-    """The global `defaultdict`s that only gain defaults, which nothing can observe."""
+    """The global containers that are only read, or only gain defaults that nothing can observe."""
 
 
 @dataclass(frozen=True, eq=False)

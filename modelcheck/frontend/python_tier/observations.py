@@ -25,7 +25,7 @@ from modelcheck.frontend.python_tier.effects import (
     last_name,
 )
 from modelcheck.frontend.python_tier.identities import compares_identities
-from modelcheck.frontend.python_tier.lookup_tables import find_lookup_tables
+from modelcheck.frontend.python_tier.lookup_tables import find_constant_tables, find_lookup_tables
 from modelcheck.frontend.python_tier.reflection import inspecting_classes, writes_frozen_objects
 from modelcheck.frontend.python_tier.searches import find_searches, has_default_dicts
 from modelcheck.frontend.syntax.guards.leading_guards import MUTATING_METHODS
@@ -70,7 +70,8 @@ def find_observations(local: Sequence[UserModule], external: Sequence[UserModule
         inspecting_classes=inspecting,
         writes_frozen_objects=is_partial or bool(inspecting) or writes_frozen_objects(nodes),
         has_default_dicts=analysis.has_default_dicts,
-        lookup_tables=find_lookup_tables(all_trees, effects),
+        lookup_tables=find_lookup_tables(all_trees, effects)
+        | find_constant_tables(all_trees, effects),
     )
 
 
