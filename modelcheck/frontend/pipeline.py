@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from modelcheck.frontend.checks.alias_analysis import ALIAS_DIAGNOSTICS
 from modelcheck.frontend.checks.driver import ORDER_DIAGNOSTICS, run_checks
+from modelcheck.frontend.checks.search_sites import find_search_sites
 from modelcheck.frontend.loader.abstract_spec import check_parameters_match, load_abstract_module
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.lowering.core.component_instances import Instance
@@ -55,6 +56,7 @@ from modelcheck.source.span import SourceFile, Span
 
 if TYPE_CHECKING:
     from modelcheck.runtime.description import SpecDescription
+    from modelcheck.runtime.searches import Site
 
 
 @dataclass(frozen=True)
@@ -77,6 +79,10 @@ class LoadedSpec:
     """On the Python tier, what the engine needs in place of types and bodies."""
     folded: Mapping[str, Span] = field(default_factory=dict[str, Span], repr=False)
     """The constants whose values were used at compile time, so that they cannot be symbolic."""
+    searches: Mapping[Site, tuple[str, Span]] = field(
+        default_factory=dict["Site", tuple[str, Span]], repr=False
+    )
+    """The loops that the class runs to their end, each with its function and location."""
 
 
 def lower(
@@ -183,8 +189,14 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
         )
     )
     module, violations = _check(module, context)
+    if any(each.ghost for each in members.fields):
+        from modelcheck.frontend.checks.ghost_taint import check_ghost_flow  # start-up time
+
+        violations = (*violations, *check_ghost_flow(loaded, name))
+        violations = tuple(sorted(violations, key=lambda each: (each.span, each.code)))
     if violations or uncalled:
         raise SpecError(*at_users_lines(violations, context), *uncalled)
+    searches = find_search_sites(_with_all_claim_bodies(module), loaded.local_modules())
     pool = string_pool([module])
     context.inference.observe_pool(pool)
     module = resolve_strings(module, pool)
@@ -199,6 +211,7 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
         loaded,
         {refinement.name: abstract for refinement, abstract in refined},
         folded=context.inference.folded,
+        searches=searches,
     )
 
 

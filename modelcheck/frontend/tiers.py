@@ -76,12 +76,13 @@ def select_tier(file: LoadedFile, name: str) -> LoadedSpec:
         hint = "this is a bug in modelcheck; please report it with the spec"
         diagnostics = [CompilerFailure(name, cause, hint, span=file.get_spec(name).span)]
     # Imported here so that a compiled spec does not pay for them.
+    from modelcheck.frontend.checks.ghost_taint import check_ghost_flow
     from modelcheck.frontend.lints.driver import index_spec, lint_spec
     from modelcheck.frontend.python_tier.declare import declare
 
     source = index_spec(file, name)
     diagnostics = _without_doubtful_mistakes(diagnostics, source)
-    errors = _merge_errors(diagnostics, lint_spec(source))
+    errors = _merge_errors(diagnostics, (*lint_spec(source), *check_ghost_flow(file, name)))
     limits = sorted((each for each in diagnostics if not each.rejects), key=lambda each: each.span)
     if limits and (sort := _monotonic_sort(file)):
         span = file.get_spec(name).span

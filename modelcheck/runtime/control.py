@@ -18,6 +18,7 @@ from typing import Final, TypeAlias
 from modelcheck.lang import Map
 from modelcheck.lang.order import Place, class_of, in_order, is_a
 from modelcheck.lang.sorts import Sort, SortMeta
+from modelcheck.runtime.searches import Search, is_unordered
 from modelcheck.runtime.structure import PyObject, sort_key
 
 _ALL, _FIRST, _SECOND, _REST = slice(None), slice(1), slice(1, 2), slice(1, None)
@@ -58,7 +59,7 @@ Unpacking: TypeAlias = tuple[tuple[int, "Unpacking"], ...]
 
 
 class SkippedError(BaseException):
-    """A search of a dict would have raised the cause in another insertion order."""
+    """A search raises the cause only in some orders of the collection, described in `args[0]`."""
 
 
 class IterationLimit(BaseException):
@@ -74,8 +75,6 @@ class StepControl:
         self.is_reversed = False
         self.saw_set_order = False
         """Whether code that may depend on the order has iterated over a set."""
-        self.searched_dicts = 0
-        """The number of dicts that the running searches have iterated over."""
         self.has_default_dicts = False
         """Whether looking up a key may insert it."""
         self.keys: dict[int, Place] = {}
@@ -102,7 +101,7 @@ class StepControl:
         """Order a set for code whose errors, but not whose results, may depend on the order."""
         if isinstance(iterable, (set, frozenset)):
             return sorted(iterable, key=self.key) if len(iterable) > 1 else iterable
-        if type(iterable) in _MAP_CLASSES and is_a(getattr(iterable, "_mapping", iterable), Map):
+        if type(iterable) in _MAP_CLASSES and _is_map(iterable):
             return in_order(iterable)
         return iterable
 
@@ -140,31 +139,15 @@ class StepControl:
             return map(self.unpack, iterable, itertools.repeat(unpacking))
         return map(self.in_order, iterable)
 
-    def searched(self, iterable: PyObject) -> PyObject:
-        """Return an iterable of a search, counting it if it is a dict."""
-        if isinstance(iterable, _DICTS) and len(iterable) > 1:
-            self.searched_dicts += 1
-        return iterable
+    def search(self, iterable: PyObject, looks_up: bool) -> Search:
+        """Return a search without side effects, unless it `looks_up` a key in a `defaultdict`.
 
-    def search(self, start: int, items: Iterator[object], is_all: bool, looks_up: bool) -> bool:
-        """Return `all(items)` or `any(items)`; `start` is `searched_dicts` before the search.
-
-        The insertion order of a dict may be lost, so the items after the deciding one run too.
-        Raises: `SkippedError` if one of those raises.
+        It runs to its end over a dict or set, and raises `SkippedError` if their order matters.
         """
-        try:
-            result = all(items) if is_all else any(items)
-            if self.searched_dicts > start and not (looks_up and self.has_default_dicts):
-                try:
-                    for _ in items:
-                        pass
-                except (MemoryError, RecursionError):
-                    raise
-                except Exception as error:
-                    raise SkippedError from error
-        finally:
-            self.searched_dicts = start
-        return result
+        is_map = type(iterable) in _MAP_CLASSES and _is_map(iterable)
+        if (is_map or is_unordered(iterable)) and not (looks_up and self.has_default_dicts):
+            return Search(iterable, self.any_order(iterable), SkippedError)
+        return Search(iterable, self.in_order(iterable), None)
 
     def callee(self, function: PyObject) -> PyObject:
         """Return `function`, adapted to see sets in order if it iterates over its arguments."""
@@ -218,6 +201,10 @@ class StepControl:
 
 
 _MAP_CLASSES: Final = frozenset({Map, KeysView, ItemsView, ValuesView})
+
+
+def _is_map(iterable: PyObject) -> bool:
+    return is_a(getattr(iterable, "_mapping", iterable), Map)
 
 
 def _is_totally_ordered(members: PyObject = ()) -> bool:

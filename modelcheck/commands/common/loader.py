@@ -87,6 +87,7 @@ def build_program(loaded: LoadedSpec) -> Program:
         {name: build_program(each) for name, each in loaded.abstract.items()},
         runtime,
         guards=partial(_action_guards, loaded),
+        searches=loaded.searches,
     )
 
 

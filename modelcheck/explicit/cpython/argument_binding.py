@@ -23,6 +23,7 @@ from modelcheck.lang.order import class_of, is_a
 from modelcheck.lang.sorts import Sort
 from modelcheck.logs.events import ANY, matches
 from modelcheck.runtime.action_guards import ActionGuards, ArgumentSource
+from modelcheck.source.diagnostic import SpecError
 
 if TYPE_CHECKING:
     from modelcheck.explicit.cpython.loaded_spec import Program
@@ -165,7 +166,7 @@ class _Join:
             candidates, earlier = self._parameters[position].candidates, tuple(row[:position])
             try:
                 values = candidates(pattern, self._instance, earlier)
-            except MemoryError:
+            except (MemoryError, SpecError):
                 raise
             except Exception as error:  # noqa: BLE001  # user code may raise anything
                 yield DomainError(candidates, earlier, error)

@@ -6,7 +6,7 @@ instance's `__dict__` therefore holds everything that it may have changed.
 
 from __future__ import annotations
 
-from collections.abc import Generator, Sequence
+from collections.abc import Generator, Mapping, Sequence
 from contextlib import contextmanager
 from operator import attrgetter
 from typing import TYPE_CHECKING, TypeAlias
@@ -38,6 +38,7 @@ if TYPE_CHECKING:
     from modelcheck.explicit.cpython.loaded_spec import Program
     from modelcheck.explicit.cpython.shifts import ShiftNormaliser
     from modelcheck.ir.values import Value
+    from modelcheck.runtime.searches import Rejection, Site
     from modelcheck.semantics.trace import State
 
 InternedState: TypeAlias = tuple[int, ...]
@@ -187,6 +188,8 @@ class ChoiceEnumerator:
     def __init__(self, predicates: ActionPredicates) -> None:
         """Start with an empty script, outside any step."""
         self._predicates = predicates
+        self.searches: Mapping[Site, Rejection] = {}
+        """The loops that run to their end, each with the error for an order that matters."""
         self._script: list[tuple[list[PyObject], int]] = []
         self._forced_values: tuple[Value, ...] = ()
         self._forced_indexes: tuple[int, ...] = ()

@@ -10,6 +10,7 @@ from modelcheck.explicit.cpython.error_messages import describe_exception
 from modelcheck.explicit.cpython.parameter_domains import Arguments, all_bindings
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.verdict import AssumptionResult
+from modelcheck.source.diagnostic import SpecError
 
 if TYPE_CHECKING:
     from modelcheck.explicit.cpython.loaded_spec import Program
@@ -51,7 +52,7 @@ class BoundClaim:
                     if bool(method(view, *arguments)) is truth:
                         outcomes.append(ClaimOutcome(arguments))
                         break
-            except MemoryError:
+            except (MemoryError, SpecError):
                 raise
             except Exception as error:  # noqa: BLE001  # any exception is an evaluation error
                 if not outcomes:

@@ -25,7 +25,7 @@ from modelcheck.ir.values import sorted_canonically
 from modelcheck.lang.order import class_of, place_of
 from modelcheck.semantics.interpreter.domains import enumerate_type
 from modelcheck.semantics.trace import Binding
-from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.diagnostic import InternalError, SpecError
 
 Arguments: TypeAlias = tuple[PyObject, ...]
 
@@ -124,7 +124,7 @@ def dynamic_domain(
     def sorted_members(instance: PyObject, prefix: Arguments) -> list[PyObject] | DomainError:
         try:
             container = frozenset(domain(instance, *prefix))
-        except MemoryError:
+        except (MemoryError, SpecError):
             raise
         except Exception as error:  # noqa: BLE001  # user code may raise anything
             return DomainError(domain, prefix, error)
@@ -137,7 +137,7 @@ def dynamic_domain(
     def sorted_dicts(instance: PyObject, prefix: Arguments) -> list[PyObject] | DomainError:
         try:
             container = list(domain(instance, *prefix))
-        except MemoryError:
+        except (MemoryError, SpecError):
             raise
         except Exception as error:  # noqa: BLE001  # user code may raise anything
             return DomainError(domain, prefix, error)

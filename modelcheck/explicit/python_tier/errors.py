@@ -103,14 +103,17 @@ class StateDependentFormula(Diagnostic):
 
 
 class DictOrderDependence(Diagnostic):
-    """A search of a dict raises or not, depending on the insertion order."""
+    """A search of a dict or set raises or not, depending on the order of the elements."""
 
     code: ClassVar[str] = "MC409"
-    message_template: ClassVar[str] = "depending on the order of a dict, `{step}` raises {error}"
+    message_template: ClassVar[str] = (
+        "depending on the order of {collection}, `{step}` raises {error}"
+    )
     help_template: ClassVar[str] = (
-        "handle every key, or iterate over `list(...)` to make the order part of the state"
+        "handle every element, or define the order with `sorted(...)` or an `OrderedDict`"
     )
 
+    collection: str
     step: str
     error: str
 

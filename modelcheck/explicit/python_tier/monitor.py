@@ -101,7 +101,8 @@ class Locator:
         """Return the rejection for one of `REJECTING_EXCEPTIONS`."""
         if isinstance(error, SkippedError) and (cause := error.__cause__) is not None:
             span = self.raised_at(cause) or default
-            return SpecError(DictOrderDependence(step, format_exception(cause), span=span))
+            text = format_exception(cause)
+            return SpecError(DictOrderDependence(error.args[0], step, text, span=span))
         limit = f"{MAX_ITERATIONS:,} loop iterations"
         if isinstance(error, ChoiceLimit):
             limit = f"{MAX_CHOICES} choices"

@@ -8,7 +8,6 @@ from modelcheck.frontend.checks.alias_analysis import check_aliasing
 from modelcheck.frontend.checks.call_graph import CallGraph
 from modelcheck.frontend.checks.counter_zero_entries import find_zero_counts
 from modelcheck.frontend.checks.definite_assignment import check_definite_assignment
-from modelcheck.frontend.checks.ghost_taint import check_ghost_flow
 from modelcheck.frontend.checks.identity import check_identity
 from modelcheck.frontend.checks.iteration_order import check_order_independence
 from modelcheck.frontend.checks.loop_commutativity import find_symmetry_breaks
@@ -36,7 +35,7 @@ ORDER_DIAGNOSTICS: Final = (
 def run_checks(module: Typed, *, limits_bindings: bool = True) -> tuple[Diagnostic, ...]:
     """Return the diagnostics of all static checks, in source order.
 
-    The codes are MC180 to MC199, MC205, MC206 and, with `limits_bindings`, MC229.
+    The codes are MC180 to MC199 except MC192, MC205, MC206 and, with `limits_bindings`, MC229.
     Cost: each body is analysed once per call path, and to a fixpoint in loops.
     """
     call_graph = CallGraph()
@@ -48,7 +47,6 @@ def run_checks(module: Typed, *, limits_bindings: bool = True) -> tuple[Diagnost
         *(check_binding_limit(module) if limits_bindings else ()),
         *check_order_independence(module, call_graph),
         *find_symmetry_breaks(module, call_graph),
-        *check_ghost_flow(module),
         *find_zero_counts(module),
         *check_type_overlap(module, call_graph),
         *check_identity(module, call_graph),

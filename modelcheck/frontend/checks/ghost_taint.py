@@ -1,244 +1,670 @@
 """Taint analysis: ghost fields must not influence non-ghost state or enabledness.
 
-Taint flows through locals and helper results, and implicitly to anything written under a tainted
-condition.
+The analysis interprets the source of `@init` and the actions abstractly, and inlines calls.  It needs
+no types, so it serves both tiers.  Taint flows through locals, arguments and results, and
+implicitly to anything that runs under a tainted condition, or after a tainted `return` or `break`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import ast
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, MutableMapping, MutableSequence, MutableSet
 from dataclasses import dataclass, field, replace
-from typing import TypeAlias
+from functools import reduce
+from inspect import getattr_static, ismodule, unwrap
+from types import FunctionType
+from typing import Annotated, Final, NamedTuple, TypeAlias, get_args, get_origin
 
-from modelcheck.frontend.checks.call_graph import transition_functions
+from modelcheck import lang
 from modelcheck.frontend.errors.checks import GhostRead
-from modelcheck.frontend.lowering.core.effects import root_place
-from modelcheck.ir.expr import Call, Expr, FieldRead, Local, OneOf
-from modelcheck.ir.free_variables import walk_with_binders
-from modelcheck.ir.module import Module
-from modelcheck.ir.stmt import (
-    Assign,
-    Break,
-    CallStmt,
-    Continue,
-    Fail,
-    FieldPlace,
-    For,
-    If,
-    KeyPlace,
-    Place,
-    Require,
-    Return,
-    Stmt,
+from modelcheck.frontend.loader.execution import UserModule
+from modelcheck.frontend.loader.loader import LoadedFile
+from modelcheck.frontend.loader.user_modules import is_component_module
+from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
+    evaluate_annotation,
+    raw_annotations,
 )
-from modelcheck.ir.traversal import Node, walk
+from modelcheck.frontend.lowering.resolution.type_analysis import is_ghost
+from modelcheck.frontend.syntax.guards.leading_guards import MUTATING_METHODS
+from modelcheck.frontend.syntax.traversal import child_nodes, scope_statements
+from modelcheck.lang.marks import MARK, Role
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
 
+_SELECTING: Final = frozenset(
+    {"get", "pop", "popleft", "setdefault", "min", "max", "next", "oneof", "the"}
+)
+"""The library functions and methods that return an item of an argument, not a new object."""
+_RAISING: Final = frozenset({"pop", "popleft", "remove", "index"})
 
-@dataclass(frozen=True)
-class _TaintSource:
+
+class _Source(NamedTuple):
     """The ghost field that a value depends on, and the location of the read."""
 
     name: str
     span: Span
 
 
-_Taint: TypeAlias = Mapping[str, _TaintSource]
-"""The tainted locals."""
+@dataclass(eq=False)
+class _Storage:
+    """A field with everything in it or, without a name, an object that the step has created."""
+
+    name: str | None = None
+    is_ghost: bool = False
+    source: _Source | None = None
+    """What a nameless object has been tainted with."""
 
 
-def check_ghost_flow(module: Module) -> tuple[Diagnostic, ...]:
-    """Report ghosts that influence guards, choices, parameters or other fields (MC192)."""
-    ghosts = frozenset(each.name for each in module.fields if each.ghost)
-    if not ghosts:
-        return ()
-    with_state = {_owner(each.name) for each in module.fields if not each.ghost}
-    analysis = _TaintAnalysis(ghosts, frozenset(map(_owner, ghosts)) - with_state - {""})
-    for function in transition_functions(module):
-        for parameter in function.parameters:
-            if parameter.domain is not None:
-                analysis.require_untainted(
-                    parameter.domain, {}, "a parameter's domain depends on it here"
-                )
-        analysis.call_stack = [function.name]
-        analysis.analyse_block(function.body, {}, None)
-        analysis.return_taint = None
-    return tuple(dict.fromkeys(analysis.diagnostics))
+@dataclass(eq=False)
+class _Instance:
+    """The spec or a component; `members` has the components and callbacks in its attributes."""
+
+    cls: type
+    path: str
+    members: dict[str, _Value] = field(default_factory=dict[str, "_Value"])
 
 
-def _owner(name: str) -> str:
-    """Return the path of the component that has a field or method; it is empty for the spec."""
-    return name.rpartition(".")[0]
+@dataclass(frozen=True, eq=False)
+class _Function:
+    """A function, with the class that defines it, its bound `self`, or the frame it closes over."""
+
+    node: ast.FunctionDef | ast.Lambda
+    module: UserModule
+    owner: type | None = None
+    receiver: _Value | None = None
+    closure: _Frame | None = None
+
+
+class _Reference(NamedTuple):
+    """An object that a value is or, within `depth` new containers, holds.
+
+    `target` is a `_Storage`, `_Instance` or `_Function`, or a global class, function or module.
+    `annotation` is the declared type of the part of a field, where known.
+    """
+
+    target: object
+    depth: int = 0
+    annotation: object = None
+
+
+@dataclass(frozen=True)
+class _Value:
+    source: _Source | None = None
+    references: tuple[_Reference, ...] = ()
+
+    def __or__(self, other: _Value) -> _Value:
+        both = {(id(x.target), x.depth): x for x in (*self.references, *other.references)}
+        return _Value(self.source or other.source, tuple(both.values()))
+
+    def taint(self) -> _Source | None:
+        storages = (x.target for x in self.references if isinstance(x.target, _Storage))
+        return self.source or next((each.source for each in storages if each.source), None)
+
+    def item(self) -> _Value:
+        """Return an element or attribute of the value."""
+        inner = (
+            _Reference(x.target, x.depth - 1, x.annotation) if x.depth
+            else _Reference(x.target, 0, _item_annotation(x.annotation))
+            for x in self.references
+        )  # fmt: skip
+        return _Value(self.taint(), tuple(inner))
+
+    def wrapped(self) -> _Value:
+        """Return a new container that holds the value."""
+        inner = (each._replace(depth=each.depth + 1) for each in self.references)
+        return _Value(self.taint(), (_Reference(_Storage()), *inner))
+
+
+_CLEAN: Final = _Value()
+_Control: TypeAlias = _Source | None
+"""The ghost that decides whether some code runs."""
 
 
 @dataclass
+class _Frame:
+    function: _Function
+    locals: dict[str, _Value]
+    is_in_observer: bool = False
+    excused: _Control = None
+    """The control of a call for its result, in which a failure is like any evaluation error."""
+    result: _Value = _CLEAN
+    returned: _Control = None
+    """The control of a `return`, which decides on the rest of the body."""
+    jumped: _Control = None
+    """The control of a `break` or `continue`, which decides on the rest of the loop."""
+
+
+def check_ghost_flow(loaded: LoadedFile, name: str) -> tuple[Diagnostic, ...]:
+    """Report ghosts that influence guards, choices, failures or other fields (MC192)."""
+    if not any("Ghost" in each.source.text for each in loaded.local_modules()):
+        return ()
+    analysis = _TaintAnalysis(loaded)
+    spec = _Instance(loaded.get_spec(name).cls, "")
+    analysis.instances.append(spec)
+    for method in _methods_with_role(spec.cls, Role.INIT) or ["__init__"]:
+        analysis.analyse_step(spec, method)
+    for instance in [*analysis.instances]:
+        for method in _methods_with_role(instance.cls, Role.ACTION):
+            analysis.analyse_step(instance, method)
+    return tuple(sorted(analysis.diagnostics.values(), key=lambda each: each.span))
+
+
+def _methods_with_role(cls: type, role: Role) -> list[str]:
+    members = (item for base in reversed(cls.__mro__) for item in vars(base).items())
+    marked = (
+        name for name, each in members if getattr(getattr(each, MARK, None), "role", None) is role
+    )
+    return [*dict.fromkeys(marked)]
+
+
+def _qualified(path: str, name: str) -> str:
+    return f"{path}.{name}" if path else name
+
+
+def _item_annotation(annotation: object) -> object:
+    return (*get_args(_without_metadata(annotation)), None)[-2:][0]
+
+
+def _without_metadata(annotation: object) -> object:
+    return get_args(annotation)[0] if get_origin(annotation) is Annotated else annotation
+
+
+def _is_collection(annotation: object) -> bool:
+    """Return whether an augmented assignment changes a value of this type in place."""
+    cls = get_origin(_without_metadata(annotation)) or annotation
+    return isinstance(cls, type) and issubclass(cls, MutableSet | MutableSequence | MutableMapping)
+
+
+def _join(values: Iterable[_Value]) -> _Value:
+    return reduce(_Value.__or__, values, _CLEAN)
+
+
+def _refer(target: object) -> _Value:
+    return _Value(None, (_Reference(target),))
+
+
+def _definitions(body: list[ast.stmt], prefix: str) -> Iterator[tuple[str, ast.FunctionDef]]:
+    """Yield the functions and methods of a module by qualified name."""
+    for each in scope_statements(body):
+        if isinstance(each, ast.FunctionDef):
+            yield prefix + each.name, each
+        elif isinstance(each, ast.ClassDef):
+            yield from _definitions(each.body, f"{prefix}{each.name}.")
+
+
 class _TaintAnalysis:
-    ghosts: frozenset[str]
-    observers: frozenset[str]
-    diagnostics: list[Diagnostic] = field(default_factory=list[Diagnostic])
-    result_taint: _TaintSource | None = None
-    """The taint of the current helper's result."""
-    loop_exit_taint: _TaintSource | None = None
-    """The taint of a `break` or `continue`, which controls the rest of the current loop."""
-    return_taint: _TaintSource | None = None
-    """The taint of a `return`, which controls the rest of the current body."""
-    call_stack: list[str] = field(default_factory=list[str])
-    """The qualified names of the function that is being analysed and of its callers."""
+    def __init__(self, loaded: LoadedFile) -> None:
+        self.loaded = loaded
+        self.diagnostics: dict[tuple[Span, str], Diagnostic] = {}
+        self.instances: list[_Instance] = []
+        self.frames: list[_Frame] = []
+        self.failing_read: _Control = None
+        """The first ghost in the current `try` on which it depends whether something raises."""
+        self.assigned_path = ""
+        """The field that the current statement assigns, which names a new component."""
+        self.annotations: dict[type, Mapping[str, object]] = {}
+        self.functions: dict[tuple[str, str], _Function] = {}
+        self.plain_methods: defaultdict[str, list[_Function]] = defaultdict(list)
+        """The methods of classes other than specs and components, which are called by name."""
+        for module in loaded.local_modules():
+            for name, node in _definitions(module.tree.body, ""):
+                function = self.functions[module.name, name] = _Function(node, module)
+                cls = module.namespace.get(name.rpartition(".")[0])
+                if isinstance(cls, type) and not issubclass(cls, lang.Spec | lang.Component):
+                    self.plain_methods[node.name].append(function)
 
-    def analyse_block(
-        self, body: tuple[Stmt, ...], taint: _Taint, control: _TaintSource | None
-    ) -> _Taint:
-        """Report illegal uses of ghosts in `body`, and return the taint after it."""
-        for statement in body:
-            taint = self._analyse_statement(
-                statement, taint, control or self.loop_exit_taint or self.return_taint
-            )
-        return taint
+    def analyse_step(self, instance: _Instance, method: str) -> None:
+        """Analyse a method for any arguments."""
+        for each in self._member(instance.cls.__mro__, method, _refer(instance)).references:
+            if isinstance(each.target, _Function):
+                self._inline(each.target, [], {}, None, is_statement=True)
 
-    def require_untainted(self, expr: Expr, taint: _Taint, usage: str) -> None:
-        """Report `expr` if it depends on a ghost."""
-        source = self._find_taint_source(expr, taint)
+    def _report(self, source: _Source | None, usage: str) -> None:
         if source is not None:
-            self._report(source, usage)
+            diagnostic = GhostRead(source.name, usage, span=source.span)
+            self.diagnostics.setdefault((source.span, usage), diagnostic)
 
-    def _is_in_observer(self) -> bool:
-        """Return whether a component that has only ghost fields, such as a history, is running.
+    def _read_at(self, value: _Value, node: ast.expr) -> _Value:
+        """Return `value`, with its taint located at `node` unless that is in the package."""
+        source, module = value.taint(), self.frames[-1].function.module
+        if source is None or is_component_module(module.name):
+            return value
+        return replace(value, source=source._replace(span=module.source.span(node)))
+
+    # Classes and their members.
+
+    def _fields(self, cls: type) -> Mapping[str, object]:
+        if cls not in self.annotations:
+            self.annotations[cls] = {
+                name: evaluate_annotation(each, {**module.namespace, **parameters})
+                for base in reversed(cls.__mro__)
+                if (module := self.loaded.local_module(base.__module__))
+                for parameters in [{x.__name__: x for x in getattr(base, "__type_params__", ())}]
+                for name, each in raw_annotations(base).items()
+            }
+        return self.annotations[cls]
+
+    def _is_observer(self, instance: _Instance) -> bool:
+        """Return whether a component has only ghost fields, as a history does.
 
         It may reject what it is told. That is an evaluation error, so it cannot hide a behaviour.
         """
-        return any(_owner(each) in self.observers for each in self.call_stack)
+        code = getattr(instance.cls.__init__, "__code__", None)
+        fields = self._fields(instance.cls).items()
+        state = [each for name, each in fields if name not in getattr(code, "co_varnames", ())]
+        return bool(instance.path and state) and all(map(is_ghost, state))
 
-    def _is_precondition(self, control: _TaintSource) -> bool:
-        """Return whether a component's method fails because of a ghost of its own."""
-        return _owner(control.name) == _owner(self.call_stack[-1]) != ""
+    def _global(self, obj: object) -> _Value:
+        obj = get_origin(obj) or obj  # `Links[P, M]`
+        if isinstance(obj, FunctionType):
+            key = obj.__module__, unwrap(obj).__qualname__
+            return _refer(self.functions.get(key, obj))
+        return _refer(obj) if isinstance(obj, type) or ismodule(obj) else _CLEAN
 
-    def _report(self, source: _TaintSource | None, usage: str) -> None:
-        if source is not None:
-            self.diagnostics.append(GhostRead(source.name, usage, span=source.span))
+    def _member(self, classes: Iterable[type], name: str, receiver: _Value | None) -> _Value:
+        """Return the method of the first class that has the attribute, bound to `receiver`."""
+        owner = next((each for each in classes if name in vars(each)), object)
+        member = vars(owner).get(name)
+        function = self.functions.get((owner.__module__, f"{owner.__qualname__}.{name}"))
+        if function is None:  # an alias of another function
+            aliased = (each.target for each in self._global(member).references)
+            function = next((each for each in aliased if isinstance(each, _Function)), None)
+        if function is None:
+            return self._global(member)
+        if isinstance(member, staticmethod | classmethod):
+            receiver = _refer(owner) if isinstance(member, classmethod) else None
+        return _refer(replace(function, owner=owner, receiver=receiver))
 
-    def _analyse_statement(
-        self, statement: Stmt, taint: _Taint, control: _TaintSource | None
-    ) -> _Taint:
-        match statement:
-            case Assign(place, value):
-                self._check_choices(value, taint)
-                return self._propagate_to_place(
-                    place, self._find_taint_source(value, taint) or control, taint
-                )
-            case Require(test):
-                self.require_untainted(test, taint, "a guard depends on it here")
-                self._report(control, "it decides whether a guard is evaluated")
-                return taint
-            case Fail(is_limit=True):
-                return taint
-            case Fail() if control and (self._is_precondition(control) or self._is_in_observer()):
-                return taint
-            case Fail():
-                self._report(control, "it decides whether the step fails")
-                return taint
-            case If(test, then, otherwise):
-                inner = self._find_taint_source(test, taint) or control
-                then_taint = self.analyse_block(then, taint, inner)
-                return {**self.analyse_block(otherwise, taint, inner), **then_taint}
-            case For():
-                return self._analyse_loop(statement, taint, control)
-            case Break() | Continue():
-                self.loop_exit_taint = self.loop_exit_taint or control
-                return taint
-            case Return(value):
-                self.return_taint = self.return_taint or control
-                value_taint = None if value is None else self._find_taint_source(value, taint)
-                self.result_taint = self.result_taint or value_taint or control
-                return taint
-            case CallStmt():
-                return self._analyse_call_statement(statement, taint, control)
-
-    def _propagate_to_place(
-        self, place: Place, source: _TaintSource | None, taint: _Taint
-    ) -> _Taint:
-        keys = self._find_taint_source(place, taint)
-        root = root_place(place)
-        if isinstance(root, FieldPlace):
-            if root.name not in self.ghosts:
-                self._report(keys or source, f"`self.{root.name}` depends on it")
-            return taint
-        source = source or keys
-        if source is not None:
-            return {**taint, root.name: taint.get(root.name, source)}
-        if isinstance(place, KeyPlace):
-            return taint
-        return {name: each for name, each in taint.items() if name != root.name}
-
-    def _analyse_loop(self, loop: For, taint: _Taint, control: _TaintSource | None) -> _Taint:
-        outer = self.loop_exit_taint
-        source = self._find_taint_source(loop.iterable, taint)
-        self._check_choices(loop.iterable, taint)
-        inner = source or control
-        while True:
-            targets = {} if source is None else dict.fromkeys(loop.targets, source)
-            jumped = self.loop_exit_taint
-            after = {**self.analyse_block(loop.body, {**taint, **targets}, inner), **taint}
-            if after.keys() == taint.keys() and jumped == self.loop_exit_taint:
-                break
-            taint = after
-        self.loop_exit_taint = outer
-        return after
-
-    def _analyse_call_statement(
-        self, statement: CallStmt, taint: _Taint, control: _TaintSource | None
-    ) -> _Taint:
-        call = statement.call
-        for argument in call.arguments:
-            self._check_choices(argument, taint)
-        result = self._analyse_callee(call, taint, control)
-        return (
-            taint
-            if statement.result is None
-            else self._propagate_to_place(statement.result, result, taint)
-        )
-
-    def _analyse_callee(
-        self, call: Call, taint: _Taint, control: _TaintSource | None
-    ) -> _TaintSource | None:
-        """Analyse a callee, and return the taint of its result."""
-        parameter_taint: dict[str, _TaintSource] = {}
-        for parameter, argument in zip(call.function.parameters, call.arguments, strict=True):
-            source = self._find_taint_source(argument, taint)
-            if source is not None:
-                parameter_taint[parameter.name] = source
-        outer = (self.result_taint, self.loop_exit_taint, self.return_taint)
-        self.call_stack.append(call.function.name)
-        self.result_taint, self.loop_exit_taint, self.return_taint = None, None, None
-        self.analyse_block(call.function.body, parameter_taint, control)
-        result = self.result_taint
-        self.result_taint, self.loop_exit_taint, self.return_taint = outer
-        self.call_stack.pop()
+    def _attribute(self, owner: _Value, node: ast.Attribute, control: _Control) -> _Value:
+        result, name = _Value(owner.taint()), node.attr
+        for each in owner.references:
+            match each.target:
+                case _Instance() as instance:
+                    result |= self._instance_attribute(instance, node, control)
+                case type() as cls:
+                    result |= self._member(cls.__mro__, name, None)
+                case module if ismodule(module):
+                    result |= self._global(vars(module).get(name))
+                case _:
+                    result |= _Value(None, (_Reference(each.target, each.depth),)).item()
         return result
 
-    def _check_choices(self, expr: Expr, taint: _Taint) -> None:
-        """Report choices whose options depend on a ghost."""
-        for node in walk(expr):
-            if isinstance(node, OneOf):
-                self.require_untainted(node.options, taint, "a choice depends on it here")
+    def _instance_attribute(
+        self, instance: _Instance, node: ast.Attribute, control: _Control
+    ) -> _Value:
+        name, cls = node.attr, instance.cls
+        method = self._member(cls.__mro__, name, _refer(instance))
+        if isinstance(getattr_static(cls, name, None), property):
+            return self._read_at(self._apply(method, [], {}, control), node)
+        known = instance.members.get(name, method)
+        if any(
+            isinstance(x.target, _Instance | _Function) and not x.depth for x in known.references
+        ):
+            return known
+        reference = self._field(instance, name)
+        span = self.frames[-1].function.module.source.span(node)
+        source = (
+            _Source(_qualified(instance.path, name), span)
+            if is_ghost(reference.annotation)
+            else None
+        )
+        return _Value(source, (reference,)) | known
 
-    def _find_taint_source(self, node: Node, taint: _Taint) -> _TaintSource | None:
-        """Return the first ghost that the value of `node` depends on, if any."""
-        for each, shadowed in walk_with_binders(node):
-            source: _TaintSource | None = None
-            match each:
-                case FieldRead(name) if name in self.ghosts:
-                    source = _TaintSource(name, each.span)
-                case Local(name) if name in taint and name not in shadowed:
-                    source = replace(taint[name], span=each.span)
-                case Call():
-                    visible = {
-                        name: origin for name, origin in taint.items() if name not in shadowed
-                    }
-                    inner = self._analyse_callee(each, visible, None)
-                    source = None if inner is None else replace(inner, span=each.span)
-                case _:
-                    pass
-            if source is not None:
-                return source
-        return None
+    def _field(self, instance: _Instance, name: str) -> _Reference:
+        annotation = self._fields(instance.cls).get(name)
+        storage = _Storage(_qualified(instance.path, name), is_ghost(annotation))
+        return _Reference(storage, 0, annotation)
+
+    # Statements.
+
+    def _block(self, body: Iterable[ast.stmt], control: _Control) -> None:
+        frame = self.frames[-1]
+        for each in body:
+            self._statement(each, control or frame.jumped or frame.returned)
+
+    def _statement(self, node: ast.stmt, control: _Control) -> None:
+        frame = self.frames[-1]
+        match node:
+            case ast.Assign(targets, value):
+                self._assignment(targets, value, control)
+            case ast.AnnAssign(target, _, ast.expr() as value):
+                self._assignment([target], value, control)
+            case ast.AugAssign(target, _, operand):
+                old, value = self._evaluate(target, control), self._evaluate(operand, control)
+                aliases = tuple(x for x in old.references if _is_collection(x.annotation))
+                self._mutate(_Value(None, aliases), value.taint() or control)
+                self._assign(target, _Value(value.taint()) | old, control)
+            case ast.Delete(targets):
+                for each in targets:
+                    self._assign(each, _CLEAN, control)
+            case ast.Expr(ast.Call() as call):
+                self._call(call, control, is_statement=True)
+            case ast.Return(value):
+                result = _CLEAN if value is None else self._evaluate(value, control)
+                frame.result |= result | _Value(control)
+                frame.returned = frame.returned or control
+            case ast.Break() | ast.Continue():
+                frame.jumped = frame.jumped or control
+            case ast.Raise():
+                self._fail(control)
+            case ast.Assert(test):
+                self._fail(self._evaluate(test, control).taint() or control)
+            case ast.If(test, then, otherwise):
+                self._branches([then, otherwise], self._evaluate(test, control).taint() or control)
+            case ast.For() | ast.While():
+                self._loop(node, control)
+            case ast.Match():
+                self._match(node, control)
+            case ast.Try() | ast.TryStar():
+                self._try(node, control)
+            case ast.FunctionDef(name):
+                frame.locals[name] = self._closure(node)
+            case _:
+                for each in child_nodes(node):
+                    if isinstance(each, ast.stmt):
+                        self._block([each], control)
+                    else:
+                        self._evaluate(each, control)
+
+    def _branches(self, blocks: Iterable[list[ast.stmt]], control: _Control) -> None:
+        frame = self.frames[-1]
+        before, after = frame.locals, dict[str, _Value]()
+        for each in blocks:
+            frame.locals = dict(before)
+            self._block(each, control)
+            after |= {name: x | after.get(name, _CLEAN) for name, x in frame.locals.items()}
+        frame.locals = after
+
+    def _loop(self, loop: ast.For | ast.While, control: _Control) -> None:
+        frame, previous = self.frames[-1], None
+        outer = frame.jumped
+        while True:
+            head = self._evaluate(loop.iter if isinstance(loop, ast.For) else loop.test, control)
+            tainted = {name for name, each in frame.locals.items() if each.taint()}
+            current = tainted, frame.jumped is None, frame.returned is None
+            if current == previous:
+                break
+            previous, before = current, dict(frame.locals)
+            if isinstance(loop, ast.For):
+                self._assign(loop.target, head.item(), control)
+            self._block(loop.body, head.taint() or control)
+            frame.locals |= {name: frame.locals[name] | each for name, each in before.items()}
+        jumped, frame.jumped = frame.jumped, outer
+        self._branches([loop.orelse, []], jumped or control)
+
+    def _match(self, node: ast.Match, control: _Control) -> None:
+        subject = self._evaluate(node.subject, control)
+        control = subject.taint() or control
+        for case in node.cases:
+            for each in ast.walk(case.pattern):
+                if name := getattr(each, "name", None) or getattr(each, "rest", None):
+                    self.frames[-1].locals[name] = subject.item()
+            if case.guard is not None:
+                control = self._evaluate(case.guard, control).taint() or control
+            self._branches([case.body, []], control)
+
+    def _try(self, node: ast.Try | ast.TryStar, control: _Control) -> None:
+        outer, self.failing_read = self.failing_read, None
+        for each in node.body:
+            self._block([each], control or (self.failing_read if node.handlers else None))
+        failing, self.failing_read = self.failing_read, outer
+        self._branches([node.orelse, *(each.body for each in node.handlers)], failing or control)
+        self._block(node.finalbody, control)
+
+    def _fail(self, control: _Control) -> None:
+        """Report a failure under `control`, unless it is a component's own precondition."""
+        frame = self.frames[-1]
+        if control is not None and control != frame.excused and not frame.is_in_observer:
+            owner = control.name.rpartition(".")[0]
+            receivers = (frame.function.receiver or _CLEAN).references
+            if not owner or all(getattr(each.target, "path", "") != owner for each in receivers):
+                self._report(control, "it decides whether the step fails")
+
+    def _assignment(self, targets: list[ast.expr], node: ast.expr, control: _Control) -> None:
+        match targets[0], node:
+            case ast.Tuple(names), ast.Tuple(items) if len(names) == len(items) and not targets[1:]:
+                values = [self._evaluate(each, control) for each in items]
+                for target, value in zip(names, values, strict=True):
+                    self._assign(target, value, control)
+                return
+            case ast.Attribute(ast.Name(owner), name), _:
+                owners = self.frames[-1].locals.get(owner, _CLEAN).references
+                path = next((getattr(each.target, "path", "") for each in owners), "")
+                self.assigned_path = _qualified(path, name)
+            case _:
+                pass
+        value = self._evaluate(node, control)
+        for each in targets:
+            self._assign(each, value, control)
+
+    def _assign(self, target: ast.expr, value: _Value, control: _Control) -> None:
+        match target:
+            case ast.Name(name):
+                self.frames[-1].locals[name] = value | _Value(control)
+            case ast.Tuple(items) | ast.List(items):
+                for each in items:
+                    self._assign(each, value.item(), control)
+            case ast.Starred(inner):
+                self._assign(inner, value.wrapped(), control)
+            case ast.Subscript(container, key):
+                owner, index = self._evaluate(container, control), self._evaluate(key, control)
+                self._mutate(owner, index.taint() or value.taint() or control)
+            case ast.Attribute(container, name):
+                owner = self._evaluate(container, control)
+                known = tuple(x for x in value.references if not isinstance(x.target, _Storage))
+                for each in owner.references:
+                    if isinstance(instance := each.target, _Instance):
+                        instance.members[name] = instance.members.get(name, _CLEAN) | _Value(
+                            None, known
+                        )
+                        owner |= _Value(None, (self._field(instance, name),))
+                self._mutate(owner, value.taint() or control)
+            case _:
+                pass
+
+    def _mutate(self, owner: _Value, source: _Source | None) -> None:
+        """Record that a change to the object `owner` depends on `source`."""
+        for each in owner.references:
+            if isinstance(storage := each.target, _Storage) and each.depth == 0:
+                if storage.name is None:
+                    storage.source = storage.source or source or owner.source
+                elif not storage.is_ghost:
+                    self._report(owner.source or source, f"`self.{storage.name}` depends on it")
+
+    # Expressions.
+
+    def _evaluate(self, node: ast.AST, control: _Control) -> _Value:
+        frame = self.frames[-1]
+        match node:
+            case ast.Name(name):
+                scope: _Frame | None = frame
+                while scope is not None and name not in scope.locals:
+                    scope = scope.function.closure
+                if scope is None:
+                    return self._global(frame.function.module.namespace.get(name))
+                return self._read_at(scope.locals[name], node)
+            case ast.Attribute(owner):
+                return self._attribute(self._evaluate(owner, control), node, control)
+            case ast.Subscript(container, key):
+                items = self._evaluate(container, control).item()
+                result = items | _Value(self._evaluate(key, control).taint())
+                self.failing_read = self.failing_read or result.taint()
+                return result.wrapped() if isinstance(key, ast.Slice) else result
+            case ast.Call():
+                return self._call(node, control, is_statement=False)
+            case ast.Lambda():
+                return self._closure(node)
+            case ast.NamedExpr(target, operand):
+                value = self._evaluate(operand, control)
+                self._assign(target, value, control)
+                return value
+            case ast.BoolOp(_, operands):
+                result = _CLEAN
+                for each in operands:
+                    result |= self._evaluate(each, result.taint() or control)
+                return result
+            case ast.IfExp(test, then, otherwise):
+                source = self._evaluate(test, control).taint()
+                return _Value(source) | self._evaluate_all((then, otherwise), source or control)
+            case ast.ListComp() | ast.SetComp() | ast.DictComp() | ast.GeneratorExp():
+                return self._comprehension(node, control)
+            case ast.Yield() | ast.YieldFrom():
+                items = self._evaluate_all(child_nodes(node), control) | _Value(control)
+                frame.result |= items.wrapped() if isinstance(node, ast.Yield) else items
+                return _CLEAN
+            case ast.List() | ast.Tuple() | ast.Set() | ast.Dict():
+                return self._evaluate_all(child_nodes(node), control).wrapped()
+            case ast.Starred(operand):
+                return self._evaluate(operand, control).item()
+            case ast.BinOp(left, _, right):
+                return self._evaluate_all((left, right), control).item().wrapped()
+            case _:
+                return _Value(self._evaluate_all(child_nodes(node), control).taint())
+
+    def _evaluate_all(self, nodes: Iterable[ast.AST], control: _Control) -> _Value:
+        return _join([self._evaluate(each, control) for each in nodes])
+
+    def _closure(self, node: ast.FunctionDef | ast.Lambda) -> _Value:
+        frame = self.frames[-1]
+        return _refer(_Function(node, frame.function.module, closure=frame))
+
+    def _comprehension(
+        self, node: ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp, control: _Control
+    ) -> _Value:
+        frame, source = self.frames[-1], None
+        outer, frame.locals = frame.locals, dict(frame.locals)
+        for each in node.generators:
+            items = self._evaluate(each.iter, source or control).item()
+            self._assign(each.target, items, None)
+            source = source or items.taint()
+            tests = self._evaluate_all(each.ifs, source or control)
+            source = source or tests.taint()
+        parts = (node.key, node.value) if isinstance(node, ast.DictComp) else (node.elt,)
+        result = _Value(source) | self._evaluate_all(parts, source or control)
+        frame.locals = outer
+        return result.wrapped()
+
+    def _call(self, node: ast.Call, control: _Control, *, is_statement: bool) -> _Value:
+        path, receiver = self.assigned_path, _CLEAN
+        name = getattr(node.func, "attr", None) or getattr(node.func, "id", "")
+        match node.func:
+            case ast.Attribute(ast.Call(ast.Name("super"))):
+                callee = self._inherited(name)
+            case ast.Attribute(owner):
+                receiver = self._evaluate(owner, control)
+                callee = self._attribute(receiver, node.func, control)
+            case function:
+                callee = self._evaluate(function, control)
+        arguments = [self._evaluate(each, control) for each in node.args]
+        keywords = {each.arg or "": self._evaluate(each.value, control) for each in node.keywords}
+        inputs = _join((*arguments, *keywords.values()))
+        targets = [each.target for each in callee.references]
+        if lang.require in targets:
+            self._report(_join(arguments[:1]).taint(), "a guard depends on it here")
+            self._report(control, "it decides whether a guard is evaluated")
+        elif lang.oneof in targets:
+            self._report(inputs.taint(), "a choice depends on it here")
+            return _Value(None, inputs.item().references)
+        elif lang.fail in targets:
+            self._fail(control)
+        for cls in targets:
+            if isinstance(cls, type) and issubclass(cls, lang.Component):
+                self.instances.append(instance := _Instance(cls, path))
+                constructor = self._member(cls.__mro__, "__init__", _refer(instance))
+                self._apply(constructor, arguments, keywords, control)
+                return _refer(instance)
+        objects = (x for x in receiver.references if not _is_collection(x.annotation))
+        if any(isinstance(each.target, _Storage) for each in objects):
+            methods = (replace(each, receiver=receiver) for each in self.plain_methods[name])
+            callee |= _join(map(_refer, methods))
+        result = self._apply(callee, arguments, keywords, control, is_statement=is_statement)
+        if not any(isinstance(each, _Function) for each in targets):
+            result = (
+                self._library_call(name, receiver, [*arguments, *keywords.values()], control)
+                | result
+            )
+            return result | _Value(callee.taint())
+        return self._read_at(result | _Value(callee.taint()), node)
+
+    def _inherited(self, name: str) -> _Value:
+        """Return the method `super().name`."""
+        function = self.frames[-1].function
+        receiver, result = function.receiver or _CLEAN, _CLEAN
+        for each in receiver.references:
+            if isinstance(each.target, _Instance) and function.owner in each.target.cls.__mro__:
+                classes = each.target.cls.__mro__
+                result |= self._member(classes[classes.index(function.owner) + 1 :], name, receiver)
+        return result
+
+    def _library_call(
+        self, name: str, receiver: _Value, arguments: list[_Value], control: _Control
+    ) -> _Value:
+        """Return the result of a function without source, which may call its arguments."""
+        data = _join((receiver, *arguments))
+        called = self._apply(_join(arguments), [_Value(data.taint())], {}, data.taint() or control)
+        source = data.taint() or called.taint()
+        if name in MUTATING_METHODS or name.startswith(("heap", "insort")):
+            changed = receiver if name in MUTATING_METHODS else _join(arguments[:1])
+            self._mutate(changed, source or control)
+        if name in _RAISING:
+            self.failing_read = self.failing_read or source
+        if name in _SELECTING:
+            items = receiver if receiver.references else _join(arguments[:1])
+            return _Value(source) | items.item() | _join(arguments[1:])
+        return (_Value(source) | (_CLEAN if name == "deepcopy" else data.item())).wrapped()
+
+    def _apply(
+        self,
+        callee: _Value,
+        arguments: list[_Value],
+        keywords: Mapping[str, _Value],
+        control: _Control,
+        *,
+        is_statement: bool = False,
+    ) -> _Value:
+        """Analyse each function that `callee` may be."""
+        return _join(
+            self._inline(
+                x.target, arguments, keywords, callee.taint() or control, is_statement=is_statement
+            )
+            for x in callee.references
+            if isinstance(x.target, _Function)
+        )
+
+    def _inline(
+        self,
+        function: _Function,
+        arguments: list[_Value],
+        keywords: Mapping[str, _Value],
+        control: _Control,
+        *,
+        is_statement: bool,
+    ) -> _Value:
+        node, receiver = function.node, function.receiver
+        arguments = arguments if receiver is None else [receiver, *arguments]
+        if sum(each.function.node is node for each in self.frames) > 1:  # recursion, unrolled once
+            return _Value(_join((*arguments, *keywords.values())).taint())
+        names = [each.arg for each in (*node.args.posonlyargs, *node.args.args)]
+        variables = dict.fromkeys((*names, *(each.arg for each in node.args.kwonlyargs)), _CLEAN)
+        variables |= {**dict(zip(names, arguments, strict=False)), **keywords}
+        for rest, values in (
+            (node.args.vararg, arguments[len(names) :]),
+            (node.args.kwarg, keywords.values()),
+        ):
+            if rest is not None:
+                variables[rest.arg] = _join(values).wrapped()
+        frame = _Frame(function, variables)
+        instances = (each.target for each in (receiver or _CLEAN).references)
+        frame.is_in_observer = any(each.is_in_observer for each in self.frames) or any(
+            isinstance(each, _Instance) and self._is_observer(each) for each in instances
+        )
+        frame.excused = (
+            (self.frames[-1].excused if self.frames else None) if is_statement else control
+        )
+        self.frames.append(frame)
+        if isinstance(node, ast.Lambda):
+            frame.result = self._evaluate(node.body, control)
+        else:
+            self._block(node.body, control)
+        return self.frames.pop().result

@@ -32,7 +32,12 @@ from modelcheck.frontend.errors.checks import (
     SymmetricLoopWrite,
     UnorderedLoopEarlyExit,
 )
-from modelcheck.frontend.lowering.core.access_paths import selector, selector_name
+from modelcheck.frontend.lowering.core.access_paths import (
+    has_distinct_places,
+    selector,
+    selector_name,
+    steps,
+)
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic, root_place
 from modelcheck.ir.expr import (
     Attribute,
@@ -410,9 +415,10 @@ class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
         self, place: Place, value: Expr | None, loop: For
     ) -> Iterator[WritePattern]:
         keys = key_path(place)
-        for depth, key in enumerate(keys):
-            for position in self._element_positions_in_key(key, loop):
-                yield DisjointWrite(depth, position)
+        for depth, (container, key) in enumerate(zip(steps(place), keys, strict=False)):
+            if has_distinct_places(container.type):
+                for position in self._element_positions_in_key(key, loop):
+                    yield DisjointWrite(depth, position)
         if value is None:
             return
         if is_insertion(place, value):
@@ -424,7 +430,7 @@ class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
         if grouped_members(place, value) is not None:
             yield Grouping()
         changed = changed_key(place, value)
-        if changed is not None:
+        if changed is not None and has_distinct_places(place.type):
             for position in self._element_positions_in_key(changed, loop):
                 yield DisjointWrite(len(keys), position)
 

@@ -21,6 +21,7 @@ from modelcheck.frontend.checks.abstract_heap import (
     join_siblings,
     mutable_depth,
 )
+from modelcheck.frontend.lowering.core.access_paths import has_distinct_places
 from modelcheck.ir.expr import (
     And,
     Arith,
@@ -304,7 +305,8 @@ def _is_distinct_per_iteration(element: Expr, generators: tuple[Generator, ...])
         case Lookup(operand, key) | Index(operand, key):
             is_loop_variable = isinstance(key, Local) and key.name in generator.targets
             if is_loop_variable and _takes_distinct_values(generator, key):
-                return not _uses_any_local(operand, generator.targets)
+                is_one_container = not _uses_any_local(operand, generator.targets)
+                return is_one_container and has_distinct_places(operand.type, generator.iterable)
             return not _uses_any_local(key, generator.targets) and _is_distinct_per_iteration(
                 operand, generators
             )
@@ -332,7 +334,7 @@ def _is_distinct_per_iteration(element: Expr, generators: tuple[Generator, ...])
 def _takes_distinct_values(generator: Generator, variable: Expr) -> bool:
     match generator.iterable:
         case Domain() | Range() | Keys():
-            return True
+            return not generator.unpack
         case Items():
             return isinstance(variable, Local) and variable.name == generator.targets[0]
         case _:

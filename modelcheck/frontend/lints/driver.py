@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from modelcheck.frontend.lints.effects import check_effects
-from modelcheck.frontend.lints.ghosts import check_ghosts
 from modelcheck.frontend.lints.methods import check_methods
 from modelcheck.frontend.lints.names import check_import_time_names, check_names
 from modelcheck.frontend.lints.source_index import File, SpecSource
@@ -46,4 +45,4 @@ def lint_file(source: SourceFile, tree: ast.Module) -> list[Diagnostic]:
 
 def lint_spec(spec: SpecSource) -> list[Diagnostic]:
     """Return the certain errors in a spec class and in the code that it uses."""
-    return [*check_names(spec), *check_effects(spec), *check_ghosts(spec), *check_methods(spec)]
+    return [*check_names(spec), *check_effects(spec), *check_methods(spec)]

@@ -10,12 +10,13 @@ The hooks leave every object other than a set unchanged, so the rewrite needs no
 from __future__ import annotations
 
 import ast
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Final, TypeVar
 
 from modelcheck.frontend.python_tier.effects import EffectAnalysis, last_name
 from modelcheck.frontend.python_tier.searches import find_searches
 from modelcheck.frontend.syntax.canonical_iteration import INJECTED_GLOBALS, Instrumentation
+from modelcheck.frontend.syntax.searches import own_loops, rewrite_search
 from modelcheck.runtime.control import CONSUMER_NAMES, StepControl, Unpacking
 from modelcheck.runtime.structure import PyObject
 
@@ -27,7 +28,7 @@ _COMPARING: Final = frozenset({"sorted", "min", "max", "sum"})
 _NEVER_SETS: Final = (ast.Constant, ast.List, ast.Tuple, ast.ListComp, ast.GeneratorExp)
 _SEQUENCE_MAKERS: Final = frozenset({"range", "list", "tuple", "sorted", "enumerate", "zip"})
 _TUPLE_YIELDERS: Final = frozenset({"items", "enumerate", "zip", "product", "combinations"})
-_SEARCH, _VALUE = "__search__", "__value__"
+_VALUE: Final = "__value__"
 
 
 def instrumentation(control: StepControl) -> Instrumentation:
@@ -37,7 +38,7 @@ def instrumentation(control: StepControl) -> Instrumentation:
 
 def instrument(tree: _N) -> _N:
     """Rewrite `tree` in place, preserving source positions."""
-    nodes = list(ast.walk(tree))  # a parent precedes its children
+    nodes = list(ast.walk(tree))
     consumers = CONSUMER_NAMES | {
         each.asname
         for each in nodes
@@ -57,16 +58,14 @@ def instrument(tree: _N) -> _N:
         if isinstance(each, ast.ListComp | ast.SetComp | ast.GeneratorExp)
         and not effects.has_effect(each, set())
     }
-    searches = find_searches(effects)
-    searches = {k: v for k, v in searches.items() if any(map(_may_be_dict, _loops(k)))}
-    searched = {each for search in searches for each in _loops(search) if _may_be_dict(each)}
+    _rewrite_searches(find_searches(effects), nodes)
     unordered: set[ast.expr] = set()
-    for node in nodes:
+    for node in list(ast.walk(tree)):  # a parent precedes its children
         match node:
             case _ if node in annotations:
                 pass
             case ast.For():
-                node.iter = _iterable("loop", node, is_searched=node in searched)
+                node.iter = _iterable("loop", node)
                 node.body.insert(
                     0, ast.copy_location(ast.Expr(_hook("tick", node.iter)), node.iter)
                 )
@@ -77,7 +76,7 @@ def instrument(tree: _N) -> _N:
                 is_unordered = node in unordered or isinstance(node, ast.SetComp)
                 hook = "any_order" if is_unordered and node in pure else "in_order"
                 for each in node.generators:
-                    each.iter = _iterable(hook, each, is_searched=each in searched)
+                    each.iter = _iterable(hook, each)
             case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr=name)):
                 is_keyed = any(each.arg in {"key", None} for each in node.keywords)
                 if name in _ORDER_INDEPENDENT or (name in _COMPARING and not is_keyed):
@@ -88,36 +87,22 @@ def instrument(tree: _N) -> _N:
                 node.value = _ordered("in_order", node.value)
             case _:
                 pass
-    _StatementRewriter(searches).visit(tree)
+    _StatementRewriter().visit(tree)
     return tree
 
 
+def _rewrite_searches(searches: Mapping[ast.AST, bool], nodes: Sequence[ast.AST]) -> None:
+    """Route the searches among `nodes`, and the loops in those, through `StepControl.search`."""
+    inner = {x: v for k, v in searches.items() for x in ast.walk(k) if isinstance(x, ast.For)}
+    looks_up = {**searches, **inner}
+    for node in reversed(nodes):
+        if node in looks_up and any(map(_may_be_unordered, own_loops(node))):
+            hook = f"{_CONTROL}.search(ITERABLE, {looks_up[node]})"
+            rewrite_search(node, lambda _, hook=hook: hook)
+
+
 class _StatementRewriter(ast.NodeTransformer):
-    """Replaces searches by calls of `StepControl.search`, and orders the sets that are unpacked."""
-
-    def __init__(self, searches: Mapping[ast.AST, bool]) -> None:
-        self._searches = searches
-
-    def visit_Call(self, node: ast.Call) -> ast.expr:
-        self.generic_visit(node)
-        return self._search(node, node.func, node.args[0]) if node in self._searches else node
-
-    def visit_For(self, node: ast.For) -> ast.AST | list[ast.stmt]:
-        """Turn a search loop into a generator that yields where the loop returns."""
-        self.generic_visit(node)
-        if node not in self._searches:
-            return node
-        result = next(each for each in ast.walk(node) if isinstance(each, ast.Return))
-        generator, test = _template(f"def {_SEARCH}(): pass\nif {_SEARCH}(): pass", node.iter)
-        generator.body, test.body = [_YieldForReturn().visit(node)], [result]
-        test.test = self._search(node, None, test.test)
-        return [generator, test]
-
-    def _search(self, node: ast.AST, function: ast.expr | None, items: ast.expr) -> ast.expr:
-        is_all = function is not None and last_name(function) == "all"
-        (start,) = _template(f"{_CONTROL}.searched_dicts", items)
-        flags = (_constant(each, items) for each in (is_all, self._searches[node]))
-        return _hook("search", items, start.value, items, *flags)
+    """Orders the sets that are unpacked."""
 
     def visit_Assign(self, node: ast.Assign) -> ast.AST | list[ast.stmt]:
         self.generic_visit(node)
@@ -133,20 +118,7 @@ class _StatementRewriter(ast.NodeTransformer):
         return statements
 
 
-class _YieldForReturn(ast.NodeTransformer):
-    def visit_Return(self, node: ast.Return) -> ast.stmt:
-        return _template("yield True", node)[0]
-
-
-def _loops(search: ast.AST) -> list[ast.For | ast.comprehension]:
-    match search:
-        case ast.Call(args=[ast.GeneratorExp(generators=generators)]):
-            return [*generators]
-        case _:
-            return [each for each in ast.walk(search) if isinstance(each, ast.For)]
-
-
-def _may_be_dict(loop: ast.For | ast.comprehension) -> bool:
+def _may_be_unordered(loop: ast.For | ast.comprehension) -> bool:
     match loop.iter:
         case ast.Call(func=ast.Name(id=name)):
             return name not in _SEQUENCE_MAKERS
@@ -154,10 +126,10 @@ def _may_be_dict(loop: ast.For | ast.comprehension) -> bool:
             return not isinstance(loop.iter, _NEVER_SETS)
 
 
-def _iterable(hook: str, loop: ast.For | ast.comprehension, *, is_searched: bool) -> ast.expr:
+def _iterable(hook: str, loop: ast.For | ast.comprehension) -> ast.expr:
     """Return the iterable of a loop in order, with the items ordered that its target unpacks."""
     source, unpacking = loop.iter, _unpacking(loop.target)
-    result = _ordered(hook, _hook("searched", source, source) if is_searched else source)
+    result = _ordered(hook, source)
     has_tuples = isinstance(source, ast.Call) and last_name(source) in _TUPLE_YIELDERS
     if unpacking is None or (has_tuples and not unpacking):
         return result

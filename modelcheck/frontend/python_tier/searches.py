@@ -1,7 +1,7 @@
 """Find the searches: `any`, `all` and loops that stop at the first match and have no effect.
 
 The result of a search does not depend on the order of a dict, but whether it raises may.  So the
-order is dropped only for the searches that `StepControl.search` runs to their end.
+order is dropped only for the searches that `runtime/searches.py` runs to their end.
 """
 
 from __future__ import annotations

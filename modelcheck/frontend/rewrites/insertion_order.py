@@ -64,19 +64,27 @@ from modelcheck.ir.values import Value, canonical_key
 
 def fixed_order_fields(module: Module) -> frozenset[str]:
     """Return the dict fields whose keys are always the same, in ascending order."""
-    call_graph = CallGraph()
-    bodies = [(each, call_graph.nodes(each)) for each in call_graph.all_functions(module)]
+    sources = fixed_key_sources(module).items()
     return frozenset(
-        field.name
-        for field in module.fields
-        if isinstance(field.type, MapType)
-        and field.type.default is None
-        and _has_fixed_keys(field.name, bodies)
+        x for x, keys in sources if not isinstance(keys, Domain) or has_defined_order(keys)
     )
 
 
-def _has_fixed_keys(name: str, bodies: Sequence[tuple[Function, Sequence[Node]]]) -> bool:
-    """Return whether all assignments give the field the same keys, and no store adds one."""
+def fixed_key_sources(module: Module) -> dict[str, Expr]:
+    """Return the keys of the dict fields that are always in canonical order in CPython too."""
+    call_graph = CallGraph()
+    bodies = [(each, call_graph.nodes(each)) for each in call_graph.all_functions(module)]
+    return {
+        field.name: keys
+        for field in module.fields
+        if isinstance(field.type, MapType)
+        and field.type.default is None
+        and (keys := _fixed_keys(field.name, bodies)) is not None
+    }
+
+
+def _fixed_keys(name: str, bodies: Sequence[tuple[Function, Sequence[Node]]]) -> Expr | None:
+    """Return the keys that all assignments give the field, unless a store may add one."""
     sources: set[Expr | None] = set()
     stores: list[tuple[Function, Expr]] = []
     for function, nodes in bodies:
@@ -85,7 +93,7 @@ def _has_fixed_keys(name: str, bodies: Sequence[tuple[Function, Sequence[Node]]]
                 case Assign(FieldPlace(field), value) if field == name:
                     sources.add(_ascending_keys(value))
                 case CallStmt(result=FieldPlace(field)) if field == name:
-                    return False
+                    return None
                 case (
                     Assign(KeyPlace(FieldPlace(field), key))
                     | CallStmt(result=KeyPlace(FieldPlace(field), key))
@@ -95,10 +103,11 @@ def _has_fixed_keys(name: str, bodies: Sequence[tuple[Function, Sequence[Node]]]
                 case _:
                     pass
     source = sources.pop() if len(sources) == 1 else None
-    return source is not None and (
+    is_fixed = source is not None and (
         isinstance(source, Domain)  # every possible key is present
         or all(_is_existing_key(key, name, source, function) for function, key in stores)
     )
+    return source if is_fixed else None
 
 
 def _ascending_keys(value: Expr) -> Expr | None:
@@ -118,7 +127,7 @@ def _ascending_keys(value: Expr) -> Expr | None:
 def _is_constant_and_ascending(source: Expr) -> bool:
     match source:
         case Domain():
-            return has_defined_order(source)
+            return True
         case Range(step=Literal(1)):
             return not any(
                 isinstance(each, Local | FieldRead | Call | OneOf) for each in walk(source)

@@ -4,7 +4,7 @@
     all(self.vote[q] for q in __in_order__(self.voted))
 
 `__in_order__` is a global of the module: see NOTE(order-of-sets).  The same rewrite silences
-`print` during a check.
+`print` during a check, and lets the engine run searches to their end.
 """
 
 from __future__ import annotations
@@ -12,19 +12,27 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Mapping
 from contextvars import ContextVar
-from typing import Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple, TypeVar
 
 from modelcheck.frontend.syntax.loop_limits import COUNTER_NAME, iteration_counter, limit_loops
+from modelcheck.frontend.syntax.searches import (
+    ORDERED_BUILTINS,
+    Loop,
+    find_search_candidates,
+    rewrite_search,
+    site_node,
+)
 from modelcheck.frontend.syntax.traversal import walk
 from modelcheck.lang.intrinsics import current_run
 from modelcheck.lang.order import in_order
+from modelcheck.runtime.searches import Search, Site
 
 _N = TypeVar("_N", bound=ast.AST)
 
 _IN_ORDER_NAME: Final = "__in_order__"
 _PRINT_NAME: Final = "__print__"
+_SEARCH_NAME: Final = "__search__"
 _SEQUENCE_CONSTRUCTORS: Final = ("list", "tuple")
-_ORDERED_BUILTINS: Final = ("range", "sorted")
 
 _is_importing: Final = ContextVar("is_importing", default=False)
 
@@ -35,6 +43,8 @@ def canonicalise_iteration(tree: _N) -> _N:
     Its `while` loops also get an iteration limit.
     Requires: the code runs with `INJECTED_GLOBALS` among its globals.
     """
+    for search in find_search_candidates(tree):
+        rewrite_search(search, _search_hook)
     has_while = False
     for node in walk(tree):
         match node:
@@ -52,6 +62,18 @@ def canonicalise_iteration(tree: _N) -> _N:
     if has_while:
         limit_loops(tree)
     return tree
+
+
+def _search_hook(loop: Loop) -> str:
+    node = site_node(loop)
+    return f"{_SEARCH_NAME}(ITERABLE, (__name__, {node.lineno}, {node.col_offset}))"
+
+
+def _search(iterable: Any, site: Site) -> Search:  # noqa: ANN401  # the user's object
+    """Return a search that runs to its end if the current check says so for this loop."""
+    searches = getattr(current_run.get(), "searches", None)
+    elements: Any = _in_order_unless_importing(iterable)
+    return Search(iterable, elements, searches.get(site) if searches else None)
 
 
 def _unless_checking(function: object) -> object:
@@ -77,6 +99,7 @@ INJECTED_GLOBALS: Final = {
     _IN_ORDER_NAME: _in_order_unless_importing,
     COUNTER_NAME: _counter_unless_importing,
     _PRINT_NAME: _unless_checking,
+    _SEARCH_NAME: _search,
 }
 """The globals that the rewritten code needs."""
 
@@ -108,9 +131,11 @@ CANONICAL_ITERATION: Final = Instrumentation(canonicalise_iteration, INJECTED_GL
 
 def _wrap_in_order(iterable: ast.expr) -> ast.expr:
     match iterable:
-        case ast.Call(func=ast.Name(id=name)) if name in _ORDERED_BUILTINS:
+        case ast.Call(func=ast.Name(id=name)) if name in ORDERED_BUILTINS:
             return iterable
         case ast.GeneratorExp() | ast.ListComp() | ast.List() | ast.Starred():
+            return iterable
+        case ast.Name(name) | ast.NamedExpr(ast.Name(name)) if name.startswith("."):  # a search
             return iterable
         case _:
             function = ast.copy_location(ast.Name(_IN_ORDER_NAME, ast.Load()), iterable)

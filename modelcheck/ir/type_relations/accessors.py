@@ -33,9 +33,12 @@ def dict_shapes(type_: Type) -> tuple[RecordType, ...]:
 
 def string_types(type_: Type) -> tuple[StrType, ...]:
     """Return the string types within `type_`, in order."""
+    return tuple(each for each in nested_types(type_) if isinstance(each, StrType))
+
+
+def nested_types(type_: Type) -> tuple[Type, ...]:
+    """Return `type_` and all the types within it, in pre-order."""
     match type_:
-        case StrType():
-            return (type_,)
         case UnionType(parts) | TupleType(parts):
             pass
         case RecordType(fields=fields):
@@ -45,8 +48,8 @@ def string_types(type_: Type) -> tuple[StrType, ...]:
         case IterableType(element) | ListType(element) | SetType(element) | BagType(element):
             parts = (element,)
         case _:
-            return ()
-    return tuple(each for part in parts for each in string_types(part))
+            return (type_,)
+    return type_, *(each for part in parts for each in nested_types(part))
 
 
 def try_element_type(type_: Type) -> Type | None:

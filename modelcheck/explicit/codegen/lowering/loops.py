@@ -216,17 +216,23 @@ def _emit_filters(
 
 
 def loop_without_early_exit(
-    context: LoweringContext, iterable: Expr, scope: Scope, body: LoopBody
+    context: LoweringContext,
+    iterable: Expr,
+    scope: Scope,
+    body: LoopBody,
+    *,
+    is_fallible: bool = False,
 ) -> None:
     """Emit a loop in which a false guard does not skip the remaining iterations.
 
     An iteration that disables the step ends, and the step is disabled after the last one. This
-    applies only to unordered iterables in `is_thorough` actions; otherwise the loop is an ordinary
-    one.
+    applies only to unordered iterables in `is_thorough` actions, and to one of `fallible_loops`;
+    otherwise the loop is an ordinary one.
     """
     emitter = context.emitter
     builder = emitter.builder
-    if not context.is_thorough or context.choices is None or has_defined_order(iterable):
+    runs_to_end = is_fallible or (context.is_thorough and not has_defined_order(iterable))
+    if context.choices is None or not runs_to_end:
         for_each(context, iterable, scope, body)
         return
     is_disabled = emitter.alloca(I1)

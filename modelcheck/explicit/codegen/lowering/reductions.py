@@ -45,6 +45,7 @@ from modelcheck.ir.expr import (
     Keys,
     ListLiteral,
     MapValues,
+    Membership,
     MinMax,
     Quantified,
     Quantifier,
@@ -65,6 +66,7 @@ from modelcheck.ir.types import (
     SetType,
     Type,
 )
+from modelcheck.passes.fallible_searches import fallible_loops
 
 
 def emit_quantifier(context: LoweringContext, expr: Quantified, scope: Scope) -> TypedValue:
@@ -76,13 +78,14 @@ def emit_quantifier(context: LoweringContext, expr: Quantified, scope: Scope) ->
     done = emitter.new_block("quantified")
     builder.store(emitter.true() if is_all else emitter.false(), result)
     in_order = all(has_defined_order(each.iterable) for each in expr.generators)
+    runs_to_end = (context.is_thorough and not in_order) or bool(fallible_loops(expr))
 
     def decide(inner: Scope) -> None:
         condition = context.emit_condition(expr.body, inner)
         deciding = builder.not_(condition) if is_all else condition
         with emitter.if_then(deciding):
             builder.store(emitter.false() if is_all else emitter.true(), result)
-            if in_order or not context.is_thorough:
+            if not runs_to_end:
                 emitter.jump(done)
 
     short_circuit_loop(
@@ -107,6 +110,7 @@ def emit_membership(
                 lambda: for_each(context, container, scope, visit),
                 in_order=has_defined_order(container),
             ),
+            runs_to_end=context.is_thorough or bool(fallible_loops(Membership(element, container))),
         )
     if isinstance(container, SetLiteral | ListLiteral):
         items = [context.emit_value(each, scope) for each in container.elements]
@@ -123,7 +127,11 @@ def emit_membership(
 
 
 def _emit_linear_search(
-    context: LoweringContext, member: TypedValue, loop: Callable[[LoopBody], None]
+    context: LoweringContext,
+    member: TypedValue,
+    loop: Callable[[LoopBody], None],
+    *,
+    runs_to_end: bool = False,
 ) -> Value:
     emitter = context.emitter
     builder = emitter.builder
@@ -134,7 +142,7 @@ def _emit_linear_search(
     def visit(candidate: TypedValue) -> None:
         with emitter.if_then(emit_equal(emitter, candidate, member)):
             builder.store(emitter.true(), result)
-            if not context.is_thorough:
+            if not runs_to_end:
                 emitter.jump(done)
 
     loop(visit)

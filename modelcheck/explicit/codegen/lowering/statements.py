@@ -47,6 +47,7 @@ from modelcheck.ir.stmt import (
 )
 from modelcheck.ir.traversal import walk
 from modelcheck.ir.types import ListType, MapType, NeverType, Type
+from modelcheck.passes.fallible_searches import fallible_loops
 from modelcheck.passes.range_analysis import infer_local_bounds, infer_result_bounds
 
 _NO_TYPES: Final = MappingProxyType[str, Type]({})
@@ -145,7 +146,7 @@ def _load_lvalue(context: LoweringContext, place: Place, scope: Scope) -> TypedV
 
 
 def _emit_for_loop(context: LoweringContext, loop: For, scope: Scope) -> None:
-    if context.is_thorough and not has_defined_order(loop.iterable):
+    if (context.is_thorough and not has_defined_order(loop.iterable)) or fallible_loops(loop):
         _loop_without_early_exit(context, loop, scope)
     else:
         _emit_iterations(context, loop, scope)
@@ -187,7 +188,8 @@ def _emit_iterations(
         emit_body(context, loop.body, inner)
         emitter.continue_in(next_iteration)
 
-    loop_without_early_exit(context, loop.iterable, scope, iteration)
+    is_fallible = bool(fallible_loops(loop))
+    loop_without_early_exit(context, loop.iterable, scope, iteration, is_fallible=is_fallible)
     emitter.continue_in(done)
 
 

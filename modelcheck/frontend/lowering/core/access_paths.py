@@ -22,6 +22,7 @@ from modelcheck.ir.expr import (
     Local,
     Lookup,
     Narrow,
+    Range,
     Store,
 )
 from modelcheck.ir.stmt import Assign, CallStmt, FieldPlace, KeyPlace, LocalPlace, Place, Stmt
@@ -173,8 +174,24 @@ def may_overlap(left: Place, right: Place) -> bool:
 def _are_distinct_items(left: Place, right: Place) -> bool:
     match left, right:
         case KeyPlace(base, Literal(first)), KeyPlace(_, Literal(second)):
-            is_list = any(isinstance(each, ListType) for each in union_members(base.type))
-            return first != second and not is_list  # index -1 may be index 0
+            return first != second and has_distinct_places(base.type)
+        case _:
+            return False
+
+
+def has_distinct_places(container: Type, keys: Expr | None = None) -> bool:
+    """Return whether distinct keys of a container name distinct items.
+
+    In a list, index -1 may be index 0, and a deletion moves the later items.  Pass the iterable
+    that yields the `keys` only if the container does not change meanwhile.
+    """
+    if not any(isinstance(each, ListType) for each in union_members(container)):
+        return True
+    match keys:
+        case Range(Literal(int(start)), _, Literal(int(step))) if step > 0:
+            return start >= 0
+        case Range(_, Literal(int(stop)), Literal(int(step))) if step < 0:
+            return stop >= -1
         case _:
             return False
 

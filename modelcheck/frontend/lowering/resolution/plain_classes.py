@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import ast
-from types import FunctionType, MemberDescriptorType
+import sys
+from inspect import getattr_static, unwrap
+from types import FunctionType, MemberDescriptorType, MethodDescriptorType, WrapperDescriptorType
 from typing import Final
 
 from modelcheck.frontend.errors.typing import UnsupportedType
@@ -16,7 +18,22 @@ SPECIAL_METHODS: Final = frozenset(
 )
 """The special methods of a class that compiled code calls."""
 
-_HARMLESS_METHODS: Final = frozenset({"__init__", "__repr__", "__str__"})
+DISPLAY_METHODS: Final = ("__repr__", "__str__", "__format__")
+"""Compiled code builds no text, so it displays no object whose class has its own."""
+
+
+def is_standard_module(name: str) -> bool:
+    """Return whether a module belongs to the standard library or to the language."""
+    return name.partition(".")[0] in sys.stdlib_module_names or name.startswith("modelcheck.lang.")
+
+
+def is_standard_method(member: object) -> bool:
+    """Return whether a member of a class is built in, or comes from `dataclass`, `Enum` and the like."""
+    function = unwrap(member) if isinstance(member, FunctionType) else member
+    if not isinstance(function, FunctionType):
+        return isinstance(function, WrapperDescriptorType | MethodDescriptorType)
+    is_generated = function.__code__.co_filename.startswith("<")
+    return is_generated or is_standard_module(function.__globals__.get("__name__", ""))
 
 
 def is_plain_class(cls: object, context: LoweringContext) -> bool:
@@ -39,8 +56,15 @@ def unsupported_method(cls: type) -> str | None:
         for name, member in vars(cls).items()
         if name.startswith("__") and (callable(member) or isinstance(member, classmethod))
     )
-    allowed = SPECIAL_METHODS | _HARMLESS_METHODS | {"__annotate_func__", "__annotate__"}
+    allowed = {*SPECIAL_METHODS, *DISPLAY_METHODS, "__init__", "__annotate_func__", "__annotate__"}
     return next((each for each in special if each not in allowed), None)
+
+
+def own_display_method(cls: type) -> str | None:
+    """Return a method that may run the user's code when an instance is displayed, if any."""
+    return next(
+        (x for x in DISPLAY_METHODS if not is_standard_method(getattr_static(cls, x))), None
+    )
 
 
 def is_plain_attribute(cls: type, name: str) -> bool:

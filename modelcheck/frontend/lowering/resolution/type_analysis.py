@@ -73,6 +73,8 @@ from modelcheck.frontend.lowering.resolution.plain_classes import (
     assigned_fields,
     is_plain_attribute,
     is_plain_class,
+    is_standard_method,
+    is_standard_module,
     unsupported_method,
 )
 from modelcheck.frontend.lowering.resolution.record_classes import (
@@ -474,11 +476,13 @@ class _TypeAnalyser:
             overridden = [
                 name
                 for name in _FORBIDDEN_SPECIAL_METHODS
-                if _is_user_defined(vars(base).get(name))
+                if name in vars(base)
+                and not is_standard_method(vars(base)[name])
+                and not (name == "__hash__" and vars(base)[name] is None and is_mutable(type_))
                 and not (is_unordered and name in SPECIAL_METHODS)
             ]
             overridden += sorted(e for e in SPECIAL_METHODS if vars(base).get(e, True) is None)
-            if overridden and self.context.loaded.local_module(base.__module__) is not None:
+            if overridden and not is_standard_module(base.__module__):
                 hint = f"remove `{overridden[0]}`: compiled records compare field by field"
                 raise LoweringError(UnsupportedType(cls.__name__, hint, span=self.span))
 

@@ -11,13 +11,16 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from modelcheck.frontend.errors.statements import FailWithoutMessage, RaiseStatement
+from modelcheck.frontend.errors.typing import UnsupportedType
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.expressions.lvalues import fresh_local_name
 from modelcheck.frontend.lowering.resolution.name_resolution import lookup_qualified
-from modelcheck.ir.expr import Constant, Literal, Local
+from modelcheck.frontend.lowering.resolution.plain_classes import own_display_method
+from modelcheck.ir.expr import Constant, Expr, Literal, Local
 from modelcheck.ir.stmt import Assign, Fail, LocalPlace, Stmt
+from modelcheck.ir.type_relations.accessors import nested_types
 from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.types import IterableType
 from modelcheck.lang import Disabled
@@ -73,7 +76,7 @@ def lower_raise(node: ast.Raise, scope: Scope) -> tuple[Stmt, ...]:
     ):
         raise LoweringError(RaiseStatement(span=span))
     arguments = [*call.args, *(each.value for each in call.keywords)] if call else []
-    return (*_evaluate(arguments, scope), Fail(ast.unparse(node.exc), span=span))
+    return (*_evaluate(arguments, scope, is_failure=True), Fail(ast.unparse(node.exc), span=span))
 
 
 def lower_failure(
@@ -85,15 +88,28 @@ def lower_failure(
             pass
         case _:
             text = ast.unparse(message)
-    return (*_evaluate([message], scope), Fail(text, asserted=asserted, span=scope.span(node)))
+    return (
+        *_evaluate([message], scope, is_failure=True),
+        Fail(text, asserted=asserted, span=scope.span(node)),
+    )
 
 
-def _evaluate(nodes: Iterable[ast.expr], scope: Scope) -> tuple[Stmt, ...]:
-    """Return statements with the errors and choices of evaluating `nodes` for display."""
+def _evaluate(
+    nodes: Iterable[ast.expr], scope: Scope, *, is_failure: bool = False
+) -> tuple[Stmt, ...]:
+    """Return statements with the errors and choices of evaluating `nodes` for display.
+
+    Raises: `LoweringError` if building the text may run the user's code, unless the step fails
+    anyway.
+    """
     statements: list[Stmt] = []
     for node in (part for each in nodes for part in _displayed_values(each, scope)):
-        value = dispatch.lower_expr(node, scope)
-        if isinstance(value, Literal | Constant | Local):
+        value = None if scope.is_self(node) else dispatch.lower_expr(node, scope)
+        for cls in () if is_failure else _displayed_classes(value, scope):
+            if method := own_display_method(cls):
+                hint = f"displaying it calls `{method}`: display its fields instead"
+                raise LoweringError(UnsupportedType(cls.__name__, hint, span=scope.span(node)))
+        if value is None or isinstance(value, Literal | Constant | Local):
             continue
         if isinstance(value.type, IterableType):
             raise LoweringError(FailWithoutMessage(span=value.span))
@@ -103,8 +119,18 @@ def _evaluate(nodes: Iterable[ast.expr], scope: Scope) -> tuple[Stmt, ...]:
     return tuple(statements)
 
 
+def _displayed_classes(value: Expr | None, scope: Scope) -> list[type]:
+    """Return the classes of the objects within a value, or within `self` for `None`."""
+    classes = scope.context.classes
+    if value is None:
+        instances = scope.instance, *scope.instance.descendants()
+        return [*(each.cls for each in instances), *classes.values()]
+    names = (getattr(each, "name", "") for each in nested_types(value.type))
+    return [classes[each] for each in names if each in classes]
+
+
 def _displayed_values(node: ast.expr, scope: Scope) -> Iterator[ast.expr]:
-    """Yield the operands of `node` whose conversion to text cannot fail, in evaluation order."""
+    """Yield the operands of `node` that are converted to text without a format, in evaluation order."""
     match node:
         case ast.Constant():
             return
@@ -120,7 +146,7 @@ def _displayed_values(node: ast.expr, scope: Scope) -> Iterator[ast.expr]:
         case ast.Call(args=[value]) if _is_text(node, scope):
             parts = [value]
         case _:
-            yield from () if scope.is_self(node) else (node,)
+            yield node
             return
     for part in parts:
         yield from _displayed_values(part, scope)
