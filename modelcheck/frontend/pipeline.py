@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 
 from modelcheck.frontend.checks.alias_analysis import ALIAS_DIAGNOSTICS
 from modelcheck.frontend.checks.driver import ORDER_DIAGNOSTICS, run_checks
-from modelcheck.frontend.checks.search_sites import find_search_sites
 from modelcheck.frontend.loader.abstract_spec import check_parameters_match, load_abstract_module
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.lowering.core.component_instances import Instance
@@ -44,6 +43,7 @@ from modelcheck.frontend.lowering.resolution.constants import (
 from modelcheck.frontend.lowering.statement_visitor import lower_block
 from modelcheck.frontend.references.effectful_calls import writes_in_expressions
 from modelcheck.frontend.references.record_updates import eliminate_record_places, has_record_places
+from modelcheck.frontend.search_sites import find_search_sites
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module, Refinement, Typed
 from modelcheck.ir.string_pool import resolve_strings, string_pool

@@ -23,9 +23,12 @@ Site: TypeAlias = tuple[str, int, int]
 Rejection: TypeAlias = Callable[[str, BaseException], BaseException]
 """Returns what to raise, given a description of the collection and the error of an element."""
 
-_EMPTY: Final = OrderedDict[object, object]()
-_ORDERED_DICTS: Final = tuple(map(type, (_EMPTY, _EMPTY.keys(), _EMPTY.values(), _EMPTY.items())))
-_DICTS: Final = (dict, type({}.keys()), type({}.values()), type({}.items()))
+
+def _with_views(mapping: dict[object, object]) -> tuple[type, ...]:
+    return type(mapping), type(mapping.keys()), type(mapping.values()), type(mapping.items())
+
+
+_DICTS, _ORDERED_DICTS = _with_views({}), _with_views(OrderedDict[object, object]())
 _SETS: Final = (set, frozenset)
 
 
@@ -50,9 +53,8 @@ class Search:
 
     def __init__(self, source: object, elements: Iterable[_Any], reject: Rejection | None) -> None:
         """Take the loop's iterable, and its elements in the order in which to visit them."""
-        self._source, self._elements = source, elements
+        self._source, self._elements, self._reject = source, elements, reject
         if reject is not None:
-            self._reject = reject
             try:
                 self._elements = [*elements]
             except (MemoryError, RecursionError, SpecError):
@@ -81,7 +83,7 @@ class Search:
             if _severity(exit_) == _ERROR and is_a(self._source, _SETS):
                 raise exit_
             self._exit = exit_
-        elif _severity(exit_) != _severity(self._exit):
+        elif self._reject is not None and _severity(exit_) != _severity(self._exit):
             error = max(exit_, self._exit, key=_severity)
             raise self._reject(self._describe(), error) from error
 

@@ -29,7 +29,8 @@ class LazyStateSpace:
 
     def __init__(self, spec: LoadedSpec) -> None:
         self.module = spec.module
-        self.program = build_program(spec)
+        # The IR means canonical order, also where a check would reject the order of a search.
+        self.program = replace(build_program(spec), searches={})
         self.machine = TransitionSystem(self.program)
         with use_context(self.machine.context):
             self.initial = [

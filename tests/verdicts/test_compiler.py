@@ -8,9 +8,9 @@ from pathlib import Path
 from typing import Any, Final, TypeAlias
 
 import pytest
+from support.python_tier import PRELUDE, spec_with
 
 from modelcheck.cli.main import run
-from support.python_tier import PRELUDE, spec_with
 
 Check: TypeAlias = Callable[..., dict[str, Any]]
 
@@ -137,7 +137,8 @@ COMPILED_SEARCHES: Final = {
 }
 """For these the Python tier keeps the order of a dict."""
 FIND: Final = (
-    "def find(self):;;     for k in ITEMS:;;         if self.last(k): return True;;     return False"
+    "def find(self):;;     for k in ITEMS:;;         if self.last(k): return True"
+    ";;     return False"
 )
 HIDDEN, INVENTED = "{2: [], 1: [7]}", "{2: [7], 1: []}"
 
@@ -146,7 +147,9 @@ def search_spec(step: str, logs: str, items: str = "self.logs", tier: str = "") 
     helpers = [FIND] if "find" in step else []
     if helpers or "last" in step:
         helpers.append("def last(self, k: int) -> int:;;     return self.logs[k][-1]")
-    init = f"self.logs = {logs};; self.keys = {{1, 2}};; self.ok = False{tier}"
+    init = (
+        f"self.logs = {logs};; self.keys = {{1, 2}};; self.stock = {{7: 0}};; self.ok = False{tier}"
+    )
     final = "@final;;def done(self):;;     return True"
     return spec_with(init, step, ";;".join([*helpers, final])).replace("ITEMS", items)
 
@@ -154,13 +157,17 @@ def search_spec(step: str, logs: str, items: str = "self.logs", tier: str = "") 
 class TestSearches:
     @pytest.mark.parametrize("items", ["self.logs", "self.keys"])
     @pytest.mark.parametrize("form", [*SEARCHES, *COMPILED_SEARCHES])
-    def test_compiled_code_does_not_skip_an_error(self, check: Check, form: str, items: str) -> None:
+    def test_compiled_code_does_not_skip_an_error(
+        self, check: Check, form: str, items: str
+    ) -> None:
         step = (SEARCHES | COMPILED_SEARCHES)[form]
         assert outcome(check(search_spec(step, HIDDEN, items), "--engine", "native")) == "MC409"
 
     @pytest.mark.parametrize("form", [*SEARCHES, *COMPILED_SEARCHES])
     @pytest.mark.parametrize("logs", [HIDDEN, INVENTED])
-    def test_the_python_engine_rejects_both_orders(self, check: Check, form: str, logs: str) -> None:
+    def test_the_python_engine_rejects_both_orders(
+        self, check: Check, form: str, logs: str
+    ) -> None:
         step = (SEARCHES | COMPILED_SEARCHES)[form]
         assert outcome(check(search_spec(step, logs), *PYTHON_ENGINE)) == "MC409"
 
@@ -193,7 +200,10 @@ class TestSearches:
         ("logs", "step"),
         [
             ("{1: [7], 2: []}", SEARCHES["any"]),
-            ("{p: [7] if p == FIRST else [] for p in P}", "self.ok = any(x[-1] for x in self.logs.values())"),
+            (
+                "{p: [7] if p == FIRST else [] for p in P}",
+                "self.ok = any(x[-1] for x in self.logs.values())",
+            ),
             (
                 "{p: [7] if p == FIRST else [] for p in P}",
                 "up = [p for p in P if not self.ok];; self.ok = any(self.logs[p][-1] for p in up)",
@@ -227,6 +237,7 @@ class TestSearches:
             "self.ok = any(map(lambda log: log[-1], self.logs.values()))",
             "last = (log[-1] for log in self.logs.values());; self.ok = any(last)",
             "self.ok = {7}.isdisjoint(log[-1] for log in self.logs.values())",
+            "self.ok = self.stock.keys().isdisjoint(log[-1] for log in self.logs.values())",
             "self.ok = {0}.issuperset(log[-1] for log in self.logs.values())",
         ],
     )

@@ -29,7 +29,7 @@ from modelcheck.manifests.discovery import discover
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.manifests.parser import get_model, read_manifest, read_manifest_source
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
-from modelcheck.source.span import SourceFile
+from modelcheck.source.span import SourceFile, Span
 from modelcheck.source.spelling import did_you_mean
 
 if TYPE_CHECKING:
@@ -87,8 +87,16 @@ def build_program(loaded: LoadedSpec) -> Program:
         {name: build_program(each) for name, each in loaded.abstract.items()},
         runtime,
         guards=partial(_action_guards, loaded),
-        searches=loaded.searches,
+        searches={site: partial(_order_error, *each) for site, each in loaded.searches.items()},
     )
+
+
+def _order_error(function: str, span: Span, collection: str, error: BaseException) -> SpecError:
+    from modelcheck.explicit.cpython.error_messages import format_exception  # start-up time
+    from modelcheck.explicit.python_tier.errors import DictOrderDependence
+
+    step = f"{function}()"
+    return SpecError(DictOrderDependence(collection, step, format_exception(error), span=span))
 
 
 def _action_guards(loaded: LoadedSpec, action: str) -> ActionGuards:

@@ -189,7 +189,7 @@ class ChoiceEnumerator:
         """Start with an empty script, outside any step."""
         self._predicates = predicates
         self.searches: Mapping[Site, Rejection] = {}
-        """The loops that run to their end, each with the error for an order that matters."""
+        """Those of the program; the rewritten spec looks its loops up here."""
         self._script: list[tuple[list[PyObject], int]] = []
         self._forced_values: tuple[Value, ...] = ()
         self._forced_indexes: tuple[int, ...] = ()

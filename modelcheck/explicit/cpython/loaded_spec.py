@@ -19,9 +19,8 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Claim
     from modelcheck.ir.values import Value
     from modelcheck.runtime.action_guards import ActionGuards
-    from modelcheck.runtime.searches import Site
+    from modelcheck.runtime.searches import Rejection, Site
     from modelcheck.semantics.trace import State
-    from modelcheck.source.span import Span
 
 Domain = Callable[..., Iterable[object]]
 """Returns the members of a parameter's domain, given the instance and the earlier arguments."""
@@ -71,10 +70,8 @@ class Program:
     """Compiles the leading guards of the action with this name, to bind its arguments faster."""
     start: State | None = None
     """A reachable state that replaces the outcomes of `@init`, without any hidden fields."""
-    searches: Mapping[Site, tuple[str, Span]] = field(
-        default_factory=dict["Site", "tuple[str, Span]"]
-    )
-    """The loops that run to their end (see `runtime/searches.py`), with function and location."""
+    searches: Mapping[Site, Rejection] = field(default_factory=dict["Site", "Rejection"])
+    """The loops that run to their end, each with the error for an order that matters."""
 
     def method(self, name: str) -> Callable[..., object]:
         """Return the method with this IR name, as a function of the spec's instance."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from functools import cached_property, partial
+from functools import cached_property
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.explicit.cpython.action_predicates import ActionPredicates
@@ -24,12 +24,10 @@ from modelcheck.explicit.cpython.parameter_domains import (
 )
 from modelcheck.explicit.cpython.value_conversion import PyObject, to_declared_value, to_value
 from modelcheck.explicit.model import INIT_ACTION, StepError
-from modelcheck.explicit.python_tier.errors import DictOrderDependence
 from modelcheck.ir.values import Value
 from modelcheck.lang import Disabled
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Binding, State, Step
 from modelcheck.source.diagnostic import SpecError
-from modelcheck.source.span import Span
 
 if TYPE_CHECKING:
     from modelcheck.explicit.cpython.argument_binding import ArgumentBinder
@@ -67,9 +65,7 @@ class TransitionSystem:
         self.instances = instances or InstanceFactory(program)
         self.predicates = ActionPredicates(program, self.instances)
         self.context = ChoiceEnumerator(self.predicates)
-        self.context.searches = {
-            site: partial(_order_error, *place) for site, place in program.searches.items()
-        }
+        self.context.searches = program.searches
         self._init: PyObject = program.method(module.init.name)
         self._actions: list[tuple[int, PyObject, BindingEnumerator]] = [
             (
@@ -305,11 +301,6 @@ class TransitionSystem:
         return tuple(
             (each.name, to_declared_value(argument, each.type)) for each, argument in pairs
         )
-
-
-def _order_error(function: str, span: Span, collection: str, error: BaseException) -> SpecError:
-    step = f"{function}()"
-    return SpecError(DictOrderDependence(collection, step, format_exception(error), span=span))
 
 
 def initial_states(program: Program) -> list[Step]:

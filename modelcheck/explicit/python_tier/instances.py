@@ -165,9 +165,10 @@ class GenericInstances(InstanceFactory):
 
         namespace: dict[str, object] = {
             "__slots__": (STATE_ATTRIBUTE, _ROOT_ATTRIBUTE),
-            "__repr__": format_instance,
             PATH_ATTRIBUTE: path,
         }
+        if layout.description.cls.__repr__ is object.__repr__:
+            namespace["__repr__"] = format_instance
         layout.eager = lookalike_subclass(layout.description.cls, namespace)
         for name, slot in layout.slots.items():
             namespace[name] = _LazyField(self.heap, self.reads, slot, layout, is_root=not path)

@@ -1,7 +1,7 @@
 """Taint analysis: ghost fields must not influence non-ghost state or enabledness.
 
-The analysis interprets the source of `@init` and the actions abstractly, and inlines calls.  It needs
-no types, so it serves both tiers.  Taint flows through locals, arguments and results, and
+The analysis interprets the source of `@init` and the actions abstractly, and inlines calls.  It
+needs no types, so it serves both tiers.  Taint flows through locals, arguments and results, and
 implicitly to anything that runs under a tainted condition, or after a tainted `return` or `break`.
 """
 
@@ -29,6 +29,7 @@ from modelcheck.frontend.lowering.resolution.type_analysis import is_ghost
 from modelcheck.frontend.syntax.guards.leading_guards import MUTATING_METHODS
 from modelcheck.frontend.syntax.traversal import child_nodes, scope_statements
 from modelcheck.lang.marks import MARK, Role
+from modelcheck.lang.order import is_a
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
 
@@ -36,6 +37,7 @@ _SELECTING: Final = frozenset(
     {"get", "pop", "popleft", "setdefault", "min", "max", "next", "oneof", "the"}
 )
 """The library functions and methods that return an item of an argument, not a new object."""
+_MUTABLE_COLLECTIONS: Final[tuple[type, ...]] = (MutableSet, MutableSequence, MutableMapping)
 _RAISING: Final = frozenset({"pop", "popleft", "remove", "index"})
 
 
@@ -173,7 +175,7 @@ def _without_metadata(annotation: object) -> object:
 def _is_collection(annotation: object) -> bool:
     """Return whether an augmented assignment changes a value of this type in place."""
     cls = get_origin(_without_metadata(annotation)) or annotation
-    return isinstance(cls, type) and issubclass(cls, MutableSet | MutableSequence | MutableMapping)
+    return isinstance(cls, type) and issubclass(cls, _MUTABLE_COLLECTIONS)
 
 
 def _join(values: Iterable[_Value]) -> _Value:
@@ -272,8 +274,8 @@ class _TaintAnalysis:
             function = next((each for each in aliased if isinstance(each, _Function)), None)
         if function is None:
             return self._global(member)
-        if isinstance(member, staticmethod | classmethod):
-            receiver = _refer(owner) if isinstance(member, classmethod) else None
+        if is_a(member, (staticmethod, classmethod)):
+            receiver = _refer(owner) if is_a(member, classmethod) else None
         return _refer(replace(function, owner=owner, receiver=receiver))
 
     def _attribute(self, owner: _Value, node: ast.Attribute, control: _Control) -> _Value:

@@ -387,9 +387,8 @@ class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
             if before is not None:
                 patterns &= before.patterns
             if is_field and not patterns:
-                written = SymmetricLoopWrite(
-                    root.name, _format_iterable(loop), _format_iteration_key(loop), span=span
-                )
+                hint = self._write_hint(place, value, loop)
+                written = SymmetricLoopWrite(root.name, _format_iterable(loop), hint, span=span)
                 self.diagnostics.append(written)
                 after.pop(key, None)
                 continue
@@ -400,6 +399,13 @@ class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
             is_carried = before is not None and before.carried
             after[key] = WriteSummary(patterns, is_carried, frozenset(selectors))
         return after
+
+    def _write_hint(self, place: Place, value: Expr | None, loop: For) -> str:
+        keys = (*key_path(place), value and changed_key(place, value))
+        is_keyed = any(key and any(self._element_positions_in_key(key, loop)) for key in keys)
+        if is_keyed and not all(has_distinct_places(each.type) for each in steps(place)):
+            return "iterate over `sorted(...)`, since the indexes of a list may overlap or move"
+        return f"write under the key `[{_format_iteration_key(loop)}]`, add to a set"
 
     def _record_overwrite(
         self, root: Root, state: WriteSummaries, value: Expr | None = None

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import ClassVar
 
 from modelcheck.source.diagnostic import Diagnostic, NotCompilable
+from modelcheck.source.span import Span
 
 
 class SharedObjectChanged(NotCompilable):
@@ -119,6 +120,13 @@ class OrderDependentList(NotCompilable):
     instead: str
 
 
+def hidden_search(span: Span) -> OrderDependentList:
+    """Return the diagnostic for a search that the class cannot run to its end."""
+    what = "a dict or set, in which one element may raise and another end the search"
+    instead = "write the search as `any(... for x in collection)` or `all(...)`"
+    return OrderDependentList(what, instead, span=span)
+
+
 class SymmetricLoopWrite(NotCompilable):
     """Several iterations of an unordered loop write the same place."""
 
@@ -126,13 +134,11 @@ class SymmetricLoopWrite(NotCompilable):
     message_template: ClassVar[str] = (
         "every iteration over `{sort}` writes `{name}`, so the result may depend on the order"
     )
-    help_template: ClassVar[str] = (
-        "write under the key `[{variable}]`, add to a set, or compute the value in one expression"
-    )
+    help_template: ClassVar[str] = "{instead}, or compute the value in one expression"
 
     name: str
     sort: str
-    variable: str
+    instead: str
 
 
 class SymmetricLoopRead(NotCompilable):

@@ -45,7 +45,9 @@ def _is_search_call(node: ast.AST, effects: EffectAnalysis) -> bool:
     match node:
         case ast.Call(ast.Name("any" | "all" as name), [ast.GeneratorExp() as items], []):
             is_builtin = name not in effects.rebound and name not in effects.functions
-            return is_builtin and not effects.has_effect(items, set())
+            # A named generator is inlined for the analysis, but not for the instrumentation.
+            is_inlined = (items.lineno, items.col_offset) < (node.lineno, node.col_offset)
+            return is_builtin and not is_inlined and not effects.has_effect(items, set())
         case _:
             return False
 

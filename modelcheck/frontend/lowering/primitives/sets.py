@@ -6,9 +6,11 @@ import ast
 from dataclasses import replace
 from typing import Final
 
+from modelcheck.frontend.errors.checks import hidden_search
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.arguments import match_arguments
 from modelcheck.frontend.lowering.core.builders import as_list, integer, item_at
+from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.scope import Scope
 from modelcheck.frontend.lowering.expressions.collection_literals import check_hashable
 from modelcheck.frontend.lowering.expressions.comprehensions import lower_iterable
@@ -22,6 +24,7 @@ from modelcheck.ir.expr import (
     Compare,
     Convert,
     Expr,
+    Membership,
     Relation,
     Removed,
     SetBinary,
@@ -31,17 +34,25 @@ from modelcheck.ir.expr import (
 from modelcheck.ir.type_relations.accessors import try_element_type
 from modelcheck.ir.type_relations.joins import assignable_join
 from modelcheck.ir.types import NEVER, SetType, Type
+from modelcheck.passes.fallible_searches import fallible_loops
+
+_STOPPING_EARLY: Final = ("isdisjoint", "issubset", "issuperset", "intersection")
+"""The methods for which CPython need not exhaust an iterator."""
 
 
-def _lower_as_set(node: ast.expr, scope: Scope, element: Type) -> tuple[Expr, SetType]:
+def _lower_as_set(
+    call: ast.Call, node: ast.expr, scope: Scope, element: Type
+) -> tuple[Expr, SetType]:
     """Lower an iterable argument as a set, and return it with its type.
 
-    Raises: `LoweringError` if it is not iterable.
+    Raises: `LoweringError` if it is not iterable, or if its order decides whether it raises.
     """
     other = dispatch.lower_expr(node, scope, SetType(element))
     if isinstance(other.type, SetType):
         return other, other.type
     items = lower_iterable(node, scope)
+    if _method_name(call).startswith(_STOPPING_EARLY) and fallible_loops(Membership(items, items)):
+        raise LoweringError(hidden_search(items.span))
     type_ = SetType(try_element_type(items.type) or NEVER)
     check_hashable(type_.element, "a member of a set", items)
     return Convert(items, type_, span=items.span), type_
@@ -58,7 +69,7 @@ def _set_operation_lowering(op: SetOp) -> MethodLowering[SetType]:
         )
         result = operand
         for other in others:
-            right, other_type = _lower_as_set(other, scope, type_.element)
+            right, other_type = _lower_as_set(node, other, scope, type_.element)
             if op in {SetOp.UNION, SetOp.SYMMETRIC}:
                 type_ = replace(type_, element=assignable_join(type_.element, other_type.element))
             result = SetBinary(op, result, right, type_, span=scope.span(node))
@@ -70,7 +81,7 @@ def _set_operation_lowering(op: SetOp) -> MethodLowering[SetType]:
 def _subset_test_lowering(relation: Relation) -> MethodLowering[SetType]:
     def lower(operand: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
         (other,), _ = match_arguments(node, scope, f"s.{_method_name(node)}(other)", min_args=1)
-        right, _ = _lower_as_set(other, scope, type_.element)
+        right, _ = _lower_as_set(node, other, scope, type_.element)
         return Compare(relation, operand, right, span=scope.span(node))
 
     return lower
@@ -79,7 +90,7 @@ def _subset_test_lowering(relation: Relation) -> MethodLowering[SetType]:
 def _lower_isdisjoint(operand: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
     (other,), _ = match_arguments(node, scope, "s.isdisjoint(other)", min_args=1)
     span = scope.span(node)
-    right, _ = _lower_as_set(other, scope, type_.element)
+    right, _ = _lower_as_set(node, other, scope, type_.element)
     common = SetBinary(SetOp.INTERSECTION, operand, right, type_, span=span)
     return Compare(Relation.EQ, common, SetLiteral((), type_, span=span), span=span)
 
@@ -101,7 +112,7 @@ def _bulk_update_lowering(op: SetOp) -> MethodLowering[SetType]:
         )
         result = receiver
         for other in others:
-            right, other_type = _lower_as_set(other, scope, type_.element)
+            right, other_type = _lower_as_set(node, other, scope, type_.element)
             dispatch.check_type(right, replace(other_type, element=type_.element))
             result = SetBinary(op, result, right, type_, span=scope.span(node))
         return result

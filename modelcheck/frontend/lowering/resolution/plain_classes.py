@@ -28,7 +28,7 @@ def is_standard_module(name: str) -> bool:
 
 
 def is_standard_method(member: object) -> bool:
-    """Return whether a member of a class is built in, or comes from `dataclass`, `Enum` and the like."""
+    """Return whether a method is built in, or comes from `dataclass`, `Enum` and the like."""
     function = unwrap(member) if isinstance(member, FunctionType) else member
     if not isinstance(function, FunctionType):
         return isinstance(function, WrapperDescriptorType | MethodDescriptorType)

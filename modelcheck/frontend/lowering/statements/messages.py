@@ -123,14 +123,14 @@ def _displayed_classes(value: Expr | None, scope: Scope) -> list[type]:
     """Return the classes of the objects within a value, or within `self` for `None`."""
     classes = scope.context.classes
     if value is None:
-        instances = scope.instance, *scope.instance.descendants()
-        return [*(each.cls for each in instances), *classes.values()]
+        cls = scope.instance.cls
+        return [cls] if cls.__repr__ is object.__repr__ else [cls, *classes.values()]
     names = (getattr(each, "name", "") for each in nested_types(value.type))
     return [classes[each] for each in names if each in classes]
 
 
 def _displayed_values(node: ast.expr, scope: Scope) -> Iterator[ast.expr]:
-    """Yield the operands of `node` that are converted to text without a format, in evaluation order."""
+    """Yield the operands of `node` that become text without a format, in evaluation order."""
     match node:
         case ast.Constant():
             return

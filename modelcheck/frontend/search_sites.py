@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from functools import cache
 
 from modelcheck.frontend.checks.call_graph import CallGraph
-from modelcheck.frontend.errors.checks import OrderDependentList
+from modelcheck.frontend.errors.checks import hidden_search
 from modelcheck.frontend.loader.execution import UserModule
 from modelcheck.frontend.rewrites.insertion_order import fixed_key_sources
 from modelcheck.frontend.syntax.searches import find_search_candidates, own_loops, site_node
@@ -54,9 +54,7 @@ def find_search_sites(module: Module, files: Iterable[UserModule]) -> dict[Site,
         for node in map(site_node, own_loops(search))
     }
     if unmatched := sorted(searches.keys() - sites.keys()):
-        what = "a dict or set, in which one element may raise and another end the search"
-        instead = "write the search as `any(... for x in collection)` or `all(...)`"
-        raise SpecError(*(OrderDependentList(what, instead, span=each) for each in unmatched))
+        raise SpecError(*map(hidden_search, unmatched))
     return {sites[span]: search for span, search in searches.items()}
 
 
