@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 from collections.abc import Iterable, Sequence
 from functools import cache
 
@@ -38,24 +39,29 @@ def find_search_sites(module: Module, files: Iterable[UserModule]) -> dict[Site,
             case _:
                 return False
 
+    # The `for` of a generator function is a comprehension in the IR, and must not match.
     searches = {
-        loop.span: (function.name, loop.iterable.span)
+        (loop.span, isinstance(loop, For)): (function.name, loop.iterable.span)
         for function in call_graph.all_functions(module)
         for node in call_graph.nodes(function)
         for loop in fallible_loops(node)
         if not all(has_real_order(each, function) for each in order_sources(loop.iterable))
     }
-    paths = {each.path for each in searches}
+    paths = {span.path for span, _ in searches}
     sites = {
-        file.source.span(node): (file.name, node.lineno, node.col_offset)
+        (file.source.span(node), isinstance(node, ast.For)): (
+            file.name,
+            node.lineno,
+            node.col_offset,
+        )
         for file in files
         if file.source.path in paths
         for search in find_search_candidates(file.tree)
         for node in map(site_node, own_loops(search))
     }
     if unmatched := sorted(searches.keys() - sites.keys()):
-        raise SpecError(*map(hidden_search, unmatched))
-    return {sites[span]: search for span, search in searches.items()}
+        raise SpecError(*(hidden_search(span) for span, _ in unmatched))
+    return {sites[key]: search for key, search in searches.items()}
 
 
 def _is_built_from_sorts(name: str, nodes: Sequence[Node]) -> bool:

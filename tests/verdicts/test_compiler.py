@@ -145,7 +145,9 @@ HIDDEN, INVENTED = "{2: [], 1: [7]}", "{2: [7], 1: []}"
 
 def search_spec(step: str, logs: str, items: str = "self.logs", tier: str = "") -> str:
     helpers = [FIND] if "find" in step else []
-    if helpers or "last" in step:
+    if "tails" in step:
+        helpers.append("def tails(self):;;     for x in self.logs.values():;;         yield x[-1]")
+    elif helpers or "self.last" in step:
         helpers.append("def last(self, k: int) -> int:;;     return self.logs[k][-1]")
     init = (
         f"self.logs = {logs};; self.keys = {{1, 2}};; self.stock = {{7: 0}};; self.ok = False{tier}"
@@ -236,6 +238,7 @@ class TestSearches:
         [
             "self.ok = any(map(lambda log: log[-1], self.logs.values()))",
             "last = (log[-1] for log in self.logs.values());; self.ok = any(last)",
+            "self.ok = any(self.tails())",
             "self.ok = {7}.isdisjoint(log[-1] for log in self.logs.values())",
             "self.ok = self.stock.keys().isdisjoint(log[-1] for log in self.logs.values())",
             "self.ok = {0}.issuperset(log[-1] for log in self.logs.values())",

@@ -89,7 +89,7 @@ class Skipped(Votes):
     @step_invariant
     def known(self) -> bool:
         new = [n for n in self.votes if n not in old(self).votes]
-        return any([True][i] for i in {0, len(new)})  # skipped
+        return any([True][i] for _ in Node for i in [0, len(new)])  # skipped
 
 
 class Raising(Votes):
