@@ -27,6 +27,7 @@ from modelcheck.explicit.model import INIT_ACTION, StepError
 from modelcheck.ir.values import Value
 from modelcheck.lang import Disabled
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Binding, State, Step
+from modelcheck.source.diagnostic import SpecError
 
 if TYPE_CHECKING:
     from modelcheck.explicit.cpython.argument_binding import ArgumentBinder
@@ -64,6 +65,7 @@ class TransitionSystem:
         self.instances = instances or InstanceFactory(program)
         self.predicates = ActionPredicates(program, self.instances)
         self.context = ChoiceEnumerator(self.predicates)
+        self.context.searches = program.searches
         self._init: PyObject = program.method(module.init.name)
         self._actions: list[tuple[int, PyObject, BindingEnumerator]] = [
             (
@@ -259,7 +261,7 @@ class TransitionSystem:
             )
         except Disabled:
             return None
-        except MemoryError:
+        except (MemoryError, SpecError):
             raise
         except OutOfBounds as error:
             unchecked = instances.unchecked_values(instance)

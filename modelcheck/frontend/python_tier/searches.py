@@ -1,7 +1,7 @@
 """Find the searches: `any`, `all` and loops that stop at the first match and have no effect.
 
 The result of a search does not depend on the order of a dict, but whether it raises may.  So the
-order is dropped only for the searches that `StepControl.search` runs to their end.
+order is dropped only for the searches that `runtime/searches.py` runs to their end.
 """
 
 from __future__ import annotations
@@ -45,7 +45,9 @@ def _is_search_call(node: ast.AST, effects: EffectAnalysis) -> bool:
     match node:
         case ast.Call(ast.Name("any" | "all" as name), [ast.GeneratorExp() as items], []):
             is_builtin = name not in effects.rebound and name not in effects.functions
-            return is_builtin and not effects.has_effect(items, set())
+            # A named generator is inlined for the analysis, but not for the instrumentation.
+            is_inlined = (items.lineno, items.col_offset) < (node.lineno, node.col_offset)
+            return is_builtin and not is_inlined and not effects.has_effect(items, set())
         case _:
             return False
 
