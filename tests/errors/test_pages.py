@@ -115,7 +115,9 @@ def test_a_page_matches_the_actual_output(
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("COLUMNS", "100")
     if code == "MC119":  # Speed up the clock, so that the load timeout expires early.
-        fast_clock = SimpleNamespace(monotonic=lambda: 5 * time.monotonic())
+        fast_clock = SimpleNamespace(
+            monotonic=lambda: 5 * time.monotonic(), process_time=lambda: 5 * time.process_time()
+        )
         monkeypatch.setattr(import_hooks, "time", fast_clock)
     with ExitStack() as other_search:
         if code == "MC702":

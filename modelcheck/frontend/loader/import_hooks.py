@@ -53,6 +53,9 @@ _FIRST_IMPORTS: Final[dict[str, tuple[ParameterOverrides, _Modules]]] = {}
 
 _IMPORT_OBSERVER: Final = ContextVar[Callable[[Path], None] | None]("observer", default=None)
 
+_BLOCKED_FACTOR: Final = 6
+"""A module that blocks, and so uses no processor time, ends after this many times its limit."""
+
 
 @contextmanager
 def observe_imports(observer: Callable[[Path], None]) -> Generator[None]:
@@ -97,7 +100,7 @@ def run_module(
     one cannot be executed twice (it registers a metric, say), the modules of the first load are
     reused, provided that they had the same `overrides`.  Printed text goes to standard error.
     Raises: what the module raises; `ReimportError`; `ReplacedBuiltin`; `ModuleTimeout` after
-    `limit_s` seconds.  If the module cannot be interrupted, `give_up` is called.
+    `limit_s` seconds of processor time.  If the module cannot be interrupted, `give_up` is called.
     """
     initial_globals = dict(vars(module))
     first_overrides, first_imports = _FIRST_IMPORTS.get(code.co_filename, (overrides, {}))
@@ -130,7 +133,7 @@ def run_with_modules(
     """Run `code` as `module` with `folders` on the path, and the `loaded` modules importable.
 
     Their files give the same modules under any other name.
-    Raises: what the module raises; `ModuleTimeout` after `limit_s` seconds.
+    Raises: what the module raises; `ModuleTimeout` after `limit_s` seconds of processor time.
     """
 
     def execute() -> None:
@@ -149,8 +152,16 @@ def run_with_modules(
 
 
 def _deadline_check(limit_s: float) -> Callable[[], type[ModuleTimeout] | None]:
-    deadline = time.monotonic() + limit_s
-    return lambda: ModuleTimeout if time.monotonic() >= deadline else None
+    """Return a check of the processor time used, so that a busy machine rejects no spec."""
+    start, processor_start = time.monotonic(), time.process_time()
+
+    def check() -> type[ModuleTimeout] | None:
+        elapsed_s = time.monotonic() - start
+        # A library's threads can use more processor time than has elapsed.
+        used_s = min(elapsed_s, time.process_time() - processor_start)
+        return ModuleTimeout if max(used_s, elapsed_s / _BLOCKED_FACTOR) >= limit_s else None
+
+    return check
 
 
 def _execute_and_check_builtins(code: CodeType, module: ModuleType) -> None:

@@ -12,11 +12,13 @@ import threading
 import typing
 from pathlib import Path
 from textwrap import dedent
+from types import SimpleNamespace
 from types import FunctionType
 
 import pytest
 
 from modelcheck.frontend.errors import loading as errors
+from modelcheck.frontend.loader import import_hooks
 from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
 from modelcheck.lang import Spec
 from modelcheck.manifests.discovery import find_specs
@@ -348,6 +350,21 @@ def test_a_module_that_fails_is_reported_at_the_failing_line(
     assert what in diagnostic.message
     assert "\n" not in diagnostic.message
     assert location(diagnostic) == ("specs/s.py", *place)
+
+
+@pytest.mark.parametrize(
+    ("elapsed_s", "processor_s", "is_over"),
+    [(6, 6, True), (29, 1, False), (31, 0, True), (1, 8, False)],
+    ids=["loops", "waits for a core", "blocks", "uses many cores"],
+)
+def test_the_import_limit_counts_processor_time_but_ends_an_import_that_blocks(
+    elapsed_s: int, processor_s: int, is_over: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    clock = SimpleNamespace(monotonic=lambda: 0, process_time=lambda: 0)
+    monkeypatch.setattr(import_hooks, "time", clock)
+    check = import_hooks._deadline_check(5)  # noqa: SLF001
+    clock.monotonic, clock.process_time = lambda: elapsed_s, lambda: processor_s
+    assert (check() is not None) == is_over
 
 
 def test_an_exception_whose_str_raises_is_reported_by_class_name(tmp_path: Path) -> None:
