@@ -1,7 +1,6 @@
 """The broadcast layers have the textbook's guarantees, and docs/layers.md shows them.
 
-`mc gate` keeps the manifest current, so by default the page is compared with that, and only one
-layer is classified.  `FUZZ_SPECS=1 pytest FILE --update-golden` regenerates the matrix.
+`pytest FILE --update-golden` regenerates the matrix.
 """
 
 from __future__ import annotations
@@ -11,7 +10,6 @@ from typing import Final, get_args
 
 import pytest
 from support.state_counts import ROOT
-from support.thoroughness import IS_FULL
 
 from modelcheck.cli.main import run
 from modelcheck.guarantees import BroadcastGuarantee
@@ -69,14 +67,12 @@ def documented_rows() -> dict[str, list[str]]:
 def test_the_matrix_is_what_mc_classify_prints(
     capsys: pytest.CaptureFixture[str], pytestconfig: pytest.Config
 ) -> None:
-    target = [f"{ROOT / SPEC}", "--variant", "all"] if IS_FULL else [f"{ROOT / SPEC}::Lazy"]
-    assert run(["classify", *target, "--report", "markdown"]) == 0
+    assert run(["classify", str(ROOT / SPEC), "--variant", "all", "--report", "markdown"]) == 0
     printed = capsys.readouterr().out
-    if IS_FULL and pytestconfig.getoption("--update-golden"):
+    if pytestconfig.getoption("--update-golden"):
         text = MATRIX.sub(lambda _: printed, PAGE.read_text(encoding="utf-8"))
         PAGE.write_text(text, encoding="utf-8")
-    documented = documented_rows()
-    assert rows(printed) == (documented if IS_FULL else {"Lazy": documented["Lazy"]})
+    assert rows(printed) == documented_rows()
 
 
 def test_the_matrix_has_the_guarantees_of_the_textbook() -> None:

@@ -9,7 +9,6 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.thoroughness import if_thorough
 
 from modelcheck.commands.bmc import check_bounded
 from modelcheck.commands.common.check_request import CheckRequest
@@ -27,7 +26,8 @@ CLAIMS = ("ic1", "ic2")
         (3, 1, 1, {"ic2"}),
         (4, 1, 1, set[str]()),
         (4, 1, 0, {"ic1"}),
-        *if_thorough((6, 2, 2, {"ic1", "ic2"}), (7, 2, 1, {"ic1"})),
+        (6, 2, 2, {"ic1", "ic2"}),
+        (7, 2, 1, {"ic1"}),
     ],
 )
 def test_traitors_win_where_there_are_too_few_generals_or_rounds(

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 from support.state_counts import NATIVE_NO_SYMMETRY, StateCounts, agreed_counts, engine_counts
-from support.thoroughness import every_other
 
 
 def agreement_violation_depths(agreement: int, higher: int, stays: int) -> dict[str, int]:
@@ -82,7 +81,7 @@ PAXOS_OF_THREE = [
 ]
 
 
-@pytest.mark.parametrize(("name", "expected"), every_other(PAXOS_OF_TWO))
+@pytest.mark.parametrize(("name", "expected"), PAXOS_OF_TWO)
 def test_paxos_with_two_acceptors_has_the_reference_counts(
     name: str, expected: StateCounts
 ) -> None:
@@ -201,7 +200,7 @@ SNAPSHOT_OF_THREE = [
 ]
 
 
-@pytest.mark.parametrize(("name", "expected"), every_other(SNAPSHOT_OF_TWO))
+@pytest.mark.parametrize(("name", "expected"), SNAPSHOT_OF_TWO)
 def test_snapshots_of_two_processes_have_the_reference_counts(
     name: str, expected: StateCounts
 ) -> None:

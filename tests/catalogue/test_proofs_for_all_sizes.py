@@ -10,7 +10,6 @@ from functools import cache
 from pathlib import Path
 
 import pytest
-from support.thoroughness import if_thorough
 
 from modelcheck.commands.common.loader import (
     PreparedSpec,
@@ -45,7 +44,7 @@ def needed_assumptions(outcome: Outcome, claim: str) -> set[str]:
 @pytest.mark.parametrize(
     ("name", "for_all"),
     [
-        *if_thorough(("bracha.py", "N,T,F")),  # the gate proves it too
+        ("bracha.py", "N,T,F"),
         ("srikanth_toueg.py", "N,T,F"),
         ("majority_vote.py", "N"),
     ],
@@ -62,12 +61,10 @@ def test_every_claim_is_proved_for_every_size(name: str, for_all: str) -> None:
 @pytest.mark.parametrize(
     ("name", "claim", "carried_by"),
     [
-        *if_thorough(
-            ("bracha.py", "agreement", {FAULTS}),
-            ("bracha.py", "integrity", {FAULTS}),
-            ("bracha.py", "totality_when_quiet", {FAULTS, RESILIENCE}),
-            ("bracha.py", "validity_when_quiet", {FAULTS, RESILIENCE}),
-        ),
+        ("bracha.py", "agreement", {FAULTS}),
+        ("bracha.py", "integrity", {FAULTS}),
+        ("bracha.py", "totality_when_quiet", {FAULTS, RESILIENCE}),
+        ("bracha.py", "validity_when_quiet", {FAULTS, RESILIENCE}),
         ("srikanth_toueg.py", "unforgeability", {FAULTS}),
         ("srikanth_toueg.py", "correctness_when_quiet", {FAULTS}),
         ("srikanth_toueg.py", "relay_when_quiet", {FAULTS, RESILIENCE}),

@@ -7,7 +7,6 @@ from typing import Final
 
 import pytest
 from support.python_tier import depths
-from support.thoroughness import IS_FULL
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.engines.python_engine import explore
@@ -27,7 +26,7 @@ EXPECTED: Final = {
 }
 
 
-@pytest.mark.parametrize("name", [each for each in EXPECTED if IS_FULL or each != "bracha"])
+@pytest.mark.parametrize("name", EXPECTED)
 def test_a_spec_has_the_reference_counts(name: str) -> None:
     file = load_spec_file(Path(__file__).parent / "specs" / "first_try" / f"{name}.py", {})
     result = explore(build_program(declare(file, file.main_spec().name)), Options(keep_going=True))

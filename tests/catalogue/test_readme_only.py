@@ -8,12 +8,10 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
-from random import Random
 from typing import Final
 
 import pytest
 from support.engines import explore_native
-from support.thoroughness import IS_FULL
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.engines.python_engine import Options, explore
@@ -25,8 +23,6 @@ from modelcheck.semantics.results.verdict import Violated
 
 FOLDER: Final = Path(__file__).parent / "specs" / "first_try" / "readme_only"
 EXPECTED: Final = json.loads((FOLDER / "expected.json").read_text(encoding="utf-8"))
-_RANDOM: Final = Random(0)  # noqa: S311  # not for security
-SEARCHED: Final = [*EXPECTED] if IS_FULL else _RANDOM.sample(sorted(EXPECTED), 4)
 
 COMPILED: Final = {
     *("causal_chat", "circuit_breaker", "condvar_queue", "lease_fencing", "payment_retries"),
@@ -49,7 +45,7 @@ def test_a_spec_is_accepted_on_its_tier(name: str) -> None:
     assert (not load(name).reasons) == (name in COMPILED)
 
 
-@pytest.mark.parametrize("name", SEARCHED)
+@pytest.mark.parametrize("name", EXPECTED)
 def test_a_spec_agrees_with_an_independent_search(name: str) -> None:
     spec, options, expected = load(name), Options(keep_going=True), EXPECTED[name]
     program = build_program(spec)

@@ -1,23 +1,16 @@
-"""The examples in each command's `--help` work, in order, in an empty folder.
-
-Running them all takes minutes, so that needs `FUZZ_SPECS`. By default, only the cheapest run; the
-others are parsed, and their files and names are looked up.
-"""
+"""The examples in each command's `--help` work, in order, in an empty folder."""
 
 from __future__ import annotations
 
 import io
 import re
 import shlex
-from itertools import pairwise
 from pathlib import Path
 
 import click
 import pytest
-from support.thoroughness import IS_FULL
 
 from modelcheck.cli.app import mc_group
-from modelcheck.cli.completers import COMPLETERS_BY_OPTION, complete_spec
 from modelcheck.cli.main import run
 from modelcheck.cli.subcommands import explore
 
@@ -25,8 +18,6 @@ COMMANDS = [
     name for name in mc_group.list_commands(click.Context(mc_group)) if name != "completion"
 ]
 """The examples of `mc completion` edit the shell's configuration."""
-
-CHEAP = {"init", "explain", "why"}
 
 VERDICTS = {0, 12, 20}
 """Some examples show a violation, and simulation and BMC are usually inconclusive."""
@@ -42,23 +33,6 @@ def examples(name: str, capsys) -> list[list[str]]:
     return [shlex.split(line.removeprefix("mc ")) for line in lines]
 
 
-def check_names(words: list[str]) -> None:
-    """Check that the options, files, classes, parameters, claims and models of an example exist."""
-    command = mc_group.get_command(click.Context(mc_group), words[0])
-    command.make_context(words[0], words[1:])
-    spec = next((each.partition("::")[0] for each in words if ".py" in each), "")
-    for option, word in pairwise(words):
-        if "::" in word:
-            assert word in complete_spec(word)
-        elif option in COMPLETERS_BY_OPTION:
-            assert re.sub(r"=.*", "=", word) in set(COMPLETERS_BY_OPTION[option](spec))
-        elif option in {"-o", "--certificate", "--graph"}:
-            if Path(word).suffix:  # a later example may read it
-                Path(word).touch()
-        elif Path(word).suffix[1:].isalpha() or word == "specs":
-            assert Path(word).exists()
-
-
 @pytest.mark.parametrize("name", COMMANDS)
 def test_the_examples_work_in_an_empty_folder(name, tmp_path, monkeypatch, capsys) -> None:
     monkeypatch.chdir(tmp_path)
@@ -70,8 +44,6 @@ def test_the_examples_work_in_an_empty_folder(name, tmp_path, monkeypatch, capsy
             Path(path).write_text(f"{text}\n", encoding="utf-8")
         elif words[0] == "init":
             assert run(words) == 0, words
-        elif IS_FULL or name in CHEAP:
+        else:
             monkeypatch.setattr("sys.stdin", io.StringIO("c\n"))  # for the debugger
             assert run(words) in VERDICTS, words
-        else:
-            check_names(words)

@@ -6,7 +6,6 @@ import os
 import shlex
 
 import pytest
-from support.thoroughness import IS_FULL
 
 from modelcheck.cli.main import run
 
@@ -41,8 +40,7 @@ def test_a_new_spec_matches_its_manifest(name, class_name, folder, capsys) -> No
         in capsys.readouterr().out
     )
     assert run(["gate", str(path), "--workers", "1"]) == 0
-    if IS_FULL or name == "lease":
-        assert run(["check", str(path), "--variant", "all"]) == 0
+    assert run(["check", str(path), "--variant", "all"]) == 0
 
 
 def test_an_existing_file_is_not_overwritten(folder, capsys) -> None:

@@ -12,7 +12,6 @@ import zipfile
 from pathlib import Path
 
 import pytest
-from support.thoroughness import IS_FULL
 
 from modelcheck.cli.app import mc_group
 from modelcheck.cli.main import run
@@ -121,7 +120,7 @@ def test_the_import_closure_follows_indirect_relative_and_cyclic_imports(folder)
     assert closure.top_level_names == {"a", "enum", "g", "spec"}
 
 
-@pytest.mark.parametrize("protocol", PROTOCOLS if IS_FULL else ["g_set"])
+@pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_a_copy_passes_the_check_and_the_gate(protocol) -> None:
     assert run(["init", "specs/mine", "--from", protocol]) == 0
     assert run(["check", "specs/mine.py"]) == 0

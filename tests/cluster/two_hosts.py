@@ -18,9 +18,9 @@ from pathlib import Path
 import pytest
 from compare_engines import compare_all
 from support.engines import load_program, native_options
+from support.fuzzing import fuzz_spec_count
 from support.network_namespace import Host, isolated_host
 from support.oracles.sharded_comparison import compare_sharded
-from support.thoroughness import fuzz_spec_count
 
 from modelcheck.explicit.cluster import ray_cluster
 from modelcheck.explicit.cluster.driver_process import embedded_environment

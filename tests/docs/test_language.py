@@ -22,7 +22,6 @@ from support.documents.doc_examples import (
     console_sessions,
     example_files,
 )
-from support.thoroughness import IS_FULL
 
 from modelcheck import lang
 from modelcheck.cli.main import run
@@ -49,13 +48,10 @@ def matches_with_ellipsis(shown: list[str], printed: list[str]) -> bool:
     return re.fullmatch(pattern, "".join(f"{line}\n" for line in printed)) is not None
 
 
-SLOW = ("bmc specs/byzantine_generals_oral.py -p N=7", "sweep specs/srikanth", "mutate specs/")
-"""Prefixes of the commands that take seconds, and so run only in a thorough run."""
 SESSIONS = [
     pytest.param(page.name, session, id=f"{page.name}-{session.command}")
     for page in PAGES
     for session in console_sessions(page)
-    if IS_FULL or not session.command.startswith(SLOW)
 ]
 
 

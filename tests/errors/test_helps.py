@@ -16,7 +16,6 @@ import re
 from pathlib import Path
 
 import pytest
-from support.thoroughness import IS_FULL
 
 from modelcheck.commands.common.loader import prepare_single_spec
 from modelcheck.frontend.syntax.language_imports import import_statement
@@ -63,7 +62,6 @@ class Example(Spec):
 """
 
 CASES = (Path(__file__).parent / "helps.txt").read_text(encoding="utf-8").strip().split("\n\n")
-SAMPLE = CASES if IS_FULL else CASES[::4]
 TEMPLATE = """\
 from typing import NewType
 class Node(Symmetric, size=2): ...
@@ -140,7 +138,7 @@ def test_the_code_in_a_help_compiles_in_place_of_the_marked_code(
     assert diagnostics("\n".join([*diagnostic.imports, fixed]), tmp_path) == ()
 
 
-@pytest.mark.parametrize("case", SAMPLE, ids=[each.split("\n")[0][2:] for each in SAMPLE])
+@pytest.mark.parametrize("case", CASES, ids=[each.split("\n")[0][2:] for each in CASES])
 def test_following_a_help_gives_a_spec_that_compiles(case: str, tmp_path: Path) -> None:
     heading, code = case.split("\n", 1)
     before = case_spec(code, is_fixed=False)

@@ -8,7 +8,7 @@ from typing import TypeAlias
 
 from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
-from support.thoroughness import IS_FULL, fuzz_spec_count
+from support.fuzzing import IS_FUZZING, fuzz_spec_count
 
 from fuzz.source.draw import RandomSource, seeded_randint
 from fuzz.source.specs import GeneratedSpec, random_spec
@@ -31,7 +31,7 @@ def run_on_generated_specs(
     With `FUZZ_SPECS` set, Hypothesis draws new specs on every run instead, which is slower. If
     `shrinks`, it also shrinks a failing spec.
     """
-    if not IS_FULL:
+    if not IS_FUZZING:
         for number in range(default_count):
             if number not in slow:
                 test(generate(RandomSource(seeded_randint(seed, number))))

@@ -5,11 +5,11 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
+from support.fuzzing import IS_FUZZING
 from support.golden import Golden
 from support.nearby_states import variant_diff
 from support.spec_library import BY_SPEC, lower_cached_spec, main_spec_name, variant_names
 from support.spec_library import SPECS as PATHS
-from support.thoroughness import IS_FULL
 
 from modelcheck.export.tla.module import export_module
 from modelcheck.ir.module import Typed
@@ -51,8 +51,8 @@ def test_every_stage_of_every_spec_and_variant_passes_the_verifier(path: Path) -
     base = lower_cached_spec(path, main_spec_name(path)).module
     assert verify_module(base) == ()
     assert verify_module(normalise(base)) == ()
-    for name in variant_names(path)[:: 1 if IS_FULL else 2]:
+    for name in variant_names(path):
         variant = lower_cached_spec(path, name).module
-        module = variant if IS_FULL else variant_diff(variant, base)
+        module = variant if IS_FUZZING else variant_diff(variant, base)
         assert verify_module(module) == ()
         assert verify_module(normalise(module)) == ()

@@ -13,7 +13,7 @@ from textwrap import indent
 import pytest
 from hypothesis import event, given, settings
 from hypothesis import strategies as st
-from support.thoroughness import example_count
+from support.fuzzing import example_count
 
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower

@@ -11,9 +11,9 @@ from textwrap import indent
 import pytest
 from hypothesis import event, given, settings
 from hypothesis import strategies as st
+from support.fuzzing import example_count
 from support.nearby_states import LazyStateSpace
 from support.oracles.semantics_comparison import SemanticsComparison
-from support.thoroughness import example_count
 
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower

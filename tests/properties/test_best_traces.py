@@ -15,7 +15,7 @@ from typing import Final
 import pytest
 from compare_engines import generate_seeded_spec
 from support.engines import explore_native, load_program
-from support.thoroughness import example_count
+from support.fuzzing import example_count
 
 from modelcheck.explicit.cpython.choice_enumeration import use_context
 from modelcheck.explicit.cpython.claim_evaluator import ClaimEvaluator

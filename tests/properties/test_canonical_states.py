@@ -8,9 +8,9 @@ from typing import TypeAlias
 import pytest
 from hypothesis import HealthCheck, assume, given, settings
 from hypothesis import strategies as st
+from support.fuzzing import example_count
 from support.oracles.brute_force_orbits import Canonicaliser, all_permutations
 from support.oracles.engine_comparison import forced_sparse
-from support.thoroughness import example_count
 
 from modelcheck.explicit.symmetry.colour_refinement import refinement_stages
 from modelcheck.explicit.symmetry.group import SortPartition, SymmetryGroup

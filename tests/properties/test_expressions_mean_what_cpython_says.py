@@ -11,7 +11,7 @@ from typing import Any, NamedTuple, TypeAlias, cast
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from support.thoroughness import example_count
+from support.fuzzing import example_count
 
 from modelcheck.ir.expr import (
     And,

@@ -9,8 +9,8 @@ import pytest
 from fuzz.ir_bodies import ELEMENTS, action_strategy, claim_strategy, state_strategy
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
+from support.fuzzing import example_count
 from support.ir_builder import module
-from support.thoroughness import example_count
 
 from modelcheck.ir.printer.modules import show_normal, show_typed
 from modelcheck.ir.verifier import verify_module

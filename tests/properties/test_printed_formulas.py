@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from support.thoroughness import example_count
+from support.fuzzing import example_count
 
 from modelcheck.symbolic.chc.formula_to_python import to_python
 from modelcheck.symbolic.chc.variable_names import SourceName

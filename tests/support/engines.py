@@ -17,8 +17,8 @@ from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower
 from modelcheck.ir.digest import module_digest
 from modelcheck.semantics.results.verdict import NO_SYMMETRY, Result
+from support.fuzzing import IS_FUZZING
 from support.spec_library import lower_cached_spec
-from support.thoroughness import IS_FULL
 
 _PROJECT: Final = Path(__file__).parents[2]
 
@@ -38,11 +38,11 @@ def native_options(
 
 
 def sample_opt_levels(program: Program) -> tuple[OptLevel, ...]:
-    """Return the optimisation levels to test: both in a thorough run, otherwise one.
+    """Return the optimisation levels to test: both when fuzzing, otherwise one.
 
     The spec's digest selects the slower, full optimisation for one spec in three.
     """
-    if IS_FULL:
+    if IS_FUZZING:
         return OptLevel.NONE, OptLevel.FULL
     return (OptLevel.NONE if int(module_digest(program.module), 16) % 3 else OptLevel.FULL,)
 

@@ -1,7 +1,7 @@
 """Exhaustive state counts and trace lengths from each engine.
 
 `mc gate specs` already checks the native engine against the manifests, so its counts are read from
-there where possible, unless `FUZZ_SPECS` is set (see `thoroughness`).
+there where possible, unless `FUZZ_SPECS` is set (see `fuzzing`).
 """
 
 from __future__ import annotations
@@ -22,8 +22,8 @@ from modelcheck.manifests.manifest import Expectation, TimeClass
 from modelcheck.manifests.parser import read_manifest
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.verdict import Holds, Violated
+from support.fuzzing import IS_FUZZING
 from support.spec_library import SPECS, load_cached_file, main_spec_name
-from support.thoroughness import IS_FULL
 
 ROOT = Path(__file__).parents[2]
 
@@ -45,7 +45,7 @@ class StateCounts:
 NATIVE_NO_SYMMETRY = EngineOptions(Engine.NATIVE, uses_symmetry=False)
 NATIVE_WITH_SYMMETRY = EngineOptions(Engine.NATIVE)
 PYTHON_ENGINE = EngineOptions(Engine.PYTHON)
-MAX_PYTHON_STATES = 2_600 if IS_FULL else 600
+MAX_PYTHON_STATES = 2_600
 """The Python engine is skipped above this many states."""
 FINITE_TRACE_ROLES = {Role.INVARIANT, Role.STEP_INVARIANT, Role.COVER, Role.REFINES}
 
@@ -81,7 +81,7 @@ def manifest_expectation(spec: str, parameters: str) -> Expectation | None:
     """Return the manifest's expectation for these parameters, if the gate checks it."""
     file, _, name = spec.partition("::")
     path = ROOT / file
-    if IS_FULL or path not in SPECS:
+    if IS_FUZZING or path not in SPECS:
         return None
     defaults = {(each.name, str(each.default)) for each in load_cached_file(path).parameters}
     wanted = {(each, value.lower()) for each, value in {*_parse_parameters(parameters)} - defaults}

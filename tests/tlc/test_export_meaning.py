@@ -7,7 +7,6 @@ from pathlib import Path
 import pytest
 from support.engines import load_program
 from support.oracles.tlc import TlcResult, needs_tlc, run_tlc
-from support.thoroughness import IS_FULL
 
 from modelcheck.cli.main import run
 from modelcheck.explicit.engines.python_engine import explore
@@ -27,8 +26,8 @@ def export_and_run_tlc(spec: str, module: str, folder: Path) -> TlcResult:
     [
         ("verdicts", "Blink"),
         ("constructs", "Constructs"),
-        pytest.param("tuples", "Tuples", marks=pytest.mark.skipif(not IS_FULL, reason="slow")),
-        pytest.param("abd", "Abd", marks=pytest.mark.skipif(not IS_FULL, reason="slow")),
+        ("tuples", "Tuples"),
+        ("abd", "Abd"),
     ],
 )
 def test_tlc_finds_the_same_states_and_no_violation(file: str, name: str, tmp_path: Path) -> None:

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 from fuzz.source.draw import RandomSource, seeded_randint
 from fuzz.source.specs import random_spec
+from support.fuzzing import IS_FUZZING, fuzz_spec_count
 from support.oracles.tlc import NoVerdictError, needs_tlc
 from support.oracles.tlc_comparison import compare_verdicts
-from support.thoroughness import IS_FULL, fuzz_spec_count
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.cpython.claims import check_assumptions
@@ -26,7 +26,7 @@ from modelcheck.source.diagnostic import SpecError
 
 SEED = 27
 MAX_STATES = 400
-NUMBERS = range(fuzz_spec_count(0)) if IS_FULL else (2,)
+NUMBERS = range(fuzz_spec_count(0)) if IS_FUZZING else (2,)
 
 
 def with_exportable_claims(module: Typed) -> Typed:

@@ -13,7 +13,6 @@ import pytest
 from support.oracles.tlc import needs_tlc
 from support.oracles.tlc_comparison import tlc_disagreements
 from support.spec_library import SPECS, spec_names
-from support.thoroughness import IS_FULL
 
 FAIR: Final = sorted(Path(__file__).with_name("specs").glob("*.py"))
 LIBRARY: Final = {
@@ -27,7 +26,7 @@ LIBRARY: Final = {
 CASES: Final = [
     *((path, name) for path in FAIR for name in spec_names(path)),
     *((path, LIBRARY[path.stem]) for path in SPECS if path.stem in LIBRARY),
-][:: 1 if IS_FULL else 4]
+]
 
 
 @needs_tlc

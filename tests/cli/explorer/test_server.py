@@ -20,7 +20,6 @@ from pathlib import Path
 import psutil
 import pytest
 from support.explorer import Client, serve
-from support.thoroughness import IS_FULL
 
 from modelcheck.cli.explorer import explorer, lifecycle
 from modelcheck.cli.explorer.protocol import ExploreRequest
@@ -66,8 +65,6 @@ class Counter(Spec):
 """
 HANG = ["init", "down()", "down()"]
 UP = ["init", "up()", "up()"]
-
-thorough = pytest.mark.skipif(not IS_FULL, reason="needs FUZZ_SPECS: it starts more processes")
 
 
 @dataclass(frozen=True)
@@ -178,7 +175,6 @@ def test_a_step_that_never_ends_is_stopped_as_documented(tmp_path: Path, monkeyp
         assert server.workers() == []
 
 
-@thorough
 def test_a_step_that_eats_memory_is_stopped_as_documented(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.chdir(tmp_path)
     text, output = documented("MC902")
@@ -187,7 +183,6 @@ def test_a_step_that_eats_memory_is_stopped_as_documented(tmp_path: Path, monkey
         assert server.client.call("view", trace=["init", "up()"])["error"] == output
 
 
-@thorough
 def test_a_worker_that_dies_is_replaced(tmp_path: Path) -> None:
     with running(write_spec(tmp_path)) as server, ThreadPoolExecutor() as pool:
         (idle,) = server.workers()
@@ -203,7 +198,6 @@ def test_a_worker_that_dies_is_replaced(tmp_path: Path) -> None:
         assert server.client.call("view", trace=UP)["trace"] == UP
 
 
-@thorough
 def test_a_save_ends_stuck_calls_and_the_view_is_of_the_new_version(tmp_path: Path) -> None:
     with running(write_spec(tmp_path), step_limit_s=100) as server, ThreadPoolExecutor() as pool:
         view = pool.submit(server.client.call, "view", trace=HANG)
@@ -214,7 +208,6 @@ def test_a_save_ends_stuck_calls_and_the_view_is_of_the_new_version(tmp_path: Pa
         assert search.result()["cancelled"]
 
 
-@thorough
 def test_marks_that_wait_for_their_turn_are_superseded(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setattr(explorer, "_MARK_LIMIT_S", 2)
     with running(write_spec(tmp_path)) as server, ThreadPoolExecutor() as pool:
@@ -225,7 +218,6 @@ def test_marks_that_wait_for_their_turn_are_superseded(tmp_path: Path, monkeypat
         assert sorted("cancelled" in each.result() for each in later) == [False, True]
 
 
-@thorough
 def test_a_spec_that_exits_at_the_start_is_served_until_it_is_fixed(tmp_path: Path) -> None:
     with running(write_spec(tmp_path, f"{SPEC}\nimport os\nos._exit(3)\n")) as server:
         answer = server.client.call("view")
@@ -243,9 +235,9 @@ def test_a_spec_that_exits_at_the_start_is_served_until_it_is_fixed(tmp_path: Pa
         (["counter.py", "missing.json"], "MC307"),
         (["counter.py", "--property", "p"], "--property selects a trace"),
         (["missing.py"], "MC101"),
-        pytest.param(["counter.py", "-p", "NONE=1"], "NONE", marks=thorough),
-        pytest.param(["counter.py", "--model", "none"], "error[MC3", marks=thorough),
-        pytest.param(["counter.py", "limits.py"], "MC330", marks=thorough),
+        (["counter.py", "-p", "NONE=1"], "NONE"),
+        (["counter.py", "--model", "none"], "error[MC3"),
+        (["counter.py", "limits.py"], "MC330"),
     ],
 )
 def test_a_wrong_command_line_starts_no_server(words, expected, tmp_path, monkeypatch, capsys):
@@ -294,7 +286,7 @@ def test_the_browser_gets_the_printed_url_unless_it_is_declined(monkeypatch, cap
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="needs process groups")
-@pytest.mark.parametrize("is_ctrl_c", [True, pytest.param(False, marks=thorough)])
+@pytest.mark.parametrize("is_ctrl_c", [True, False])
 def test_ctrl_c_or_sigterm_during_a_stuck_step_leaves_no_process(tmp_path, is_ctrl_c) -> None:
     words = [MC, "explore", write_spec(tmp_path), "--no-browser"]
     pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE}

@@ -11,12 +11,12 @@ import os
 import signal
 import time
 from contextlib import nullcontext
-from itertools import cycle, islice, product
+from itertools import product
 from multiprocessing import RawArray, RawValue
 
 import pytest
 import z3
-from support.thoroughness import IS_FULL, example_count
+from support.fuzzing import example_count
 
 from modelcheck.cli.main import run
 from modelcheck.explicit import limits
@@ -210,14 +210,6 @@ def evenly_spaced(points, command):
     return points[:: -(len(points) // count + 1)]
 
 
-def injections(points):
-    """Return pairs of a limit and a point: all of them, or a sample with each limit and point."""
-    kinds = ("time", "memory", "interrupt")
-    if IS_FULL:
-        return product(kinds, points)
-    return islice(zip(cycle(kinds), cycle(points)), max(len(kinds), len(points)))
-
-
 def assert_no_success(command, capsys):
     code = run([*command.split(), "--report", "json"])
     output = capsys.readouterr()
@@ -233,8 +225,6 @@ def test_no_state_or_depth_limit_makes_a_failing_command_succeed(command, capsys
     limits = [] if name in {"prove", "simulate"} else [f"--max-depth {n}" for n in range(1, 4)]
     if name in {"check", "sweep", "mutate", "gate"}:
         limits += [f"--max-states {n}" for n in range(1, 8)]
-    if name in FORKING and not IS_FULL:
-        limits = limits[1::4]
     for limit in ["", *limits]:
         assert_no_success(f"{command} {limit}", capsys)
 
@@ -251,7 +241,7 @@ def test_no_timeout_memory_limit_or_interrupt_makes_a_failing_command_succeed(
         *evenly_spaced(cutter.phases, command),
     }
     assert len(points) > 1
-    for limit, at in injections(sorted(points)):
+    for limit, at in product(("time", "memory", "interrupt"), sorted(points)):
         cutter.reset(limit, at)
         assert_no_success(command, capsys)
 

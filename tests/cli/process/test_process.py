@@ -17,7 +17,6 @@ from unittest import mock
 import pexpect
 import pytest
 from support.sample_specs import write_room_spec
-from support.thoroughness import if_thorough
 
 from modelcheck.cli.main import run
 
@@ -101,9 +100,7 @@ def test_a_full_disk_is_reported() -> None:
     assert completed.returncode == 2
 
 
-@pytest.mark.parametrize(
-    ("words", "code"), [("room.py", 0), ("none.py", 2), *if_thorough(("--none", 2))]
-)
+@pytest.mark.parametrize(("words", "code"), [("room.py", 0), ("none.py", 2), ("--none", 2)])
 @pytest.mark.parametrize("closed", [">&-", "2>&-", ">&- 2>&-", "<&- >&- 2>&-", "2>/dev/full"])
 def test_closed_and_full_streams_change_no_exit_code(
     words: str, code: int, closed: str, tmp_path: Path

@@ -11,7 +11,6 @@ import pytest
 from support.documents.doc_examples import DOCS, ROOT, console_sessions
 from support.explorer import serve
 from support.special_text import HOSTILE, VISIBLE
-from support.thoroughness import IS_FULL
 
 from modelcheck.cli.main import run
 
@@ -293,7 +292,6 @@ def test_the_page_shows_what_the_tutorial_says(browser_tab: Page, lock_url: str)
     assert page.text(".truths td.false") == "false"
 
 
-@pytest.mark.skipif(not IS_FULL, reason="starts two more workers; set FUZZ_SPECS")
 def test_steps_are_marked_once_a_violation_is_unavoidable(
     browser_tab: Page, tmp_path: Path
 ) -> None:

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 from xml.etree import ElementTree as ET
 
 import pytest
-from support.thoroughness import if_thorough
 
 from modelcheck.cli.main import run
 from modelcheck.commands import state_graph
@@ -229,12 +228,10 @@ def test_the_whole_graph_has_the_published_number_of_states(
     ("spec", "show"),
     [
         ("s.py::Work", "mode[Node2],last"),
-        *if_thorough(
-            ("s.py::Work", "mode"),
-            ("s.py::Bounded", "is_odd"),
-            (f"{LIBRARY}/two_phase_commit.py::LateAbort", "rm"),
-            (f"{LIBRARY}/isis.py::WithoutTieBreak", "phase[Message2]"),
-        ),
+        ("s.py::Work", "mode"),
+        ("s.py::Bounded", "is_odd"),
+        (f"{LIBRARY}/two_phase_commit.py::LateAbort", "rm"),
+        (f"{LIBRARY}/isis.py::WithoutTieBreak", "phase[Message2]"),
     ],
 )
 def test_the_native_projection_with_symmetry_equals_that_of_cpython(

@@ -16,6 +16,7 @@ from pathlib import Path
 
 import pytest
 from support.engines import load_program, native_options
+from support.fuzzing import fuzz_spec_count
 
 from modelcheck.explicit.engines import native
 from modelcheck.explicit.options import Options
@@ -26,7 +27,7 @@ from modelcheck.host.supervisor import Child, ChildCrash
 pytestmark = [pytest.mark.no_cover, pytest.mark.skipif(sys.platform != "linux", reason="forks")]
 
 SPEC = Path(__file__).parent / "version_1" / "workshop.py"
-KILLS = 50 + int(os.environ.get("FUZZ_SPECS", "0"))
+KILLS = 50 + fuzz_spec_count(0)
 OPERATIONS = {"open": 60, "os.rename": 15, "os.remove": 30}
 """The audit events of writing, committing and deleting, and how many may pass before a kill."""
 

@@ -8,8 +8,8 @@ from contextlib import suppress
 from random import Random
 
 import pytest
+from support.fuzzing import example_count
 from support.oracles.brute_force_histories import Event, Invocation, Response
-from support.thoroughness import example_count
 
 from modelcheck.commands.conformance.conform import conform
 from modelcheck.commands.conformance.request import ConformRequest, LogOptions

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 from fuzz.logged_specs import generate_spec
 from fuzz.logs import LogGenerator, bind_locations
+from support.fuzzing import IS_FUZZING, fuzz_spec_count
 from support.oracles.naive_conformance import Answer, StateGraph, decide_naively, is_explanation
-from support.thoroughness import IS_FULL, fuzz_spec_count
 
 from modelcheck.commands.conformance.growth import load_subject
 from modelcheck.explicit.conformance.problem import Problem, SearchResult, Status
@@ -20,7 +20,7 @@ from modelcheck.explicit.cpython.spec_model import SpecModel
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 
 LOGS_PER_SPEC = 182
-MAX_NODES = 300 if IS_FULL else 50
+MAX_NODES = 300 if IS_FUZZING else 50
 RULE_SETS = (NO_RULES, *Rule)
 
 
@@ -79,16 +79,16 @@ def test_every_rule_keeps_the_verdict_of_an_exhaustive_search(seed, tmp_path):
     for index, (problem, answer) in enumerate(logs):
         result = search(subject.model, problem)
         subject.check(problem, answer, result, ALL_RULES)
-        if IS_FULL or index % 3 == 0:  # One rule could mask the fault of another.
+        if IS_FUZZING or index % 3 == 0:  # One rule could mask the fault of another.
             rules = RULE_SETS[index // 3 % len(RULE_SETS)]
             subject.check(problem, answer, search(subject.model, problem, rules=rules), rules)
             if result.status is Status.FOUND:
                 assert replay_witness(subject.program, problem, result.moves).failure is None
-        if IS_FULL or not problem.hidden:
+        if IS_FUZZING or not problem.hidden:
             result = search_in_place(subject.program, problem, max_steps=4 * MAX_NODES)
             if result.status is not Status.LIMIT:
                 subject.check(problem, answer, result, "in place")
-    assert IS_FULL or not all(answer.conforms for _, answer in logs)
+    assert IS_FUZZING or not all(answer.conforms for _, answer in logs)
 
     keys = [each for each in logs if not each[0].truncated][:8]
     results = search_all(subject.model, [problem for problem, _ in keys])

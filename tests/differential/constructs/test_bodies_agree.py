@@ -15,7 +15,6 @@ from support.engines import explore_native, sample_opt_levels
 from support.nearby_states import LazyStateSpace, variant_diff
 from support.oracles.semantics_comparison import SemanticsComparison
 from support.oracles.smt_comparison import SmtComparison, first_states_with_steps
-from support.thoroughness import IS_FULL
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.engines.python_engine import Options
@@ -416,12 +415,8 @@ self.table = {node: 1 for node in oneof(subsets(Node))}
 
 INT_ENCODINGS: Final[tuple[IntEncoding, ...]] = (BitVectorEncoding(), UnboundedIntEncoding())
 
-OTHER_KINDS: Final = ("cover", "constraint", "final")
-CLAIMS_WITH_KINDS: Final = [
-    (claim, kind)
-    for index, claim in enumerate(CLAIMS)
-    for kind in ("invariant", *(OTHER_KINDS if IS_FULL else [OTHER_KINDS[index % 3]]))
-]
+KINDS: Final = ("invariant", "cover", "constraint", "final")
+CLAIMS_WITH_KINDS: Final = [(claim, kind) for claim in CLAIMS for kind in KINDS]
 
 SpecLoader: TypeAlias = Callable[..., LoadedSpec]
 """Loads the spec with a given action body and, optionally, a claim."""

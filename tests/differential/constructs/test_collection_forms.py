@@ -13,12 +13,12 @@ from typing import Final
 
 import pytest
 from support.engines import explore_native, native_options
+from support.fuzzing import IS_FUZZING
 from support.nearby_states import LazyStateSpace
 from support.oracles.brute_force_orbits import count_orbits
 from support.oracles.semantics_comparison import SemanticsComparison
 from support.oracles.smt_comparison import SmtComparison, first_states_with_steps
 from support.state_counts import NATIVE_NO_SYMMETRY, engine_counts
-from support.thoroughness import IS_FULL
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.engines import native
@@ -214,8 +214,6 @@ FORMS: Final = {
     ),
 }
 HELPER: Final = "def helper(self, k: int) -> int:\n    return self.seen[k] + 1\n"
-WITHOUT_SMT: Final = ("bits",)
-"""Groups whose encoding is too slow for every run."""
 
 
 def lower_forms(forms: Sequence[str], folder: Path) -> LoadedSpec:
@@ -242,14 +240,13 @@ def lower_forms(forms: Sequence[str], folder: Path) -> LoadedSpec:
 def test_a_form_has_the_same_steps_in_every_engine(group: str, tmp_path: Path) -> None:
     spec = lower_forms(FORMS[group], tmp_path)
     assert (
-        SemanticsComparison(LazyStateSpace(spec)).compare_states(None if IS_FULL else 12).errors
+        SemanticsComparison(LazyStateSpace(spec)).compare_states(None if IS_FUZZING else 12).errors
         == 0
     )
     program, options = build_program(spec), Options(keep_going=True)
     assert explore_native(program, options, 1, [OptLevel.NONE]) == explore(program, options)
-    if IS_FULL or group not in WITHOUT_SMT:
-        comparison = SmtComparison(encode_system(normalise(spec.module), BitVectorEncoding()))
-        comparison.compare_states(first_states_with_steps(spec.module, 4)[0 if IS_FULL else 3 :])
+    comparison = SmtComparison(encode_system(normalise(spec.module), BitVectorEncoding()))
+    comparison.compare_states(first_states_with_steps(spec.module, 4)[0 if IS_FUZZING else 3 :])
 
 
 @pytest.mark.parametrize(

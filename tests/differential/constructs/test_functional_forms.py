@@ -12,7 +12,6 @@ from support.engines import explore_native
 from support.nearby_states import LazyStateSpace
 from support.oracles.semantics_comparison import SemanticsComparison
 from support.oracles.smt_comparison import SmtComparison, first_states_with_steps
-from support.thoroughness import IS_FULL
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.engines.python_engine import Options, explore
@@ -148,9 +147,8 @@ def test_a_form_has_the_same_steps_in_every_engine(group: str, tmp_path: Path) -
     assert SemanticsComparison(LazyStateSpace(spec)).compare_states().errors == 0
     program, options = build_program(spec), Options(keep_going=True)
     assert explore_native(program, options, 1, [OptLevel.NONE]) == explore(program, options)
-    if IS_FULL:
-        comparison = SmtComparison(encode_system(normalise(spec.module), BitVectorEncoding()))
-        comparison.compare_states(first_states_with_steps(spec.module, 3))
+    comparison = SmtComparison(encode_system(normalise(spec.module), BitVectorEncoding()))
+    comparison.compare_states(first_states_with_steps(spec.module, 3))
 
 
 @pytest.mark.parametrize(

@@ -10,10 +10,10 @@ import pytest
 from fuzz.source.draw import RandomSource, seeded_randint
 from fuzz.source.plain.specs import HEADER, covering_plain_specs, random_plain_spec
 from fuzz.source.specs import GeneratedSpec
+from support.fuzzing import IS_FUZZING, fuzz_spec_count
 from support.nearby_states import LazyStateSpace
 from support.oracles.engine_comparison import compare_engines
 from support.oracles.semantics_comparison import SemanticsComparison
-from support.thoroughness import IS_FULL, fuzz_spec_count
 
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower
@@ -66,7 +66,7 @@ def compare_semantics(generated: GeneratedSpec, folder: Path, states: int) -> La
 
 @pytest.mark.parametrize("number", range(len(COVERING)))
 def test_the_semantics_agree_on_every_template(number: int, tmp_path: Path) -> None:
-    space = compare_semantics(COVERING[number], tmp_path, 30 if IS_FULL else 2)
+    space = compare_semantics(COVERING[number], tmp_path, 30 if IS_FUZZING else 2)
     steps = (step for each in space.first_states(6) for step in each.steps)
     succeeding = {each.action for each in steps if each.error is None}
     assert {each.name for each in space.module.actions} - succeeding == set()
@@ -76,8 +76,8 @@ def test_the_semantics_agree_on_every_template(number: int, tmp_path: Path) -> N
 def test_the_engines_agree_on_mixed_templates(number: int, tmp_path: Path) -> None:
     generated = random_plain_spec(RandomSource(seeded_randint(SEED, number)))
     tally = compare_engines(generated, tmp_path, number + 2)
-    if IS_FULL and not tally["equal"]:
+    if IS_FUZZING and not tally["equal"]:
         pytest.skip("it runs on the Python tier or the Python engine")
     assert tally["equal"]
-    if IS_FULL:
+    if IS_FUZZING:
         compare_semantics(generated, tmp_path, 10)

@@ -10,10 +10,10 @@ import pytest
 from fuzz.source.draw import RandomSource, seeded_randint
 from fuzz.source.unannotated import CLOSURES, RANGE_GUARDS, STATEMENTS, random_body, spec_source
 from support.engines import explore_native
+from support.fuzzing import IS_FUZZING, fuzz_spec_count
 from support.nearby_states import LazyStateSpace
 from support.oracles.semantics_comparison import SemanticsComparison
 from support.oracles.smt_comparison import SmtComparison, first_states_with_steps
-from support.thoroughness import IS_FULL, fuzz_spec_count
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.engines.python_engine import Options, explore
@@ -210,7 +210,9 @@ def test_z3_follows_cpython_on_generated_actions(seed: int, tmp_path: Path) -> N
     # z3 needs bounds for the keys of a dict.
     spec = load(spec_source([each for each in bodies if "groups" not in each]), tmp_path)
     system = encode_system(normalise(spec.module), UnboundedIntEncoding())
-    SmtComparison(system).compare_states(first_states_with_steps(spec.module, 4 if IS_FULL else 1))
+    SmtComparison(system).compare_states(
+        first_states_with_steps(spec.module, 4 if IS_FUZZING else 1)
+    )
 
 
 @pytest.mark.parametrize("case", COMPILED)

@@ -16,11 +16,11 @@ import pytest
 from fuzz.source.aliases import random_bodies, spec_source
 from fuzz.source.draw import RandomSource, seeded_randint
 from support.engines import explore_native
+from support.fuzzing import IS_FUZZING, fuzz_spec_count
 from support.nearby_states import LazyStateSpace
 from support.oracles.semantics_comparison import SemanticsComparison
 from support.oracles.smt_comparison import SmtComparison, first_states_with_steps
 from support.state_counts import NATIVE_NO_SYMMETRY, engine_counts
-from support.thoroughness import IS_FULL, fuzz_spec_count
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.cpython.value_conversion import to_value
@@ -155,13 +155,12 @@ def compare_with_cpython(spec: LoadedSpec, walks: int) -> None:
 @pytest.mark.parametrize("group", COMPILED)
 def test_every_back_end_follows_cpython(group: str, tmp_path: Path) -> None:
     spec = load(COMPILED[group], tmp_path)
-    compare_with_cpython(spec, walks=20 if IS_FULL else 3)
+    compare_with_cpython(spec, walks=20 if IS_FUZZING else 3)
     SemanticsComparison(LazyStateSpace(spec)).compare_states(5)
     program, options = build_program(spec), Options(keep_going=True, limits=Limits(depth=2))
     assert explore_native(program, options, 1, (OptLevel.NONE,)) == explore(program, options)
-    if IS_FULL or group in {"records", "effects"}:
-        system = encode_system(normalise(spec.module), UnboundedIntEncoding())
-        SmtComparison(system).compare_states(first_states_with_steps(spec.module, 1))
+    system = encode_system(normalise(spec.module), UnboundedIntEncoding())
+    SmtComparison(system).compare_states(first_states_with_steps(spec.module, 1))
 
 
 @pytest.mark.parametrize("bodies", SHARING)

@@ -20,7 +20,6 @@ from support.oracles.semantics_comparison import SemanticsComparison
 from support.oracles.smt_comparison import SmtComparison, first_states_with_steps
 from support.oracles.tlc import needs_tlc
 from support.oracles.tlc_comparison import tlc_disagreements
-from support.thoroughness import IS_FULL
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.abi.packing import unpack_state
@@ -304,8 +303,7 @@ def test_the_back_ends_compute_what_cpython_does(group: str, tmp_path: Path) -> 
     assert bool(compared.errors) == (group == "errors")
 
     normal = normalise(spec.module)
-    encodings = (BitVectorEncoding(), UnboundedIntEncoding())
-    for encoding in encodings if IS_FULL else encodings[:1]:
+    for encoding in (BitVectorEncoding(), UnboundedIntEncoding()):
         states = first_states_with_steps(normal.module, 3)
         SmtComparison(encode_system(normal, encoding)).compare_states(states)
 
@@ -324,7 +322,6 @@ def test_the_back_ends_compute_what_cpython_does(group: str, tmp_path: Path) -> 
 
 
 @needs_tlc
-@pytest.mark.skipif(not IS_FULL, reason="TLC takes seconds to start")
 @by_group
 def test_tlc_finds_the_same_states(group: str, tmp_path: Path) -> None:
     may_end = "\n    @final\n    def done(self) -> bool:\n        return True\n"

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 from support.engines import explore_native, load_program, native_options, sample_opt_levels
+from support.fuzzing import IS_FUZZING
 from support.oracles.semantics_comparison import SemanticsComparison
 from support.spec_library import cached_state_space, load_cached_file
-from support.thoroughness import IS_FULL
 
 from modelcheck.explicit.engines.native import explore
 from modelcheck.explicit.engines.python_engine import Options
@@ -24,17 +24,13 @@ VARIANTS = [
     if each.variant is not None
 ]
 ALL = Options(keep_going=True)
-POOL_SIZE, SAMPLE_SIZE = (400, 60) if IS_FULL else (150, 20)
+POOL_SIZE, SAMPLE_SIZE = (400, 60) if IS_FUZZING else (150, 20)
 """The size of the BFS pool, and of the sample from it on which the semantics are compared."""
 
 files = pytest.mark.parametrize("path", FILES, ids=[path.stem for path in FILES])
 
 
-@pytest.mark.parametrize(
-    "path",
-    [each for each in FILES if IS_FULL or each.stem != "layered_traitors"],
-    ids=lambda path: path.stem,
-)
+@files
 def test_a_layered_spec_has_the_counts_of_the_flat_spec_in_both_engines(
     path: Path,
 ) -> None:
@@ -69,7 +65,7 @@ def test_the_three_semantics_agree_on_a_layered_spec(path: Path) -> None:
 @pytest.mark.parametrize(("path", "name"), VARIANTS)
 def test_a_variant_may_replace_a_component_or_handler(path: Path, name: str) -> None:
     program = load_program(path, name)
-    options = ALL if IS_FULL else Options(Limits(states=1000), keep_going=True)
+    options = ALL if IS_FUZZING else Options(Limits(states=1000), keep_going=True)
     result = explore_in_python(program, options)
     assert explore_native(program, options, workers=1, opt_levels=(OptLevel.NONE,)) == result
     violated = [each.name for each in result.properties if isinstance(each.verdict, Violated)]

@@ -1,6 +1,6 @@
 """CPython, the typed IR and the normal form agree on generated specs.
 
-A failing spec is printed as it is. With `FUZZ_SPECS` (see `support.thoroughness`) it is shrunk
+A failing spec is printed as it is. With `FUZZ_SPECS` (see `support.fuzzing`) it is shrunk
 first, which takes minutes.
 """
 
@@ -13,10 +13,10 @@ from typing import Final
 
 from fuzz.runner import run_on_generated_specs
 from fuzz.source.specs import GeneratedSpec
+from support.fuzzing import IS_FUZZING
 from support.ir_coverage import ALL_FEATURES, module_features, normal_form_features
 from support.nearby_states import LazyStateSpace
 from support.oracles.semantics_comparison import DisagreementError, SemanticsComparison
-from support.thoroughness import IS_FULL
 
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import LoadedSpec, lower
@@ -27,9 +27,9 @@ SEED: Final = 0
 """This seed's specs cover the whole IR; few other seeds do."""
 SLOW: Final = (4, 5, 6, 7, 9, 12, 13, 15, 16, 21, 22, 25, 26, 30, 31, 32, 33, 34)
 """The others cover the IR too, in a quarter of the time."""
-POOL_SIZE: Final = 180 if IS_FULL else 16
+POOL_SIZE: Final = 180 if IS_FUZZING else 16
 """The number of states explored per spec, in BFS order."""
-SAMPLE_SIZE: Final = POOL_SIZE if IS_FULL else 4
+SAMPLE_SIZE: Final = POOL_SIZE if IS_FUZZING else 4
 """The size of the diverse sample of those states that is compared."""
 MEAN_STATES: Final = SAMPLE_SIZE // 2
 MAX_REJECTED: Final = 0.1

@@ -13,9 +13,9 @@ from fuzz.runner import run_on_generated_specs
 from fuzz.source.draw import RandomSource
 from fuzz.source.specs import GeneratedSpec, random_spec
 from support.engines import load_program, native_options
+from support.fuzzing import IS_FUZZING, fuzz_spec_count
 from support.oracles.brute_force_orbits import all_permutations, reachable_states
 from support.oracles.engine_comparison import forced_sparse
-from support.thoroughness import IS_FULL, fuzz_spec_count
 
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.cpython.loaded_spec import Program
@@ -40,7 +40,7 @@ MIN_COMPARED: Final = 0.5
 
 def mostly_symmetric_spec(rng: RandomSource) -> GeneratedSpec:
     """Generate a spec; in a few, constants may distinguish some or all of the processes."""
-    rng.is_brief = not (IS_FULL or rng.one_in(4))
+    rng.is_brief = not (IS_FUZZING or rng.one_in(4))
     return random_spec(rng, with_symmetry=rng.with_high_probability())
 
 

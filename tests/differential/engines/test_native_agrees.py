@@ -15,9 +15,9 @@ from typing import Final
 import pytest
 from compare_engines import compare_all
 from support.engines import explore_native, load_program, sample_opt_levels
+from support.fuzzing import IS_FUZZING, fuzz_spec_count
 from support.oracles.engine_comparison import compare_engines_temporal
 from support.spec_library import lower_cached_spec, main_spec_name, spec_names
-from support.thoroughness import IS_FULL, fuzz_spec_count
 
 from modelcheck.commands.common import loader
 from modelcheck.explicit.abi.packing import unpack_state
@@ -69,13 +69,8 @@ FILES: Final = (
     "tests/differential/specs/zipped_lists.py",
     "tests/differential/specs/raising_fairness.py",
 )
-SLOW: Final = (
-    () if IS_FULL else ("FirstProposalWins", "WithoutLearningNumbers", "WithoutHoldingBack")
-)
-CLASSES: Final = [
-    (path, name) for path in FILES for name in spec_names(ROOT / path) if name not in SLOW
-]
-STATE_LIMIT: Final = Limits(states=None if IS_FULL else 500)
+CLASSES: Final = [(path, name) for path in FILES for name in spec_names(ROOT / path)]
+STATE_LIMIT: Final = Limits(states=None if IS_FUZZING else 500)
 
 
 @pytest.mark.parametrize(("path", "name"), CLASSES)
@@ -212,8 +207,8 @@ RAISING: Final = """
 """
 
 
-# Pairs show which exception comes first; a few full orders show that nothing else matters.
-ORDERS: Final = [*permutations("1234", 2), *[*permutations("1234", 4)][:: 1 if IS_FULL else 5]]
+# Pairs show which exception comes first; the full orders show that nothing else matters.
+ORDERS: Final = [*permutations("1234", 2), *permutations("1234", 4)]
 
 
 @pytest.mark.parametrize("order", [*ORDERS, *"1234"])

@@ -15,7 +15,6 @@ from typing import TypeAlias
 import pytest
 from support.engines import load_program, native_options
 from support.oracles.brute_force_orbits import reachable_states
-from support.thoroughness import if_thorough
 
 from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.engines.native import explore
@@ -145,7 +144,7 @@ SIZES = [
     (4, 2, 1),
     (5, 0, 2),
     (5, 1, 1),
-    *if_thorough((5, 1, 2)),
+    (5, 1, 2),
 ]
 
 

@@ -11,8 +11,7 @@ from pathlib import Path
 import pytest
 from support.engines import native_options
 from support.oracles.brute_force_orbits import count_orbits
-from support.spec_library import SPECS, lower_cached_spec, main_spec_name, spec_names, variant_names
-from support.thoroughness import IS_FULL, if_thorough
+from support.spec_library import SPECS, lower_cached_spec, main_spec_name, spec_names
 
 from modelcheck.commands.common import loader
 from modelcheck.explicit.cpython.loaded_spec import Program
@@ -32,25 +31,13 @@ TWO_PHASE, EAGER, ISIS = "two_phase_commit", "eager_reliable_broadcast", "isis"
 
 
 PATHS = {path.stem: path for path in (*SPECS, *sorted(MORE.glob("*.py")))}
-LIBRARY_SAMPLE = {
-    TWO_PHASE,
-    ISIS,
-    "best_effort_broadcast",
-    "byzantine_generals_oral",
-    "election_voter",
-    "g_counter",
-    "german",
-    "leases",
-    "perfect_links",
-}
 CLASSES = [
     (path.stem, name)
     for path in PATHS.values()
-    if IS_FULL or path not in SPECS or path.stem in LIBRARY_SAMPLE
     if path.stem != "raising" and "(Symmetric" in path.read_text(encoding="utf-8")
-    for name in (spec_names(path) if IS_FULL or path not in SPECS else variant_names(path)[:1])
+    for name in spec_names(path)
 ]
-"""The specs with symmetries. `mc gate specs` compares the remaining library variants."""
+"""The specs with symmetries."""
 SYMMETRIC_PARAMETERS = {"fifo_broadcast": {"Process": "2", "K": "1,1"}}
 """Parameters that make the processes symmetric."""
 
@@ -75,8 +62,6 @@ COUNTED = [
     ("links", {}, 24, 625, 70),
     ("fifo", {"SENDS": "2,1,0"}, 1, 1537, 1537),
     ("fifo", {"Process": "2", "SENDS": "2,2"}, 2, 984, 508),
-]
-LARGE = [
     (EAGER, {}, 2, 2533, 1311),
     (TWO_PHASE, {"ResourceManager": "4"}, 24, 1568, 166),
     ("counters", {"K": "2"}, 6, 2616, 480),
@@ -85,9 +70,7 @@ LARGE = [
 ]
 
 
-@pytest.mark.parametrize(
-    ("stem", "parameters", "order", "states", "orbits"), [*COUNTED, *(LARGE if IS_FULL else [])]
-)
+@pytest.mark.parametrize(("stem", "parameters", "order", "states", "orbits"), COUNTED)
 def test_there_is_one_canonical_state_per_orbit(
     stem: str, parameters: dict[str, str], order: int, states: int, orbits: int
 ) -> None:
@@ -96,7 +79,7 @@ def test_there_is_one_canonical_state_per_orbit(
     assert count_orbits(program) == (states, orbits, orbits)
 
 
-@pytest.mark.parametrize("count", [5, 8, 10, *if_thorough(6, 7, 9)])
+@pytest.mark.parametrize("count", range(5, 11))
 def test_two_phase_commit_has_the_published_orbit_counts(count: int) -> None:
     program = load_by_stem(TWO_PHASE, {"ResourceManager": str(count)})
     known = {5: 314, 6: 553, 7: 920, 8: 1461, 9: 2232, 10: 3300}

@@ -11,8 +11,8 @@ from fuzz.protocols import random_protocol
 from fuzz.source.draw import RandomSource, seeded_randint
 from fuzz.source.specs import random_spec
 from support.engines import explore_native
+from support.fuzzing import IS_FUZZING, fuzz_spec_count
 from support.spec_library import SPECS, load_cached_file, lower_cached_spec, spec_names
-from support.thoroughness import IS_FULL, fuzz_spec_count
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.engines.python_engine import explore
@@ -24,8 +24,7 @@ from modelcheck.frontend.python_tier.declare import declare
 from modelcheck.semantics.results.verdict import Limits, Result, Violated
 from modelcheck.source.diagnostic import SpecError
 
-OPTIONS: Final = Options(Limits(states=1000 if IS_FULL else 60), keep_going=True)
-SAMPLE: Final = ("two_phase_commit", "chandy_lamport", "isis", "peterson", "alternating_bit")
+OPTIONS: Final = Options(Limits(states=1000 if IS_FUZZING else 60), keep_going=True)
 COMPILED_ONLY: Final = ("tendermint",)
 """The Python tier rejects monotonic sorts."""
 
@@ -77,11 +76,11 @@ def assert_tiers_agree(file: LoadedFile, lowered: LoadedSpec, *, is_native: bool
 
 @pytest.mark.parametrize(
     "path",
-    [each for each in SPECS if each.stem in SAMPLE or (IS_FULL and each.stem not in COMPILED_ONLY)],
+    [each for each in SPECS if each.stem not in COMPILED_ONLY],
     ids=lambda each: each.stem,
 )
 def test_the_library_agrees(path: Path) -> None:
-    for name in spec_names(path)[: 3 if IS_FULL else 1]:
+    for name in spec_names(path):
         assert_tiers_agree(load_cached_file(path), lower_cached_spec(path, name))
 
 

@@ -13,6 +13,7 @@ from unittest.mock import patch
 import pytest
 from compare_engines import compare_all
 from support.engines import load_program, native_options
+from support.fuzzing import fuzz_spec_count
 from support.oracles.erased_bounds import forced_widening
 from support.oracles.sharded_comparison import (
     answer,
@@ -20,7 +21,6 @@ from support.oracles.sharded_comparison import (
     compare_sharded,
     simulated_cluster,
 )
-from support.thoroughness import fuzz_spec_count
 
 from modelcheck.commands.common.engine_options import EngineOptions
 from modelcheck.commands.common.engines import explore as explore_with_engine

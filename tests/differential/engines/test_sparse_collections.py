@@ -10,9 +10,9 @@ from typing import Final
 import pytest
 from compare_engines import compare_all
 from support.engines import explore_native, load_program, native_options
+from support.fuzzing import fuzz_spec_count
 from support.oracles.brute_force_orbits import all_permutations, reachable_states
 from support.oracles.engine_comparison import compare_engines_sparse
-from support.thoroughness import fuzz_spec_count
 
 from modelcheck.explicit.engines.native import explore as explore_natively
 from modelcheck.explicit.engines.native_reachable_states import native_reachable_states

@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
+from support.fuzzing import IS_FUZZING
 from support.nearby_states import differs_from_base
 from support.oracles.semantics_comparison import SemanticsComparison
 from support.spec_library import (
@@ -14,11 +15,10 @@ from support.spec_library import (
     main_spec_name,
     variant_names,
 )
-from support.thoroughness import IS_FULL
 
-POOL_SIZE, VARIANT_POOL_SIZE = (300, 80) if IS_FULL else (80, 40)
+POOL_SIZE, VARIANT_POOL_SIZE = (300, 80) if IS_FUZZING else (80, 40)
 """States are sampled from this many, in BFS order."""
-SAMPLE_SIZE, VARIANT_SAMPLE_SIZE = (POOL_SIZE, VARIANT_POOL_SIZE) if IS_FULL else (12, 5)
+SAMPLE_SIZE, VARIANT_SAMPLE_SIZE = (POOL_SIZE, VARIANT_POOL_SIZE) if IS_FUZZING else (12, 5)
 
 every_spec = pytest.mark.parametrize("path", SPECS, ids=[path.stem for path in SPECS])
 
@@ -36,8 +36,8 @@ def test_the_three_semantics_agree_on_a_spec(path: Path) -> None:
 def test_the_three_semantics_agree_on_what_variants_change(path: Path) -> None:
     base = lower_cached_spec(path, main_spec_name(path)).module
     for name in variant_names(path):
-        if IS_FULL or differs_from_base(lower_cached_spec(path, name).module, base):
+        if IS_FUZZING or differs_from_base(lower_cached_spec(path, name).module, base):
             comparison = SemanticsComparison(
-                cached_state_space(path, name), None if IS_FULL else base
+                cached_state_space(path, name), None if IS_FUZZING else base
             )
             assert comparison.compare_states(VARIANT_SAMPLE_SIZE, VARIANT_POOL_SIZE).errors == 0

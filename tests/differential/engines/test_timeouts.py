@@ -6,11 +6,9 @@ from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
-import pytest
 from support.engines import explore_native, load_program
 from support.oracles.tlc import needs_tlc, run_tlc
 from support.python_tier import check, declared_program
-from support.thoroughness import IS_FULL
 
 from modelcheck.cli.main import run
 from modelcheck.commands.common.loader import build_program
@@ -74,7 +72,6 @@ def test_a_proof_can_rely_on_the_guard() -> None:
 
 
 @needs_tlc
-@pytest.mark.skipif(not IS_FULL, reason="slow")
 def test_tlc_agrees(tmp_path: Path) -> None:
     assert run(["export", f"{SPEC}::Retry", "-o", str(tmp_path), "--symmetry", "off"]) == 0
     answer = run_tlc(tmp_path, "Retry.tla", "Retry.cfg")

@@ -10,8 +10,8 @@ from unittest.mock import patch
 import pytest
 from compare_engines import compare_all
 from support.engines import explore_native, load_program, native_options
+from support.fuzzing import fuzz_spec_count
 from support.oracles.erased_bounds import compare_erased_bounds, forced_widening, summarise
-from support.thoroughness import fuzz_spec_count
 
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.abi.state_ids import IDS_32, IDS_64

@@ -6,7 +6,6 @@ from pathlib import Path
 
 import pytest
 from support.spec_library import BOUNDED_SPECS, load_cached_file, main_spec_name, variant_names
-from support.thoroughness import IS_FULL, every_other
 
 from modelcheck.commands.bmc import run_bmc
 from modelcheck.commands.common.engine_options import DEFAULT_ENGINE_OPTIONS
@@ -86,17 +85,13 @@ def verdict_names(result: Result) -> dict[str, str]:
     }
 
 
-SLOW = ("causal_broadcast", "leader_total_order", "paxos", "sequencer_total_order")
-SAMPLE = every_other(
-    [
-        (path, name)
-        for path in BOUNDED_SPECS
-        if path.parent.name == "specs"
-        for name in (main_spec_name(path), *(variant_names(path)[: None if IS_FULL else 1]))
-        if name == main_spec_name(path) or path.stem in DEPTHS.keys() - WITHOUT_VARIANTS
-    ]
-)
-CLASSES = [(path, name) for path, name in SAMPLE if IS_FULL or path.stem not in SLOW]
+CLASSES = [
+    (path, name)
+    for path in BOUNDED_SPECS
+    if path.parent.name == "specs"
+    for name in (main_spec_name(path), *variant_names(path))
+    if name == main_spec_name(path) or path.stem in DEPTHS.keys() - WITHOUT_VARIANTS
+]
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,6 @@ from pathlib import Path
 import pytest
 from support.certificates import all_obligations, build_test_certificate
 from support.oracles.cvc5_solver import parse_with_cvc5, solve_with_cvc5
-from support.thoroughness import IS_FULL, if_thorough
 
 from modelcheck.commands.proofs.certificates import serialize_certificate
 from modelcheck.commands.proofs.prove import prove_all
@@ -27,7 +26,7 @@ SPECS = Path(__file__).parents[3] / "specs"
     ("spec", "for_all", "logic"),
     [
         ("all_n/srikanth_toueg", ("N", "T", "F"), "QF_LIA"),
-        *if_thorough(("all_n/bracha", ("N", "T", "F"), "QF_LIA")),
+        ("all_n/bracha", ("N", "T", "F"), "QF_LIA"),
         ("all_n/majority_vote", ("N", "F"), "QF_LIA"),
         ("two_phase_commit", (), "QF_BV"),
     ],
@@ -56,8 +55,7 @@ UNKNOWN = "unknown"
 DECLARED = [
     path
     for path in find_specs(SPECS)
-    if (IS_FULL or path.stem in {"leases", "lock_service"})
-    and get_model(read_manifest(path), DEFAULT_MODEL).expected.proved
+    if get_model(read_manifest(path), DEFAULT_MODEL).expected.proved
 ]
 
 
@@ -98,9 +96,7 @@ def test_both_solvers_agree_on_valid_and_invalid_obligations(spec: str) -> None:
         assert solve_with_cvc5(each.smtlib) == answer, each.name
 
 
-@pytest.mark.parametrize(
-    "spec", ["byzantine_generals_signed", "g_counter", "paxos", *if_thorough("isis")]
-)
+@pytest.mark.parametrize("spec", ["byzantine_generals_signed", "g_counter", "paxos", "isis"])
 def test_every_state_type_is_encoded_in_standard_smt_lib(spec: str) -> None:
     certificate = build_test_certificate(str(SPECS / f"{spec}.py"), inductions=EVALUATION)
     for each in all_obligations(certificate):

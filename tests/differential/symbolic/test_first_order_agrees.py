@@ -9,14 +9,14 @@ from pathlib import Path
 from typing import Final
 
 import pytest
+from support.fuzzing import IS_FUZZING
 from support.oracles.first_order_comparison import load_finite_instance
 from support.spec_library import lower_cached_spec, main_spec_name
-from support.thoroughness import IS_FULL, every_other
 
 from modelcheck.ir.types import SortType
 
-STATES: Final = 12 if IS_FULL else 1
-SIZES: Final = (1, 2, 3) if IS_FULL else (2,)
+STATES: Final = 12 if IS_FUZZING else 1
+SIZES: Final = (1, 2, 3)
 HERE: Final = Path(__file__).parents[1] / "specs/of_any_size"
 LIBRARY: Final = Path(__file__).parents[3] / "specs"
 ENCODABLE: Final = (
@@ -46,12 +46,12 @@ def assert_encoding_agrees(path: Path, size: int, states: int) -> None:
 
 
 @pytest.mark.parametrize("size", SIZES)
-@pytest.mark.parametrize("name", every_other(ENCODABLE))
+@pytest.mark.parametrize("name", ENCODABLE)
 def test_the_encoding_of_a_library_spec_has_its_steps_and_claims(name: str, size: int) -> None:
     assert_encoding_agrees(LIBRARY / f"{name}.py", size, STATES)
 
 
-@pytest.mark.parametrize("size", [1, 2, 3] if IS_FULL else [1, 2])
+@pytest.mark.parametrize("size", SIZES)
 @pytest.mark.parametrize("path", sorted(HERE.glob("*.py")), ids=lambda path: path.stem)
 def test_the_encoding_is_correct_for_every_kind_of_value(path: Path, size: int) -> None:
     assert_encoding_agrees(path, size, STATES + 1)

@@ -9,8 +9,8 @@ from typing import Final
 import pytest
 from fuzz.partial_operations import random_partial_protocol
 from fuzz.source.draw import RandomSource, seeded_randint
+from support.fuzzing import IS_FUZZING, fuzz_spec_count
 from support.oracles.first_order_comparison import load_finite_instance
-from support.thoroughness import IS_FULL, fuzz_spec_count
 
 from modelcheck.commands.check import check
 from modelcheck.commands.common.check_request import CheckRequest
@@ -216,7 +216,7 @@ def test_the_transition_relation_of_a_generated_spec_matches_the_python_engine(
     path.write_text(
         random_partial_protocol(RandomSource(seeded_randint(0, number))).text, encoding="utf-8"
     )
-    for size in (1, 2, 3) if IS_FULL else (1 + number % 3,):
+    for size in (1, 2, 3) if IS_FUZZING else (1 + number % 3,):
         load_finite_instance(path, None, {"Proc": size}).compare_states(
-            4 if IS_FULL else 2, is_exact=False
+            4 if IS_FUZZING else 2, is_exact=False
         )

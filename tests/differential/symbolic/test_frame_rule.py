@@ -10,8 +10,8 @@ import pytest
 from compare_proofs import FAMILIES
 from fuzz.source.draw import RandomSource, seeded_randint
 from growth import INDEPENDENT, MUTUAL, STEP_CLAIMS, ring_spec
+from support.fuzzing import fuzz_spec_count
 from support.oracles.method_comparison import limited_z3
-from support.thoroughness import fuzz_spec_count
 
 from modelcheck.commands.common.loader import (
     load_target,

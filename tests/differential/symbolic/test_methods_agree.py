@@ -11,13 +11,13 @@ from typing import Final
 
 import pytest
 from compare_engines import compare_all
+from support.fuzzing import example_count
 from support.oracles.method_comparison import (
     compare_methods,
     compare_methods_on_generated,
     limited_z3,
 )
 from support.spec_library import spec_names
-from support.thoroughness import IS_FULL, example_count
 
 ROOT: Final = Path(__file__).parents[3]
 STATES: Final = 2_000
@@ -29,11 +29,7 @@ PATHS: Final = (
     "specs/two_phase_commit.py",
     "tests/differential/specs/groups.py",
 )
-MAX_CLASSES: Final = None if IS_FULL else 2
-"""The number of classes checked per file."""
-CLASSES: Final = [
-    (ROOT / path, name) for path in PATHS for name in spec_names(ROOT / path)[:MAX_CLASSES]
-]
+CLASSES: Final = [(ROOT / path, name) for path in PATHS for name in spec_names(ROOT / path)]
 GENERATED_COUNT: Final = example_count(10, 16)
 
 

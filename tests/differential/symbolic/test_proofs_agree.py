@@ -7,8 +7,8 @@ from pathlib import Path
 import compare_proofs
 import pytest
 from compare_proofs import REFUTED, compare_all, compare_one_spec
+from support.fuzzing import fuzz_spec_count
 from support.oracles.method_comparison import limited_z3
-from support.thoroughness import fuzz_spec_count
 
 
 def test_explicit_search_refutes_no_proof() -> None:

@@ -13,6 +13,7 @@ from typing import Final
 import pytest
 from fuzz.runner import run_on_generated_specs
 from fuzz.source.specs import GeneratedSpec
+from support.fuzzing import IS_FUZZING
 from support.nearby_states import (
     ExpandedState,
     differs_from_base,
@@ -29,7 +30,6 @@ from support.spec_library import (
     main_spec_name,
     variant_names,
 )
-from support.thoroughness import IS_FULL
 
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower
@@ -43,17 +43,17 @@ from modelcheck.symbolic.values.algebra import EncodingError
 
 POOL_SIZE: Final = 40
 """States are sampled from this many, in BFS order."""
-STATES, VARIANT_STATES = (POOL_SIZE, POOL_SIZE) if IS_FULL else (2, 1)
+STATES, VARIANT_STATES = (POOL_SIZE, POOL_SIZE) if IS_FUZZING else (2, 1)
 """The sample sizes."""
 GENERATED_COUNT: Final = 10
-STATES_EACH: Final = 8 if IS_FULL else 2
+STATES_EACH: Final = 8 if IS_FUZZING else 2
 """The number of states compared per generated spec."""
 DEPTH: Final = 3
 WIDTH: Final = 8
 """The unrolling depth for generated specs, and the most states allowed at one depth."""
-SLOW_CHECK_INTERVAL: Final = 3 if IS_FULL else 8
+SLOW_CHECK_INTERVAL: Final = 3 if IS_FUZZING else 8
 """One generated spec in this many gets each slow comparison: unrolling, or per-action encoding."""
-NARROW: Final = 1 if IS_FULL else 4
+NARROW: Final = 1 if IS_FUZZING else 4
 """One in this many of the specs with few states per depth is unrolled too."""
 MAX_UNENCODABLE: Final = 0.1
 """The largest fraction of generated specs that may be unencodable, for sets of large records."""
@@ -63,11 +63,8 @@ UNENCODABLE_REASONS: Final = (
     "elements that may be missing",  # such a list has a quadratic encoding
 )
 
-SLOW: Final = ("chandy_lamport", "raft", "virtual_synchrony")
-SPECS: Final = [each for each in BOUNDED_SPECS if IS_FULL or each.stem not in SLOW]
-every_spec = pytest.mark.parametrize("path", SPECS, ids=[path.stem for path in SPECS])
+every_spec = pytest.mark.parametrize("path", BOUNDED_SPECS, ids=lambda path: path.stem)
 INT_ENCODINGS: Final = (BitVectorEncoding(), UnboundedIntEncoding())
-"""Outside a thorough run, specs alternate between these, and one variant in four is taken."""
 
 
 def assert_encoding_agrees(
@@ -82,18 +79,18 @@ def assert_encoding_agrees(
 @every_spec
 def test_the_encoding_of_a_spec_has_its_states_and_steps(path: Path) -> None:
     spec = cached_state_space(path, main_spec_name(path))
-    for encoding in INT_ENCODINGS if IS_FULL else [INT_ENCODINGS[BOUNDED_SPECS.index(path) % 2]]:
+    for encoding in INT_ENCODINGS:
         assert_encoding_agrees(spec.module, encoding, spec.first_states(POOL_SIZE), STATES)
 
 
 @every_spec
 def test_the_encoding_of_a_variant_has_its_changed_steps(path: Path) -> None:
     base = lower_cached_spec(path, main_spec_name(path)).module
-    for name in variant_names(path)[:: 1 if IS_FULL else 4]:
+    for name in variant_names(path):
         module = lower_cached_spec(path, name).module
-        if IS_FULL or differs_from_base(module, base):
+        if IS_FUZZING or differs_from_base(module, base):
             states = cached_state_space(path, name).first_states(POOL_SIZE)
-            compared = module if IS_FULL else variant_diff(module, base)
+            compared = module if IS_FUZZING else variant_diff(module, base)
             assert_encoding_agrees(compared, BitVectorEncoding(), states, VARIANT_STATES)
 
 

@@ -14,10 +14,10 @@ import pytest
 from fuzz.ltl_graphs import LtlProblem, random_formula, random_problem
 from fuzz.source.draw import RandomSource, seeded_randint
 from support.engines import explore_native, load_program
+from support.fuzzing import example_count
 from support.graph_specs import render_graph_spec
 from support.oracles.method_comparison import only_result
 from support.sample_specs import replace_once
-from support.thoroughness import example_count
 
 from modelcheck.commands.bmc import check_bounded
 from modelcheck.commands.common.check_request import CheckRequest

@@ -10,10 +10,10 @@ import pytest
 from fuzz.ltl_graphs import random_problem
 from fuzz.source.draw import RandomSource, seeded_randint
 from support.engines import load_program, native_options
+from support.fuzzing import example_count
 from support.graph_specs import render_graph_spec
 from support.oracles.brute_force_lassos import assert_counterexample
 from support.oracles.partial_graphs import first_levels, is_violated
-from support.thoroughness import example_count
 
 from modelcheck.cli.main import run
 from modelcheck.explicit.engines import native, python_engine

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from fuzz.ltl_graphs import LtlProblem, ltl_problems, single_behaviour_problems
 from hypothesis import given, settings
+from support.fuzzing import example_count
 from support.oracles.brute_force_lassos import compare_single_behaviour, compare_with_brute_force
-from support.thoroughness import example_count
 
 from modelcheck.semantics.ltl.lasso import Lasso
 

@@ -13,9 +13,9 @@ from typing import Final
 from fuzz.ltl_graphs import LtlProblem, ltl_problems
 from hypothesis import HealthCheck, given, settings
 from support.engines import explore_native, load_program
+from support.fuzzing import example_count
 from support.graph_specs import render_graph_spec
 from support.oracles.method_comparison import lasso_lengths, only_result
-from support.thoroughness import example_count
 
 from modelcheck.commands.bmc import check_bounded
 from modelcheck.commands.common.check_request import CheckRequest

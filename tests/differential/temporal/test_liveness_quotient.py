@@ -12,7 +12,7 @@ from typing import Final
 import pytest
 from fuzz.symmetric_liveness import symmetric_spec
 from support.engines import load_program, native_options
-from support.thoroughness import fuzz_spec_count
+from support.fuzzing import fuzz_spec_count
 
 from modelcheck.explicit.cpython.choice_enumeration import InternedState, use_context
 from modelcheck.explicit.cpython.claim_evaluator import ClaimEvaluator

@@ -8,6 +8,7 @@ from itertools import product
 from pathlib import Path
 
 import pytest
+from support.fuzzing import fuzz_spec_count
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.engines import native, python_engine
@@ -25,7 +26,6 @@ from modelcheck.semantics.results.verdict import (
     Violated,
 )
 from tests.support.engines import native_options
-from tests.support.thoroughness import fuzz_spec_count, if_thorough
 
 State = tuple[int, ...]
 """The shared variable, then the location of each process."""
@@ -181,7 +181,7 @@ def test_every_engine_agrees_with_the_definition(seed: int) -> None:
     for limits in (
         Limits(),
         Limits(depth=3 + seed % 4),
-        *if_thorough(Limits(states=6 + seed % 30)),
+        Limits(states=6 + seed % 30),
     ):
         options = Options(limits, keep_going=True)
         for result in (

@@ -13,7 +13,6 @@ from pathlib import Path
 
 import pytest
 from support.engines import explore_native, load_program
-from support.thoroughness import IS_FULL
 
 from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.ir.claims import ClaimKind
@@ -210,7 +209,7 @@ ALL = Options(keep_going=True, properties=frozenset({"placed"}))
 
 @pytest.mark.parametrize(
     "model",
-    MODELS if IS_FULL else MODELS[::5],
+    MODELS,
     ids=lambda model: "-".join(map(str, model.values())),
 )
 def test_the_python_engine_agrees_with_brute_force(folder: Path, model: dict[str, int]) -> None:
@@ -223,7 +222,7 @@ def test_the_python_engine_agrees_with_brute_force(folder: Path, model: dict[str
 @pytest.mark.parametrize("keep_going", [True, False])
 @pytest.mark.parametrize(
     "model",
-    MODELS if IS_FULL else MODELS[::29],
+    MODELS,
     ids=lambda model: "-".join(map(str, model.values())),
 )
 def test_the_native_engine_agrees_with_the_python_engine(

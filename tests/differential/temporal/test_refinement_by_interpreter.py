@@ -7,7 +7,6 @@ from pathlib import Path
 
 import pytest
 from support.engines import load_program
-from support.thoroughness import if_thorough
 
 from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.ir.module import Typed
@@ -73,7 +72,7 @@ def check_refinement_by_interpreter(module: Typed) -> tuple[int | None, set[str]
         ("srikanth_toueg_broadcast", "AcceptanceOfTwo"),
         ("srikanth_toueg_broadcast", "InitiatorsForgotten"),
         ("srikanth_toueg_broadcast", "ThreeProcesses"),
-        *if_thorough(*(("bracha_broadcast", name) for name in ("BrachaBroadcast", *OTHERS))),
+        *(("bracha_broadcast", name) for name in ("BrachaBroadcast", *OTHERS)),
     ],
 )
 def test_the_interpreter_agrees_with_the_python_engine(stem: str, name: str) -> None:

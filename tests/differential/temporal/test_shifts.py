@@ -8,8 +8,8 @@ from typing import Final
 
 import pytest
 from fuzz.round_protocols import random_round_protocol
+from support.fuzzing import IS_FUZZING, fuzz_spec_count
 from support.oracles.shifted_graphs import ShiftedGraph
-from support.thoroughness import IS_FULL, fuzz_spec_count, if_thorough
 
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.commands.common.engines import explore
@@ -78,9 +78,7 @@ def compare_with_oracle(seed: int, folder: Path, *engines: EngineOptions) -> Non
 
 @pytest.mark.parametrize("seed", range(1, 1 + fuzz_spec_count(6)))
 def test_generated_protocols_have_the_verdicts_of_the_oracle(seed: int, tmp_path: Path) -> None:
-    native = (
-        (NATIVE, *if_thorough(replace(NATIVE, uses_symmetry=False))) if IS_FULL or seed == 1 else ()
-    )
+    native = (NATIVE, replace(NATIVE, uses_symmetry=False)) if IS_FUZZING or seed == 1 else ()
     compare_with_oracle(seed, tmp_path, PYTHON, *native)
 
 
@@ -126,7 +124,7 @@ def test_an_interrupt_before_a_tracked_search_keeps_every_claim(*, raises: bool)
 
 def test_rounds_are_shifted_in_every_container_and_in_shards(tmp_path: Path) -> None:
     spec = prepare_single_spec(f"{ROUNDS}::Containers", ())
-    engines = PYTHON, NATIVE, *if_thorough(replace(NATIVE, store=tmp_path / "store"))
+    engines = PYTHON, NATIVE, replace(NATIVE, store=tmp_path / "store")
     results = [explore(spec, ALL, each) for each in engines]
     assert len({each.statistics for each in results}) == 1
     for result in results:

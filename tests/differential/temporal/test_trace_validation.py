@@ -11,7 +11,7 @@ from typing import Final, TypeAlias
 
 from fuzz.runner import run_on_generated_specs
 from fuzz.source.specs import GeneratedSpec
-from support.thoroughness import fuzz_spec_count
+from support.fuzzing import fuzz_spec_count
 
 from modelcheck.commands.common.loader import prepare_single_spec
 from modelcheck.commands.external_replay import replay_external_trace

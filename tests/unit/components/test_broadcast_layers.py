@@ -8,7 +8,6 @@ from typing import Final
 import pytest
 from support.engines import explore_native
 from support.python_tier import violations
-from support.thoroughness import IS_FULL
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.cpython.loaded_spec import Program
@@ -116,16 +115,13 @@ def check(program: Program) -> Result:
         for layer in LAYERS
         for kind in KINDS
         if (layer, kind) != ("IsisBroadcast", "sort")
-    ]
-    if IS_FULL
-    else [("CausalBroadcast", "sort"), ("SequencerBroadcast", "int"), ("IsisBroadcast", "str")],
+    ],
 )
 def test_a_layer_keeps_its_guarantees_on_every_engine(layer: str, kind: str) -> None:
     file = load(layer, kind)
     program = compiled(file)
     results = [check(program), check(build_program(declare(file, "S")))]
-    if IS_FULL:  # otherwise the gate covers the native engine
-        results.append(explore_native(program, OPTIONS, 1, [OptLevel.NONE]))
+    results.append(explore_native(program, OPTIONS, 1, [OptLevel.NONE]))
     assert [violations(each) for each in results] == [{}] * len(results)
     assert all(cover.witness for each in results for cover in each.covers)
     assert len({each.statistics.distinct for each in results}) == 1

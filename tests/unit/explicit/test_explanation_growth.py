@@ -9,7 +9,7 @@ from typing import Any, Final
 
 import pytest
 from support.engines import load_program
-from support.thoroughness import example_count
+from support.fuzzing import example_count
 
 from modelcheck.explicit.cpython.choice_enumeration import use_context
 from modelcheck.explicit.cpython.loaded_spec import Program

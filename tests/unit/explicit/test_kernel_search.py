@@ -9,6 +9,7 @@ import psutil
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from support.fuzzing import example_count
 from support.manual_kernels import (
     ACTIONS,
     CLAIM,
@@ -26,7 +27,6 @@ from support.manual_kernels import (
     state_bytes,
     summarise_search,
 )
-from support.thoroughness import example_count
 
 from modelcheck.explicit.abi.claim_bits import ClaimMasks
 from modelcheck.explicit.abi.kernel_structs import DEADLOCK

@@ -12,8 +12,7 @@ import threading
 import typing
 from pathlib import Path
 from textwrap import dedent
-from types import SimpleNamespace
-from types import FunctionType
+from types import FunctionType, SimpleNamespace
 
 import pytest
 

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 import pytest
+from support.fuzzing import example_count
 from support.oracles.brute_force_histories import (
     Event,
     Invocation,
@@ -15,7 +16,6 @@ from support.oracles.brute_force_histories import (
     is_linearizable,
     is_sequentially_consistent,
 )
-from support.thoroughness import example_count
 
 from modelcheck.guarantees import CallHistory
 from modelcheck.lang import oneof, require

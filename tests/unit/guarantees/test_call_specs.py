@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 from support import python_tier
 from support.engines import native_options
+from support.fuzzing import example_count
 from support.oracles.brute_force_histories import (
     Event,
     Invocation,
@@ -17,7 +18,6 @@ from support.oracles.brute_force_histories import (
     is_linearizable,
     is_sequentially_consistent,
 )
-from support.thoroughness import IS_FULL, example_count
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.cpython.loaded_spec import Program
@@ -145,7 +145,7 @@ def extensions(events: list[Event], length: int, holds: Any, cls: type) -> Itera
                 yield from extensions([*events, each], length, holds, cls)
 
 
-@pytest.mark.parametrize("engine", ["native", "python", "tier"] if IS_FULL else ["native"])
+@pytest.mark.parametrize("engine", ["native", "python", "tier"])
 @pytest.mark.parametrize(
     ("guarantee", "holds"),
     [("linearizable", is_linearizable), ("sequentially_consistent", is_sequentially_consistent)],
@@ -161,7 +161,7 @@ def test_a_spec_accepts_as_many_event_sequences_as_the_definition(
     assert counts == (len(verdicts), sum(verdicts))
 
 
-@pytest.mark.parametrize("engine", ["native", "python", "tier"] if IS_FULL else ["python", "tier"])
+@pytest.mark.parametrize("engine", ["native", "python", "tier"])
 def test_stale_copies_are_sequentially_consistent_but_not_linearizable(engine: str) -> None:
     result = explore(REGISTER + CACHED, engine)
     assert python_tier.depths(result) == {"history.linearizable": 2}
@@ -174,7 +174,7 @@ def test_a_process_that_misses_its_own_write_violates_both() -> None:
     )
 
 
-@pytest.mark.parametrize("engine", ["native", "python", "tier"] if IS_FULL else ["native"])
+@pytest.mark.parametrize("engine", ["native", "python", "tier"])
 def test_abd_is_linearizable_for_any_number_of_reads_only_with_the_write_back(engine: str) -> None:
     text = ABD.read_text(encoding="utf-8")
     result = explore(f"{text}\nclass S(Abd): ...", engine)
@@ -190,7 +190,7 @@ def spec_with(step: str, top: str = REGISTER) -> str:
     return top + python_tier.spec_with(start, step).replace("step(self)", "step(self, p: P)")
 
 
-@pytest.mark.parametrize("engine", ["native", "python", "tier"] if IS_FULL else ["python", "tier"])
+@pytest.mark.parametrize("engine", ["native", "python", "tier"])
 @pytest.mark.parametrize(
     ("step", "message"),
     [
@@ -207,7 +207,7 @@ def test_an_event_out_of_turn_is_an_error_at_the_line_of_the_caller(
     assert re.search(rf"{message}.*\(line {line}\)", repr(violation))
 
 
-@pytest.mark.parametrize("engine", ["native", "python", "tier"] if IS_FULL else ["python"])
+@pytest.mark.parametrize("engine", ["native", "python", "tier"])
 def test_a_failed_assertion_in_a_sequential_method_is_an_evaluation_error(engine: str) -> None:
     top = REGISTER.replace("self.value = value", "assert self.value == 0; self.value = value")
     step = "self.history.call(p, Register.write, 1);;self.history.respond(p)"

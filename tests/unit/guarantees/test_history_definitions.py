@@ -9,8 +9,8 @@ from random import Random
 from typing import Any, get_args
 
 import pytest
+from support.fuzzing import example_count
 from support.oracles.naive_guarantees import Event, broadcast_guarantees, consensus_guarantees
-from support.thoroughness import example_count
 
 from modelcheck.guarantees import (
     BroadcastGuarantee,

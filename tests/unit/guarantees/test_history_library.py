@@ -8,7 +8,6 @@ from typing import NamedTuple
 
 import pytest
 from support.python_tier import depths
-from support.thoroughness import IS_FULL
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.engines.python_engine import explore
@@ -27,7 +26,6 @@ class Attachment(NamedTuple):
     claims: dict[str, str]
     parameters: dict[str, str]
     variants: tuple[str, ...]
-    """The first is checked by default, and the others and the spec itself in a thorough run."""
 
 
 ATTACHMENTS = {
@@ -134,12 +132,7 @@ class Recorded({attachment.base}):
 
 @pytest.mark.parametrize(
     ("module", "variant"),
-    [
-        (module, variant)
-        for module, each in ATTACHMENTS.items()
-        if IS_FULL or module in {"fifo_broadcast", "bracha_broadcast"}
-        for variant in (("", *each.variants) if IS_FULL else each.variants[:1])
-    ],
+    [(module, variant) for module, each in ATTACHMENTS.items() for variant in ("", *each.variants)],
 )
 def test_a_history_agrees_with_the_handwritten_claims(module: str, variant: str) -> None:
     attachment = ATTACHMENTS[module]

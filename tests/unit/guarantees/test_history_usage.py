@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 from support.engines import native_options
 from support.python_tier import depths, violations
-from support.thoroughness import IS_FULL
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.commands.mutants.operators import find_mutations
@@ -169,11 +168,7 @@ FORMS = {
     ("form", "tier"),
     [
         *((each, lower) for each in FORMS),
-        *(
-            (each, declare)
-            for each in FORMS
-            if IS_FULL or " and " in each or each == "no annotation"
-        ),
+        *((each, declare) for each in FORMS),
     ],
 )
 def test_every_form_of_declaration_gives_the_same_verdicts(form: str, tier: Tier) -> None:

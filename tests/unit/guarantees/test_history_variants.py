@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 from support.engines import explore_native
 from support.python_tier import depths, violations
-from support.thoroughness import IS_FULL
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.engines.python_engine import explore
@@ -163,7 +162,6 @@ def test_all_engines_find_the_shortest_violation_of_each_invariant() -> None:
     program = build_program(lower(loaded(), "Anything"))
     declared = build_program(declare(loaded(), "Anything"))
     results = [explore(program, options), explore(declared, options)]
-    if IS_FULL:
-        results.append(explore_native(program, options, 1, (OptLevel.NONE,)))
+    results.append(explore_native(program, options, 1, (OptLevel.NONE,)))
     assert [depths(each) for each in results] == [shortest] * len(results)
     assert len({each.statistics for each in results}) == 1

@@ -7,7 +7,7 @@ from itertools import pairwise, product
 from random import Random
 
 import pytest
-from support.thoroughness import example_count
+from support.fuzzing import example_count
 
 from modelcheck.logs.entries import Entry, LogFile
 from modelcheck.logs.events import StepPattern

@@ -13,7 +13,7 @@ from itertools import product
 from typing import Any, get_args
 
 import pytest
-from support.thoroughness import example_count
+from support.fuzzing import example_count
 
 from modelcheck.guarantees import (
     BroadcastGuarantee,

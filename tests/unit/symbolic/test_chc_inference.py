@@ -16,7 +16,6 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from support.thoroughness import IS_FULL
 
 from modelcheck.cli.main import run
 from modelcheck.commands.common.loader import PreparedSpec, Target, load_target, prepare_spec
@@ -116,7 +115,7 @@ def replace_lemmas(spec: str, name: str, lines: tuple[str, ...]) -> str:
         ("bracha.py", "BrachaCounters", "integrity"),
         ("srikanth_toueg.py", "SrikanthTouegCounters", "relay_when_quiet"),
         ("srikanth_toueg.py", "SrikanthTouegCounters", "unforgeability"),
-    ][:: 1 if IS_FULL else 4],
+    ],
 )
 def test_an_inferred_invariant_pasted_into_the_spec_proves_the_claim(
     spec: str, name: str, claim: str, tmp_path: Path
@@ -161,7 +160,7 @@ def test_an_inferred_invariant_is_reported_with_the_assumptions_it_needs() -> No
         ("srikanth_toueg.py::AcceptanceOfTwo", ("relay_when_quiet",)),
         ("bracha.py::DeliveryOfTwo", ("totality_when_quiet",)),
         ("bracha.py::AmplificationOfOne", ("integrity", "totality_when_quiet")),
-    ][: None if IS_FULL else 1],
+    ],
 )
 def test_a_variant_yields_a_counterexample_that_replays(
     variant: str, claims: tuple[str, ...]

@@ -8,7 +8,6 @@ from types import ModuleType
 
 import pytest
 from support.documents.doc_examples import DOCS, ROOT, code_blocks
-from support.thoroughness import if_thorough
 
 from modelcheck.testing import DriveFailure, drive, hypothesis, transitions
 
@@ -68,7 +67,7 @@ def load_driver(monkeypatch):
     return load
 
 
-@pytest.mark.parametrize("runs", [transitions(), *if_thorough(hypothesis(seed=1))])
+@pytest.mark.parametrize("runs", [transitions(), hypothesis(seed=1)])
 @pytest.mark.parametrize("bug", BUGS)
 def test_a_seeded_bug_is_caught_with_a_shortest_sequence(load_driver, bug, runs):
     old, new, shortest = BUGS[bug]

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
-from support.thoroughness import example_count
+from support.fuzzing import example_count
 
 from modelcheck.commands.conformance.conform import search_log
 from modelcheck.commands.conformance.explanation import explain

@@ -6,8 +6,8 @@ from random import Random
 from typing import TYPE_CHECKING, Final
 
 import pytest
+from support.fuzzing import IS_FUZZING
 from support.spec_library import SPECS
-from support.thoroughness import IS_FULL
 
 from modelcheck.commands.common.histories import with_events
 from modelcheck.commands.exploration.stepper import Stepper, load_stepper
@@ -21,7 +21,6 @@ if TYPE_CHECKING:
 
     from modelcheck.commands.exploration.position import Position
 
-SAMPLE: Final = {"paxos", "broadcast_layers", "tendermint"}
 
 TABLE: Final = """\
 from enum import Enum
@@ -74,12 +73,10 @@ def walk(stepper: Stepper, length: int) -> Position:
     return position
 
 
-@pytest.mark.parametrize(
-    "path", [each for each in SPECS if IS_FULL or each.stem in SAMPLE], ids=lambda each: each.stem
-)
+@pytest.mark.parametrize("path", SPECS, ids=lambda each: each.stem)
 def test_a_walk_agrees_with_the_interpreter_and_survives_saving(path: Path) -> None:
     stepper = load_stepper(str(path))
-    end = walk(stepper, 20 if IS_FULL else 4)
+    end = walk(stepper, 20 if IS_FUZZING else 4)
     for position in end.path:
         expected = [*successors(stepper.module, position.state or ())]
         assert [each.step for each in position.steps] == expected

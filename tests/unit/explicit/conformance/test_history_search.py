@@ -8,7 +8,7 @@ from itertools import combinations, permutations
 from typing import NamedTuple
 
 import pytest
-from support.thoroughness import example_count
+from support.fuzzing import example_count
 
 from modelcheck.explicit.conformance.problem import Problem, SearchResult, Status
 from modelcheck.explicit.conformance.rules import ALL_RULES, NO_RULES, Rule

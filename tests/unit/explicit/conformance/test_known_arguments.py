@@ -7,8 +7,8 @@ from random import Random
 from typing import Any, Final
 
 import pytest
+from support.fuzzing import example_count
 from support.spec_library import SPECS, load_cached_file, lower_cached_spec, main_spec_name
-from support.thoroughness import IS_FULL, example_count
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.conformance.problem import Move, Problem
@@ -20,7 +20,6 @@ from modelcheck.logs.events import ANY, matches
 
 ROOT: Final = Path(__file__).parents[4]
 SAMPLES: Final = ROOT / "tests/differential/specs"
-FEW: Final = [ROOT / "specs/isis.py", ROOT / "specs/outbox.py", SAMPLES / "timeouts.py"]
 ALL: Final = [*SPECS, *(each for each in sorted(SAMPLES.glob("*.py")) if each.stem != "rounds")]
 
 
@@ -38,7 +37,7 @@ def completed(transitions: list[Transition]) -> list[Transition]:
 
 
 @pytest.mark.parametrize("is_compiled", [True, False], ids=["compiled", "python"])
-@pytest.mark.parametrize("path", ALL if IS_FULL else FEW, ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", ALL, ids=lambda path: path.stem)
 def test_random_walks_have_the_same_matching_steps_and_replay_in_place(
     path: Path, *, is_compiled: bool
 ) -> None:

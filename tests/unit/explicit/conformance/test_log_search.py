@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from support.thoroughness import example_count
+from support.fuzzing import example_count
 
 from modelcheck.commands.conformance.growth import GrowableSpec, load_subject
 from modelcheck.explicit.conformance.matching import ObservationError

@@ -12,7 +12,6 @@ from typing import Annotated, NamedTuple
 import pytest
 from annotated_types import Interval
 from support.manual_programs import program_from_class
-from support.thoroughness import if_thorough
 
 from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.lang import (
@@ -458,7 +457,7 @@ def test_the_result_does_not_depend_on_the_hash_seed() -> None:
             check=True,
             capture_output=True,
         ).stdout
-        for seed in ("0", "1", *if_thorough("2", "77"))
+        for seed in ("0", "1", "2", "77")
     }
     assert len(outputs) == 1
     assert len(outputs.pop()) > 1000

@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from support.fuzzing import fuzz_spec_count
 
 pytest.importorskip("llvmlite")
 
@@ -23,7 +24,7 @@ from modelcheck.explicit.shards.shard_set import ShardSet, batch_states
 from modelcheck.explicit.shards.snapshot import snapshot_counts, snapshot_files
 from modelcheck.explicit.shards.storage import SEGMENT_NAME, Storage
 
-EXAMPLES = int(os.environ.get("FUZZ_SPECS", "0")) or 25
+EXAMPLES = fuzz_spec_count(25)
 AMPLE = 1 << 26
 ALL_ONES = (1 << 64) - 1
 

@@ -9,12 +9,12 @@ from dataclasses import replace
 from functools import cache
 from operator import attrgetter
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 import pytest
 from support.engines import load_program
+from support.fuzzing import example_count
 from support.spec_library import SPECS, main_spec_name
-from support.thoroughness import IS_FULL, example_count
 
 from modelcheck.explicit.conformance.dispatch import decide
 from modelcheck.explicit.conformance.matching import ObservationError
@@ -285,10 +285,7 @@ def test_random_logs_with_conflicts_get_the_verdict_of_an_unpruned_search() -> N
     assert statuses[Status.EXHAUSTED] > statuses.total() // 10
 
 
-_SAMPLE: Final = [each for each in SPECS if IS_FULL or each.stem in {"isis", "fifo_broadcast"}]
-
-
-@pytest.mark.parametrize("path", _SAMPLE, ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)
 def test_a_walk_of_a_library_spec_passes_through_the_states_of_the_python_engine(
     path: Path,
 ) -> None:
