@@ -145,7 +145,11 @@ FORMS = {
         LAMBDA: "self.is_up",
         "# members": "def is_up(self, p): return p not in self.crashed",
     },
-    "component declared later": {**FAULTS, "# members": "history: BroadcastHistory[P, str]"},
+    "component declared later": {
+        **FAULTS,
+        "# members": "history: BroadcastHistory[P, str]; faults: CrashFaults[P]",
+    },
+    "component without annotation": {**FAULTS, "# members": "history: BroadcastHistory[P, str]"},
     "integers and tuples": {**INTEGERS, '"hello"': "(1, True)"},
     "strings and dataclasses": {
         **STRINGS,
@@ -168,7 +172,7 @@ FORMS = {
     ("form", "tier"),
     [
         *((each, lower) for each in FORMS),
-        *((each, declare) for each in FORMS),
+        *((each, declare) for each in FORMS if each != "component without annotation"),
     ],
 )
 def test_every_form_of_declaration_gives_the_same_verdicts(form: str, tier: Tier) -> None:
@@ -177,6 +181,13 @@ def test_every_form_of_declaration_gives_the_same_verdicts(form: str, tier: Tier
     assert {*violations(result)} == UNIFORM
     assert result.statistics.distinct == 1 + 2 * 4 * 2  # sender, receivers, crash
     assert [each.name for each in result.covers if each.witness] == ["history.some_delivery"]
+
+
+def test_the_python_tier_asks_for_the_annotation_of_a_generic_component_with_actions() -> None:
+    with pytest.raises(SpecError) as raised:
+        declare(load(FORMS["component without annotation"]), "S")
+    (error,) = raised.value.diagnostics
+    assert "`faults: CrashFaults[" in error.help
 
 
 @on_both_tiers
