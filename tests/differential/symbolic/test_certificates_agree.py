@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 from support.certificates import all_obligations, build_test_certificate
+from support.fuzzing import example_count
 from support.oracles.cvc5_solver import parse_with_cvc5, solve_with_cvc5
 
 from modelcheck.commands.proofs.certificates import serialize_certificate
@@ -48,8 +49,8 @@ def test_cvc5_accepts_every_obligation(
     assert rechecked.answered == len(obligations)
 
 
-TIMEOUT_S = 20.0
-"""cvc5's timeout per obligation; some would take it minutes."""
+RESOURCE_LIMIT = example_count(30_000, 2_000_000)
+"""cvc5's limit per obligation, in its own deterministic units; some would take it minutes."""
 UNKNOWN = "unknown"
 """The prefix of cvc5's answer when it gives up; a reason may follow."""
 DECLARED = [
@@ -69,7 +70,7 @@ def test_cvc5_contradicts_no_proof_that_a_manifest_declares(path: Path, tmp_path
     assert certificate is not None
     assert {*expected.proved} <= {*certificate.claims}
     obligations = all_obligations(certificate)
-    answers = [solve_with_cvc5(each.smtlib, TIMEOUT_S) for each in obligations]
+    answers = [solve_with_cvc5(each.smtlib, RESOURCE_LIMIT) for each in obligations]
     contradictions = [
         (each.name, answer)
         for each, answer in zip(obligations, answers, strict=True)

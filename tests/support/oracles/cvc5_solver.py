@@ -8,9 +8,9 @@ from typing import Any, Final
 _CVC5: Final[Any] = import_module("cvc5")  # the package is untyped
 
 
-def solve_with_cvc5(script: str, timeout_s: float | None = None) -> str:
-    """Return cvc5's output for a strictly parsed SMT-LIB 2 script; `unknown` on timeout."""
-    return _run_script(script, timeout_s)
+def solve_with_cvc5(script: str, resource_limit: int | None = None) -> str:
+    """Return cvc5's output for a strictly parsed SMT-LIB 2 script; `unknown` at the limit."""
+    return _run_script(script, resource_limit)
 
 
 def parse_with_cvc5(script: str) -> None:
@@ -21,10 +21,10 @@ def parse_with_cvc5(script: str) -> None:
     _run_script(script.replace("(check-sat)", ""))
 
 
-def _run_script(script: str, timeout_s: float | None = None) -> str:
+def _run_script(script: str, resource_limit: int | None = None) -> str:
     solver = _CVC5.Solver()
-    if timeout_s is not None:
-        solver.setOption("tlimit-per", str(round(timeout_s * 1000)))
+    if resource_limit is not None:
+        solver.setOption("rlimit-per", str(resource_limit))
     solver.setOption("strict-parsing", "true")
     if "(set-logic UF" in script:  # quantifiers over uninterpreted sorts
         solver.setOption("finite-model-find", "true")
