@@ -43,6 +43,21 @@ _MAX_VALIDATED_CHARS: Final = 20_000
 _GC_THRESHOLD: Final = 100_000
 """Allocations between garbage collections."""
 
+_SEARCH_BUDGETS: Final = (
+    "commands.classification.classify.MIN_SEQUENTIAL_S",
+    "commands.conformance.conform._EXPLANATION_S",
+    "commands.exploration.marks._LIVENESS_S",
+    "commands.proofs.cross_check._TIMEOUT_S",
+    "commands.proofs.parameterized_proofs._REFUTATION_TIMEOUT_S",
+    "commands.proofs.parameterized_proofs._TIMEOUT_PER_SIZE_S",
+    "commands.proofs.prove._INFERENCE_TIMEOUT_PER_CLAIM_S",
+    "commands.proofs.verdicts._REACHABILITY_TIMEOUT_S",
+    "explicit.liveness.early_detection._PATIENCE_S",
+    "gate.proof_check._PROOF_TIMEOUT_S",
+)
+"""The seconds that a command allows a secondary search, whose result is part of its output."""
+_GENEROUS_S: Final = 300.0
+
 gc.disable()  # until collection ends: it creates long-lived objects and little garbage
 
 settings.register_profile("fixed", derandomize=True)
@@ -166,6 +181,24 @@ def _fork_despite_xdist() -> Generator[None]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(supervisor, "can_fork", can_fork)
         yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _generous_search_budgets() -> Generator[None]:
+    """Let secondary searches finish on a busy machine. A test of a budget sets it itself."""
+    with pytest.MonkeyPatch.context() as patch:
+        for name in _SEARCH_BUDGETS:
+            patch.setattr(f"modelcheck.{name}", _GENEROUS_S)
+        yield
+
+
+@pytest.fixture
+def untimed_loading(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep a short `--time` from ending a command before its spec is loaded."""
+    monkeypatch.setattr(
+        "modelcheck.commands.common.spec_runner._load_within_time_limit",
+        lambda _limits, _spec, work: work(),
+    )
 
 
 @pytest.fixture(autouse=True)

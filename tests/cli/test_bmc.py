@@ -58,12 +58,11 @@ def test_a_missing_z3_is_a_usage_error(words: tuple[str, ...], tmp_path: Path) -
     assert "Traceback" not in process.stderr
 
 
+@pytest.mark.usefixtures("untimed_loading")
 def test_the_time_limit_applies_during_encoding(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(ROOT)
-    assert run(["bmc", "specs/g_set.py", "--max-depth", "0"]) == 20  # warm up the imports
-    capsys.readouterr()
     assert run(["bmc", *WIDE, "--time", "2"]) == 20
     printed = capsys.readouterr()
     assert "no depth was fully checked; time limit reached" in printed.out

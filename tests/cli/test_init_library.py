@@ -18,6 +18,8 @@ from modelcheck.cli.main import run
 from modelcheck.cli.shell_completion import completion_candidates
 from modelcheck.frontend.claim_digest import claim_digest
 from modelcheck.frontend.loader.loader import load_spec_file
+from modelcheck.gate.job import Job
+from modelcheck.gate.job_collection import collect_jobs
 from modelcheck.starter import library
 
 ROOT = Path(__file__).parents[2]
@@ -120,10 +122,23 @@ def test_the_import_closure_follows_indirect_relative_and_cyclic_imports(folder)
     assert closure.top_level_names == {"a", "enum", "g", "spec"}
 
 
+def gate_jobs(spec: Path) -> list[tuple[object, ...]]:
+    jobs = collect_jobs(spec, slow=True).steps
+    assert all(isinstance(each, Job) and not each.diagnostics for each in jobs)
+    return [(each.class_name, each.model, each.parameters, each.claims) for each in jobs]
+
+
 @pytest.mark.parametrize("protocol", PROTOCOLS)
-def test_a_copy_passes_the_check_and_the_gate(protocol) -> None:
+def test_a_copy_passes_the_check_and_has_the_gate_jobs_of_the_original(protocol) -> None:
+    # `mc gate specs` runs those jobs.
     assert run(["init", "specs/mine", "--from", protocol]) == 0
     assert run(["check", "specs/mine.py"]) == 0
+    assert gate_jobs(Path("specs/mine.py")) == gate_jobs(SPECS / f"{protocol}.py")
+
+
+@pytest.mark.parametrize("protocol", ["g_set", "flooding_multicast", "srikanth_toueg_broadcast"])
+def test_a_copy_passes_the_gate(protocol) -> None:
+    assert run(["init", "specs/mine", "--from", protocol]) == 0
     assert run(["gate", "--workers", "1"]) == 0
 
 

@@ -167,6 +167,7 @@ def test_a_missing_z3_is_a_usage_error(tmp_path: Path) -> None:
     assert "z3 cannot be used here (no such library): install z3-solver" in process.stderr
 
 
+@pytest.mark.usefixtures("untimed_loading")
 def test_claims_left_at_the_time_limit_are_inconclusive(capsys: pytest.CaptureFixture[str]) -> None:
     code, out, _ = run_prove(capsys, "specs/isis.py", "--time", "0.3")
     assert code == ExitCode.INCONCLUSIVE

@@ -29,10 +29,10 @@ if TYPE_CHECKING:
 
 _EPILOG = """\b
 Examples:
-  mc init specs/isis --from isis       copy the example spec
-  mc mutate specs/isis.py              list the surviving mutants
-  mc mutate specs/isis.py --floor 90   fail unless 90% are killed
-  mc mutate specs --quiet              the score of each spec
+  mc init specs/tpc --from two_phase_commit   copy the example spec
+  mc mutate specs/tpc.py                      list the surviving mutants
+  mc mutate specs/tpc.py --floor 50           fail unless 50% are killed
+  mc mutate specs --quiet                     the score of each spec
 
 A mutant drops a guard, shifts a threshold, swaps `all` and `any`, skips an assignment, loses a
 message, or returns early.  Limits apply to each mutant.

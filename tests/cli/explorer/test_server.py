@@ -208,13 +208,22 @@ def test_a_save_ends_stuck_calls_and_the_view_is_of_the_new_version(tmp_path: Pa
         assert search.result()["cancelled"]
 
 
+def test_marks_that_never_end_are_stopped(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setattr(explorer, "_MARK_LIMIT_S", 0.2)
+    with running(write_spec(tmp_path)) as server:
+        assert "MC901" in server.client.call("marks", trace=HANG, steps=["hang()"])["error"]
+
+
 def test_marks_that_wait_for_their_turn_are_superseded(tmp_path: Path, monkeypatch) -> None:
-    monkeypatch.setattr(explorer, "_MARK_LIMIT_S", 2)
+    monkeypatch.setattr(explorer, "_MARK_LIMIT_S", 120)
     with running(write_spec(tmp_path)) as server, ThreadPoolExecutor() as pool:
-        stuck = pool.submit(server.client.call, "marks", trace=HANG, steps=["hang()"])
+        (idle,) = server.workers()
+        pool.submit(server.client.call, "marks", trace=HANG, steps=["hang()"])
         wait_until(lambda: len(server.workers()) == 2)
         later = [pool.submit(server.client.call, "marks", trace=["init", "x"]) for _ in range(2)]
-        assert "MC901" in stuck.result()["error"]
+        wait_until(lambda: any(each.done() for each in later))
+        (stuck,) = (each for each in server.workers() if each != idle)
+        stuck.kill()
         assert sorted("cancelled" in each.result() for each in later) == [False, True]
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import shutil
 import sys
 from multiprocessing import get_context
 from pathlib import Path
@@ -15,14 +16,25 @@ from modelcheck.cli.main import run
 from modelcheck.explicit.jit.cache import CACHE_DIR_ENV
 
 
+@pytest.fixture(scope="module")
+def snapshot(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Run the gate once in a folder `work`, and return a copy of that with the spec and cache."""
+    work = tmp_path_factory.mktemp("gate") / "work"
+    (work / "specs").mkdir(parents=True)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv(CACHE_DIR_ENV, str(work / "cache"))
+        assert run(["gate", str(write_room_spec(work / "specs")), "--workers", "1", "--quiet"]) == 0
+    return shutil.copytree(work, work.with_name("snapshot"))
+
+
 @pytest.fixture
-def room(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+def room(snapshot: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Return a spec that the gate has already checked, with a private cache."""
-    monkeypatch.setenv(CACHE_DIR_ENV, str(tmp_path / "cache"))
-    (tmp_path / "specs").mkdir()
-    path = write_room_spec(tmp_path / "specs")
-    assert run(["gate", str(path), "--workers", "1", "--quiet"]) == 0
-    return path
+    work = snapshot.with_name("work")  # the path is part of a verdict's key
+    shutil.rmtree(work)
+    shutil.copytree(snapshot, work)
+    monkeypatch.setenv(CACHE_DIR_ENV, str(work / "cache"))
+    return work / "specs" / "room.py"
 
 
 def cache_hits(

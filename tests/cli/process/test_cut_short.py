@@ -140,7 +140,7 @@ COMMANDS = [
     "gate v.py --fresh --workers 1",
 ]
 FORKING = ("sweep", "mutate", "gate")
-"""Commands that fork a child for each check, and so get fewer injections by default."""
+"""Commands that fork a child for each check, and so get fewer injections."""
 
 
 @pytest.fixture(autouse=True)

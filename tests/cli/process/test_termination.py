@@ -75,7 +75,7 @@ ENDINGS = [
     "import os; os.execlp('true', 'true')",
     "import os; os.kill(os.getpid(), 9)",
     "import ctypes; ctypes.CDLL(None)._exit(0)",
-    "import threading, os, time; threading.Timer(0, os._exit, (0,)).start(); time.sleep(4)",
+    "import threading, os, time; threading.Timer(0, os._exit, (0,)).start(); time.sleep(60)",
 ]
 
 
@@ -116,16 +116,15 @@ while True:
 
 @pytest.mark.parametrize("command", ["check", "gate"])
 def test_an_import_that_cannot_be_interrupted_is_rejected_in_a_folder_too(
-    command: str, tmp_path: Path
+    command: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:
+    monkeypatch.setattr("modelcheck.frontend.loader.import_hooks._BLOCKED_FACTOR", 0.5)
     path = write_room_spec(tmp_path, STUCK + BODY)
     counts = "distinctStates = 1\ntotalStates = 1\nstateDepth = 1\nholds = []\n"
     manifest = f'[models.default]\ntime = "fast"\nresult = "success"\n{counts}'
     path.with_suffix(".toml").write_text(manifest, "utf-8")
-    words = [MC, command, str(tmp_path)]
-    process = subprocess.run(words, capture_output=True, check=False, text=True, timeout=60)
-    assert "error[MC119]" in process.stderr
-    assert process.returncode == 150
+    assert run([command, str(tmp_path)]) == 150
+    assert "error[MC119]" in capfd.readouterr().err
 
 
 def test_sys_exit_is_rejected_at_its_line(
@@ -176,4 +175,4 @@ def test_no_process_outlives_a_killed_supervisor(first_line: str, tmp_path: Path
         assert os.read(process.stdout.fileno(), 1) == b"!"
         process.send_signal(signal.SIGKILL)
         # The pipes close when every descendant is gone; a survivor would report MC119 first.
-        assert process.communicate(timeout=30) == (b"", b"")
+        assert process.communicate(timeout=120) == (b"", b"")

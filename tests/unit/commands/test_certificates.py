@@ -32,8 +32,6 @@ from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.symbolic.smt.cancellation import CancelledError
 
-pytestmark = pytest.mark.slow
-
 if TYPE_CHECKING:
     from collections.abc import Callable
 

@@ -22,8 +22,6 @@ from modelcheck.symbolic.induction.k_induction import (
 )
 from modelcheck.symbolic.smt.cancellation import CancelledError
 
-pytestmark = pytest.mark.slow
-
 _CTYPES_INTERRUPT_MESSAGE = "argument 1: KeyboardInterrupt: "
 ALL_N = Path(__file__).parents[3] / "specs" / "all_n"
 

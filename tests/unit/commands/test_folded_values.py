@@ -18,8 +18,6 @@ from modelcheck.semantics.results.verdict import Holds
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.symbolic.smt.solver import Deadline
 
-pytestmark = pytest.mark.slow
-
 SPEC = """\
 from collections import deque
 from itertools import combinations, product
@@ -164,6 +162,7 @@ def test_a_claim_is_not_proved_beyond_the_iteration_limit_of_a_loop(
     assert not reprove_claims(prepare_single_spec(spec, ()), ["small"], 60, for_all)
 
 
+@pytest.mark.usefixtures("untimed_loading")
 def test_a_claim_is_not_proved_while_the_iteration_limit_is_undecided(tmp_path: Path) -> None:
     # The limit is exceeded after more steps than induction and the explicit search look at.
     body = "self.n += 1\n        " + COUNT_TO.format("(800 if self.n == 1_000_000_000 else 0)")

@@ -23,8 +23,6 @@ from modelcheck.ir.values import Atom, MapValue, canonical_key
 from modelcheck.lang import Map, Ordered
 from modelcheck.lang.order import in_order, place_of
 
-pytestmark = pytest.mark.slow
-
 
 class Rank(Ordered, size=12):
     """A sort large enough that CPython's set order differs from the canonical one."""

@@ -37,8 +37,6 @@ from modelcheck.explicit.search.interface import SearchConfig
 from modelcheck.explicit.store.memory import MemoryBudget, Region
 from modelcheck.semantics.results.verdict import Limits, Reason
 
-pytestmark = pytest.mark.slow
-
 SMALL = SearchConfig(
     ACTIONS, keep_going=True, buckets=1, buffer_capacity=1, initial_work=1, parallel_threshold=1
 )

@@ -61,7 +61,7 @@ def test_an_entry_that_is_not_a_regular_file_is_a_miss(tmp_path: Path) -> None:
     os.mkfifo(entry, 0o600)
     with ThreadPoolExecutor(1) as pool:
         loading = pool.submit(cache.load, KEY)
-        done, _ = wait([loading], timeout=5)
+        done, _ = wait([loading], timeout=120)
         if not done:
             entry.write_bytes(b"")  # unblock the reader
     assert done

@@ -44,8 +44,6 @@ from modelcheck.semantics.results.verdict import (
 )
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.slow
-
 COUNTERS = '''
 """Votes, counted."""
 

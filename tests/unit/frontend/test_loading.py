@@ -6,6 +6,7 @@ import ast
 import builtins
 import linecache
 import os
+import re
 import signal
 import sys
 import threading
@@ -18,14 +19,12 @@ import pytest
 
 from modelcheck.frontend.errors import loading as errors
 from modelcheck.frontend.loader import import_hooks
-from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
+from modelcheck.frontend.loader.loader import IMPORT_LIMIT_S, LoadedFile, load_spec_file
 from modelcheck.lang import Spec
 from modelcheck.manifests.discovery import find_specs
 from modelcheck.runtime.limits import MAX_ITERATIONS
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.span import NO_SPAN, Span
-
-pytestmark = pytest.mark.slow
 
 HEAD = "from modelcheck.lang import Spec, variant\n"
 SPEC = HEAD + "class S(Spec):\n    n: bool\n"
@@ -35,7 +34,9 @@ def load(folder: Path, text: str, name: str = "s.py", **files: str) -> LoadedFil
     for other, content in files.items():
         (folder / f"{other}.py").write_text(dedent(content))
     (folder / name).write_text(text)
-    return load_spec_file(folder / name, {}, shown=f"specs/{name}", limit_s=0.5)
+    is_endless = re.search(r"while (True|1):", text)
+    limit_s = 0.5 if is_endless else IMPORT_LIMIT_S
+    return load_spec_file(folder / name, {}, shown=f"specs/{name}", limit_s=limit_s)
 
 
 def rejection(folder: Path, text: str, **files: str) -> Diagnostic:

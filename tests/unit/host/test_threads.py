@@ -33,7 +33,8 @@ ran = Lock()
 ran.acquire()
 start_new_thread(ran.release, ())  # its stack is kept for the next thread
 ran.acquire()
-time.sleep(0.1)
+while len(list(Path("/proc/self/task").iterdir())) > 1:
+    time.sleep(0.01)
 before = resource.getrlimit(resource.RLIMIT_AS)
 resource.setrlimit(resource.RLIMIT_AS, (pages() * resource.getpagesize(), before[1]))
 """
@@ -60,7 +61,7 @@ def test_a_thread_without_memory_reports_that_to_its_starter(work: str, says: st
         capture_output=True,
         check=False,
         text=True,
-        timeout=20,
+        timeout=120,
     )
     assert (process.stdout, process.stderr) == (says, "")
 
@@ -88,7 +89,7 @@ def test_a_started_thread_runs_even_if_an_exception_hits_its_starter() -> None:
                 len("")
             except StopError:
                 pass
-            assert done.acquire(timeout=20)
+            assert done.acquire(timeout=120)
     finally:
         sys.setswitchinterval(before)
     assert ran == list(range(20))

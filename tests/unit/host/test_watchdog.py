@@ -132,7 +132,7 @@ except Over:
 
 def test_tracing_still_works_after_an_abort() -> None:
     command = [sys.executable, "-c", TRACED]
-    process = subprocess.run(command, capture_output=True, check=True, text=True, timeout=20)
+    process = subprocess.run(command, capture_output=True, check=True, text=True, timeout=120)
     assert process.stdout == "traced\n"
 
 

@@ -314,5 +314,5 @@ def test_a_search_that_reaches_its_limit_leaves_the_mark_unknown(load: Load) -> 
 
 def test_initial_states_are_marked_before_one_is_chosen(load: Load) -> None:
     spec = load("Walk")
-    (mark,) = mark_steps(spec, Trace(()), walk(spec)[0].steps).steps
+    (mark,) = mark_steps(spec, Trace(()), walk(spec)[0].steps, Limits(states=50_000)).steps
     assert mark.outlook.value == "avoidable"
