@@ -21,3 +21,4 @@ jobs:
       - run: tests/renew
       - run: git diff tests/versions.txt
       - run: tests/run
+      - run: tests/run --installed --thorough

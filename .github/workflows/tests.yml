@@ -25,6 +25,7 @@ jobs:
           distribution: temurin
           java-version: "21"
       - run: tests/run
+      - run: tests/run --installed --thorough
         env:
           NEEDS_TLC: "1" # fail instead of skipping the TLC tests if Java is missing
 

@@ -13,6 +13,8 @@ import pytest
 
 from modelcheck.cli.main import run
 
+pytestmark = pytest.mark.thorough
+
 SPEC = Path(__file__).parents[2] / "specs" / "best_effort_broadcast.py"
 COMMAND = ["check", f"{SPEC}::ExpectingAgreement", "--property", "agreement_when_quiet", "--json"]
 

@@ -15,6 +15,8 @@ from modelcheck.cli.main import run
 from modelcheck.guarantees import BroadcastGuarantee
 from modelcheck.manifests.parser import DEFAULT_MODEL, get_model, read_manifest
 
+pytestmark = pytest.mark.thorough
+
 SPEC: Final = "specs/broadcast_layers.py"
 PAGE: Final = ROOT / "docs" / "layers.md"
 MATRIX: Final = re.compile(r"(?<=<!-- matrix -->\n).*(?=<!-- end of matrix -->)", re.DOTALL)

@@ -21,6 +21,8 @@ from modelcheck.frontend.tiers import select_tier
 from modelcheck.semantics.results.verdict import Limits, Result, Violated
 from modelcheck.source.diagnostic import SpecError
 
+pytestmark = pytest.mark.thorough
+
 FOLDER: Final = Path(__file__).parent / "specs" / "first_try"
 EXPECTED: Final = json.loads((FOLDER / "expected.json").read_text(encoding="utf-8"))
 

@@ -15,6 +15,8 @@ from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.verdict import Holds, Violated
 
+pytestmark = pytest.mark.thorough
+
 SPEC = str(Path(__file__).parents[2] / "specs" / "byzantine_generals_oral.py")
 CLAIMS = ("ic1", "ic2")
 

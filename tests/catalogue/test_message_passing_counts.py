@@ -5,6 +5,8 @@ from __future__ import annotations
 import pytest
 from support.state_counts import NATIVE_NO_SYMMETRY, NATIVE_WITH_SYMMETRY, engine_counts
 
+pytestmark = pytest.mark.thorough
+
 TLC_COUNTS = [
     # spec, distinct, generated, distinct with symmetry
     ("raft_messages.py", 1727, 6719, 872),

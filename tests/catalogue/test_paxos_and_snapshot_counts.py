@@ -5,6 +5,8 @@ from __future__ import annotations
 import pytest
 from support.state_counts import NATIVE_NO_SYMMETRY, StateCounts, agreed_counts, engine_counts
 
+pytestmark = pytest.mark.thorough
+
 
 def agreement_violation_depths(agreement: int, higher: int, stays: int) -> dict[str, int]:
     return {"agreement": agreement, "higher_proposals_agree": higher, "chosen_stays": stays}

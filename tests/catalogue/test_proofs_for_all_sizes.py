@@ -23,6 +23,8 @@ from modelcheck.commands.proofs.request import ProveRequest
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.verdict import Completeness, Holds, Method, Violated
 
+pytestmark = pytest.mark.thorough
+
 ALL_N = Path(__file__).parents[2] / "specs" / "all_n"
 RESILIENCE, FAULTS = "N > 3 * T", "F <= T"
 

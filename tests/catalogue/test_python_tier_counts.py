@@ -14,6 +14,8 @@ from modelcheck.explicit.options import Options
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.python_tier.declare import declare
 
+pytestmark = pytest.mark.thorough
+
 EXPECTED: Final = {
     "alternating_bit": (69, {}),
     "bracha": (14920, {}),

@@ -21,6 +21,8 @@ from modelcheck.frontend.pipeline import LoadedSpec
 from modelcheck.frontend.tiers import select_tier
 from modelcheck.semantics.results.verdict import Violated
 
+pytestmark = pytest.mark.thorough
+
 FOLDER: Final = Path(__file__).parent / "specs" / "first_try" / "readme_only"
 EXPECTED: Final = json.loads((FOLDER / "expected.json").read_text(encoding="utf-8"))
 

@@ -13,6 +13,8 @@ from modelcheck.explicit.jit.cache import Cache
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.verdict import Completeness, Holds, Method
 
+pytestmark = pytest.mark.thorough
+
 SPECS = Path(__file__).parents[2] / "specs"
 ONLY_THE_MAPPING = Options(properties=frozenset({"counted"}))
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 import pytest
 from support.state_counts import NATIVE_NO_SYMMETRY, StateCounts, agreed_counts, engine_counts
 
+pytestmark = pytest.mark.thorough
+
 
 def raft_violation_depths(leader: int, machine: int) -> dict[str, int]:
     return {"leader_completeness": leader, "state_machine_safety": machine}

@@ -5,6 +5,8 @@ from __future__ import annotations
 import pytest
 from support.state_counts import NATIVE_NO_SYMMETRY, engine_counts
 
+pytestmark = pytest.mark.thorough
+
 
 @pytest.mark.parametrize(
     ("name", "distinct", "violated"),

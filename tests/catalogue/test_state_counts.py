@@ -18,7 +18,10 @@ from support.state_counts import (
     temporal_verdicts,
 )
 
-pytestmark = pytest.mark.no_cover  # coverage doubles the time
+pytestmark = [
+    pytest.mark.thorough,
+    pytest.mark.no_cover,  # coverage doubles the time
+]
 
 
 def isis_cover_depths(

@@ -17,6 +17,8 @@ from support.state_counts import (
 
 from modelcheck.report.html.spec_view import build_spec_view
 
+pytestmark = pytest.mark.thorough
+
 SPEC = "specs/tendermint.py"
 
 

@@ -9,6 +9,8 @@ import pytest
 
 from modelcheck.cli.main import run
 
+pytestmark = pytest.mark.thorough
+
 SPEC = Path(__file__).parents[2] / "specs" / "virtual_synchrony.py"
 
 

@@ -22,6 +22,7 @@ LONG = ("specs/two_phase_commit.py", "--max-depth", "4000")
 """Also takes minutes, but its first depths are checked quickly."""
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "call", ["['check', 'specs/g_set.py']", "['bmc', '--help']", "['dump', 'specs/g_set.py']"]
 )
@@ -69,6 +70,7 @@ def test_the_time_limit_applies_during_encoding(
     assert not printed.err
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("limit", ["60M", "70M"])
 def test_the_memory_limit_is_enforced(limit: str) -> None:
     process = subprocess.run(
@@ -117,6 +119,7 @@ def test_a_violation_in_an_initial_state_leaves_no_depth_fully_checked(
     assert "no depth was fully checked; stopped at the first violation" in printed
 
 
+@pytest.mark.thorough
 def test_ctrl_c_reports_the_depth_reached_so_far() -> None:
     child: pexpect.spawn[str] = pexpect.spawn(
         MC,

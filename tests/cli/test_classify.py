@@ -220,6 +220,7 @@ def test_no_guarantee_is_named_if_no_process_is_correct_at_the_start(classified,
     assert row["name"] == "unclassified: no guarantee is tested"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("words", "code", "verdict"),
     [
@@ -402,6 +403,7 @@ class Cached(Spec):
 '''
 
 
+@pytest.mark.thorough
 def test_calls_that_never_end_are_classified_in_a_finite_search(classified):
     Path("register.py").write_text(REGISTER, encoding="utf-8")
     result = classified("register.py -p DEFECT=0..2 --max-states 100")

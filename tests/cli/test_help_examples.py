@@ -14,6 +14,8 @@ from modelcheck.cli.app import mc_group
 from modelcheck.cli.main import run
 from modelcheck.cli.subcommands import explore
 
+pytestmark = pytest.mark.thorough
+
 COMMANDS = [
     name for name in mc_group.list_commands(click.Context(mc_group)) if name != "completion"
 ]

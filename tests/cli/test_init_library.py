@@ -128,6 +128,7 @@ def gate_jobs(spec: Path) -> list[tuple[object, ...]]:
     return [(each.class_name, each.model, each.parameters, each.claims) for each in jobs]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_a_copy_passes_the_check_and_has_the_gate_jobs_of_the_original(protocol) -> None:
     # `mc gate specs` runs those jobs.
@@ -136,6 +137,7 @@ def test_a_copy_passes_the_check_and_has_the_gate_jobs_of_the_original(protocol)
     assert gate_jobs(Path("specs/mine.py")) == gate_jobs(SPECS / f"{protocol}.py")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("protocol", ["g_set", "flooding_multicast", "srikanth_toueg_broadcast"])
 def test_a_copy_passes_the_gate(protocol) -> None:
     assert run(["init", "specs/mine", "--from", protocol]) == 0

@@ -131,6 +131,7 @@ def test_nothing_is_proved_under_a_false_assumption(capsys: pytest.CaptureFixtur
     assert "proved" not in out
 
 
+@pytest.mark.thorough
 def test_a_folder_is_proved_spec_by_spec(capsys: pytest.CaptureFixture[str]) -> None:
     code, out, _ = run_prove(capsys, ALL_N)
     assert code == ExitCode.HOLDS

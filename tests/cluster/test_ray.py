@@ -75,7 +75,7 @@ def test_a_closed_port_is_reported_as_unreachable(host):
     assert not host.processes()
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 def test_a_local_cluster_stays_on_loopback_and_ends_with_a_killed_mc(host, tmp_path):
     home, store = tmp_path / "home", tmp_path / "store"
     home.mkdir()
@@ -99,7 +99,7 @@ def test_a_local_cluster_stays_on_loopback_and_ends_with_a_killed_mc(host, tmp_p
     assert not list(home.iterdir())
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 def test_searches_on_two_hosts(host):
     command = host.command(sys.executable, "-m", "pytest", HERE / "two_hosts.py")
     done = subprocess.run(command, capture_output=True, text=True, check=False)

@@ -55,6 +55,7 @@ SESSIONS = [
 ]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("page", "session"), SESSIONS)
 def test_a_session_prints_what_the_page_says(
     page: str, session: Session, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

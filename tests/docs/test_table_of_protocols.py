@@ -5,10 +5,12 @@
 
 from __future__ import annotations
 
+import pytest
 from protocols import PAGE, format_table, parse_timings, replace_table
 from support.spec_library import lower_cached_spec, main_spec_name
 
 
+@pytest.mark.thorough
 def test_the_table_of_protocols_is_up_to_date() -> None:
     text = PAGE.read_text(encoding="utf-8")
     table = format_table(

@@ -7,8 +7,6 @@ from collections import Counter
 from pathlib import Path
 from typing import Final
 
-import pytest
-
 import modelcheck
 
 SOURCE: Final = Path(modelcheck.__file__).parent
@@ -28,7 +26,6 @@ def test_a_name_that_occurs_once_is_unused() -> None:
     assert unused_private_names(text) == ["_B", "_f", "_C"]
 
 
-@pytest.mark.slow
 def test_every_private_name_is_used() -> None:
     texts = {path: path.read_text("utf-8") for path in sorted(SOURCE.rglob("*.py"))}
     assert len(texts) > 700

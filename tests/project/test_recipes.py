@@ -10,8 +10,6 @@ import pytest
 
 from modelcheck.ir import expr as expressions
 
-pytestmark = pytest.mark.slow
-
 ROOT: Final = Path(__file__).parents[2]
 SOURCE: Final = ROOT / "modelcheck"
 RECIPES: Final = (ROOT / "docs/recipes.md").read_text("utf-8")

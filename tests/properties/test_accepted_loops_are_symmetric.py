@@ -22,7 +22,10 @@ from modelcheck.semantics.interpreter.transition_system import initial_states, s
 from modelcheck.semantics.trace import State
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.no_cover  # coverage nearly doubles the time
+pytestmark = [
+    pytest.mark.thorough,
+    pytest.mark.no_cover,  # coverage nearly doubles the time
+]
 
 SPEC = '''
 from collections import Counter

@@ -19,7 +19,10 @@ from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.no_cover  # coverage nearly doubles the time
+pytestmark = [
+    pytest.mark.thorough,
+    pytest.mark.no_cover,  # coverage nearly doubles the time
+]
 
 SPEC = '''
 from typing import Annotated

@@ -34,6 +34,8 @@ from modelcheck.semantics.results.verdict import Limits, PropertyResult, Result,
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import SpecError
 
+pytestmark = pytest.mark.thorough
+
 MAX_TRACES = 3000
 """The most traces to enumerate."""
 

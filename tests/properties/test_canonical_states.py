@@ -38,7 +38,10 @@ from modelcheck.ir.types import (
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
 from modelcheck.semantics.trace import State
 
-pytestmark = pytest.mark.no_cover  # coverage nearly doubles the time
+pytestmark = [
+    pytest.mark.thorough,
+    pytest.mark.no_cover,  # coverage nearly doubles the time
+]
 
 Types: TypeAlias = st.SearchStrategy[Type]
 

@@ -81,7 +81,10 @@ from modelcheck.lang import the
 from modelcheck.semantics.interpreter.environment import Env, EvaluationError
 from modelcheck.semantics.interpreter.expressions import evaluate
 
-pytestmark = pytest.mark.no_cover  # coverage nearly doubles the time
+pytestmark = [
+    pytest.mark.thorough,
+    pytest.mark.no_cover,  # coverage nearly doubles the time
+]
 
 
 class Pair(NamedTuple):

@@ -23,7 +23,10 @@ if TYPE_CHECKING:
     from modelcheck.ir.stmt import Function
     from modelcheck.semantics.trace import Binding, State, Step
 
-pytestmark = pytest.mark.no_cover  # coverage nearly doubles the time
+pytestmark = [
+    pytest.mark.thorough,
+    pytest.mark.no_cover,  # coverage nearly doubles the time
+]
 
 P = ParamSpec("P")
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from types import SimpleNamespace
 from typing import TYPE_CHECKING
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from support.fuzzing import example_count
@@ -15,6 +16,8 @@ from modelcheck.symbolic.smt.terms import Formula, Term, is_true_in, z3
 
 if TYPE_CHECKING:
     from modelcheck.symbolic.chc.variable_names import SourceNames
+
+pytestmark = pytest.mark.thorough
 
 KEYS = ("Hue.RED", "Hue.BLUE")
 N = z3.Int("N")

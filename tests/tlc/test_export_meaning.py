@@ -12,6 +12,8 @@ from modelcheck.cli.main import run
 from modelcheck.explicit.engines.python_engine import explore
 from modelcheck.semantics.results.verdict import Holds, Violated
 
+pytestmark = pytest.mark.thorough
+
 SPECS = Path(__file__).with_name("export_specs")
 
 

@@ -24,6 +24,8 @@ from modelcheck.ir.module import Typed
 from modelcheck.semantics.results.verdict import Holds, Limits, Violated
 from modelcheck.source.diagnostic import SpecError
 
+pytestmark = pytest.mark.thorough
+
 SEED = 27
 MAX_STATES = 400
 NUMBERS = range(fuzz_spec_count(0)) if IS_FUZZING else (2,)

@@ -14,6 +14,8 @@ from support.oracles.tlc import needs_tlc
 from support.oracles.tlc_comparison import tlc_disagreements
 from support.spec_library import SPECS, spec_names
 
+pytestmark = pytest.mark.thorough
+
 FAIR: Final = sorted(Path(__file__).with_name("specs").glob("*.py"))
 LIBRARY: Final = {
     "german": "German",

@@ -24,7 +24,10 @@ SPECS_DIR = ROOT / "specs"
 SPECS = sorted(SPECS_DIR.rglob("*.py"))
 REJECTED = "[exit 150]"
 
-pytestmark = pytest.mark.xdist_group("typing")  # each tool runs once, not once per worker
+pytestmark = [
+    pytest.mark.thorough,
+    pytest.mark.xdist_group("typing"),  # each tool runs once, not once per worker
+]
 
 ErrorsByFile: TypeAlias = dict[str, dict[int, set[str]]]
 """The violated rules, by file name and line."""

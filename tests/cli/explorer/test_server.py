@@ -149,6 +149,7 @@ def test_a_step_that_eats_memory_is_stopped_at_its_line(server: Running) -> None
     assert server.client.call("view", trace=UP)["trace"] == UP
 
 
+@pytest.mark.thorough
 def test_an_error_in_a_saved_file_is_shown_until_the_next_save(server: Running) -> None:
     server.save("limits.py", "TOP = (\n")
     answer = server.client.call("view", trace=UP)
@@ -183,6 +184,7 @@ def test_a_step_that_eats_memory_is_stopped_as_documented(tmp_path: Path, monkey
         assert server.client.call("view", trace=["init", "up()"])["error"] == output
 
 
+@pytest.mark.thorough
 def test_a_worker_that_dies_is_replaced(tmp_path: Path) -> None:
     with running(write_spec(tmp_path)) as server, ThreadPoolExecutor() as pool:
         (idle,) = server.workers()
@@ -198,6 +200,7 @@ def test_a_worker_that_dies_is_replaced(tmp_path: Path) -> None:
         assert server.client.call("view", trace=UP)["trace"] == UP
 
 
+@pytest.mark.thorough
 def test_a_save_ends_stuck_calls_and_the_view_is_of_the_new_version(tmp_path: Path) -> None:
     with running(write_spec(tmp_path), step_limit_s=100) as server, ThreadPoolExecutor() as pool:
         view = pool.submit(server.client.call, "view", trace=HANG)
@@ -208,6 +211,7 @@ def test_a_save_ends_stuck_calls_and_the_view_is_of_the_new_version(tmp_path: Pa
         assert search.result()["cancelled"]
 
 
+@pytest.mark.thorough
 def test_marks_that_never_end_are_stopped(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setattr(explorer, "_MARK_LIMIT_S", 0.2)
     with running(write_spec(tmp_path)) as server:
@@ -227,6 +231,7 @@ def test_marks_that_wait_for_their_turn_are_superseded(tmp_path: Path, monkeypat
         assert sorted("cancelled" in each.result() for each in later) == [False, True]
 
 
+@pytest.mark.thorough
 def test_a_spec_that_exits_at_the_start_is_served_until_it_is_fixed(tmp_path: Path) -> None:
     with running(write_spec(tmp_path, f"{SPEC}\nimport os\nos._exit(3)\n")) as server:
         answer = server.client.call("view")
@@ -237,6 +242,7 @@ def test_a_spec_that_exits_at_the_start_is_served_until_it_is_fixed(tmp_path: Pa
         assert server.client.call("view")["trace"] == ["init"]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("words", "expected"),
     [

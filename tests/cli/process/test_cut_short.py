@@ -219,6 +219,7 @@ def assert_no_success(command, capsys):
             assert claim["name"] != "wrong" or claim["verdict"] in {"violated", "inconclusive"}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("command", COMMANDS)
 def test_no_state_or_depth_limit_makes_a_failing_command_succeed(command, capsys):
     name = command.split()[0]
@@ -229,6 +230,7 @@ def test_no_state_or_depth_limit_makes_a_failing_command_succeed(command, capsys
         assert_no_success(f"{command} {limit}", capsys)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("command", COMMANDS)
 def test_no_timeout_memory_limit_or_interrupt_makes_a_failing_command_succeed(
     command, capsys, monkeypatch

@@ -21,6 +21,7 @@ def run_in_shell(command: str, folder: Path) -> subprocess.CompletedProcess[str]
     return subprocess.run(args, cwd=folder, capture_output=True, text=True, check=False)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("call", ["check room.py --json", "gate --json", "check ../room.py --json"])
 def test_a_deleted_working_directory_is_a_usage_error(call: str, tmp_path: Path) -> None:
     write_room_spec(tmp_path)
@@ -38,6 +39,7 @@ def test_an_absolute_path_works_from_a_deleted_working_directory(tmp_path: Path)
     assert run_in_shell(f"mkdir gone; cd gone; rmdir ../gone; {call}", tmp_path).returncode == 0
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("call", ["check .", "gate room.py --workers 2"])
 def test_a_low_file_descriptor_limit_is_enough(call: str, tmp_path: Path) -> None:
     write_room_spec(tmp_path)

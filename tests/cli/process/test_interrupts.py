@@ -72,6 +72,7 @@ def count_calls(words: list[str], interrupted_at: int = 0) -> int:
 
 
 # An interrupt during a directory listing leaves its iterator unclosed.
+@pytest.mark.thorough
 @pytest.mark.filterwarnings("ignore:unclosed scandir iterator:ResourceWarning")
 # An interrupt while a generator or a z3 term is finalised is swallowed, and only latched.
 @pytest.mark.filterwarnings(

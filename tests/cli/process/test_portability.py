@@ -10,6 +10,8 @@ from pathlib import Path
 import pytest
 from support.sample_specs import write_room_spec
 
+pytestmark = pytest.mark.thorough
+
 ROOT = Path(__file__).parents[3]
 
 

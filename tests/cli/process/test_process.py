@@ -100,6 +100,7 @@ def test_a_full_disk_is_reported() -> None:
     assert completed.returncode == 2
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("words", "code"), [("room.py", 0), ("none.py", 2), ("--none", 2)])
 @pytest.mark.parametrize("closed", [">&-", "2>&-", ">&- 2>&-", "<&- >&- 2>&-", "2>/dev/full"])
 def test_closed_and_full_streams_change_no_exit_code(
@@ -115,6 +116,7 @@ def test_closed_and_full_streams_change_no_exit_code(
     assert b"error" not in completed.stdout
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("kilobytes", "spec"),
     [
@@ -322,6 +324,7 @@ def test_quitting_the_debugger_takes_no_step() -> None:
     assert "step completed" not in printed
 
 
+@pytest.mark.thorough
 def test_the_hash_seed_changes_no_byte_of_the_report() -> None:
     command = [MC, "check", f"{ISIS}::WithoutTieBreak", "--keep-going", "--json"]
     reports = [

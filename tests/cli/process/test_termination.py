@@ -79,6 +79,7 @@ ENDINGS = [
 ]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("ending", ENDINGS)
 def test_a_spec_that_ends_its_process_has_no_result(
     ending: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
@@ -91,6 +92,7 @@ def test_a_spec_that_ends_its_process_has_no_result(
     assert "MC374" in "".join(capsys.readouterr())
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("options", [["--json"], ["--json", "-o", "report.json"]])
 def test_the_json_report_of_a_spec_that_ends_its_process_has_no_verdict(
     options: list[str], tmp_path: Path

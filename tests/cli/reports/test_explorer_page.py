@@ -17,6 +17,8 @@ from modelcheck.cli.main import run
 if TYPE_CHECKING:
     from playwright.sync_api import Locator, Page, Route
 
+pytestmark = pytest.mark.thorough
+
 ISIS = ROOT / "specs" / "isis.py"
 EXAMPLE = ROOT / "specs" / "traces" / "isis_lecture_example.json"
 LECTURE = [

@@ -166,6 +166,7 @@ def test_a_step_adds_little_to_the_page() -> None:
     assert len(text.encode()) / text.count("<li data-step=") * 60 < 1_000_000
 
 
+@pytest.mark.thorough
 def test_the_page_labels_its_arrows_and_explains_its_bars(browser_tab: Page) -> None:
     html_report(f"check {SPECS / 'leases.py'}::WithoutFencing")
     browser_tab.goto(Path("run.html").absolute().as_uri())

@@ -113,6 +113,7 @@ def test_a_summary_page_shows_docstrings_as_written(spec: Path) -> None:
 PUNCTUATION = st.text("a1 \n*_[]()<>&#;\\|~!-+=:.$", max_size=12)
 
 
+@pytest.mark.thorough
 @settings(deadline=None)
 @given(PUNCTUATION)
 @example("a\n===")

@@ -43,6 +43,7 @@ def contents(store):
     return {each: each.read_bytes() for each in store.rglob("*") if each.is_file()}
 
 
+@pytest.mark.thorough
 @pytest.mark.skipif(sys.platform == "win32", reason="POSIX signals")
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_a_signal_saves_a_checkpoint_from_which_the_search_finishes(

@@ -24,7 +24,11 @@ from modelcheck.explicit.sharded import coordinator, phases
 from modelcheck.explicit.sharded.messages import NodeConfig
 from modelcheck.host.supervisor import Child, ChildCrash
 
-pytestmark = [pytest.mark.no_cover, pytest.mark.skipif(sys.platform != "linux", reason="forks")]
+pytestmark = [
+    pytest.mark.thorough,
+    pytest.mark.no_cover,
+    pytest.mark.skipif(sys.platform != "linux", reason="forks"),
+]
 
 SPEC = Path(__file__).parent / "version_1" / "workshop.py"
 KILLS = 50 + fuzz_spec_count(0)

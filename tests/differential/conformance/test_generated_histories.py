@@ -29,6 +29,8 @@ from modelcheck.logs.reading.assembly import assemble_entries
 from modelcheck.logs.reading.scanner import scan_json
 from modelcheck.semantics.results.blocked_event import Cause
 
+pytestmark = pytest.mark.thorough
+
 
 class Register:
     def __init__(self) -> None:

@@ -19,6 +19,8 @@ from modelcheck.explicit.conformance.witness import replay_witness
 from modelcheck.explicit.cpython.spec_model import SpecModel
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 
+pytestmark = pytest.mark.thorough
+
 LOGS_PER_SPEC = 182
 MAX_NODES = 300 if IS_FUZZING else 50
 RULE_SETS = (NO_RULES, *Rule)

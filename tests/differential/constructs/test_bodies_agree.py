@@ -421,7 +421,10 @@ CLAIMS_WITH_KINDS: Final = [(claim, kind) for claim in CLAIMS for kind in KINDS]
 SpecLoader: TypeAlias = Callable[..., LoadedSpec]
 """Loads the spec with a given action body and, optionally, a claim."""
 
-pytestmark = pytest.mark.xdist_group("bodies")  # each spec is opened once, not once per worker
+pytestmark = [
+    pytest.mark.thorough,
+    pytest.mark.xdist_group("bodies"),  # each spec is opened once, not once per worker
+]
 
 
 def spec_source(body: str, claim: str | None, kind: str) -> str:

@@ -19,6 +19,8 @@ from modelcheck.frontend.pipeline import LoadedSpec
 from modelcheck.frontend.tiers import select_tier
 from modelcheck.ir.verifier import verify_module
 
+pytestmark = pytest.mark.thorough
+
 SOURCE: Final = """
 from modelcheck import Spec, action, invariant, require
 

@@ -19,6 +19,8 @@ from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower
 from modelcheck.ir.verifier import verify_module
 
+pytestmark = pytest.mark.thorough
+
 SEED: Final = 0
 COVERING: Final = covering_plain_specs(RandomSource(seeded_randint(SEED, 0)), 3)
 

@@ -23,6 +23,8 @@ from modelcheck.source.diagnostic import SpecError
 from modelcheck.symbolic.encoding.encoder import encode_system
 from modelcheck.symbolic.smt.integers import BitVectorEncoding
 
+pytestmark = pytest.mark.thorough
+
 HEADER: Final = """\
 import logging
 from collections import namedtuple

@@ -28,6 +28,8 @@ from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.symbolic.encoding.encoder import encode_system
 from modelcheck.symbolic.smt.integers import UnboundedIntEncoding
 
+pytestmark = pytest.mark.thorough
+
 DECLARATIONS: Final = Path(__file__).parents[1] / "specs" / "unannotated" / "declarations.py"
 
 COMPILED: Final = {

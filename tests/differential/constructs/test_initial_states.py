@@ -39,6 +39,8 @@ from modelcheck.explicit.search.python_fallback import ReferenceFallback
 from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import Result
 
+pytestmark = pytest.mark.thorough
+
 SPEC: Final = '''
 """Digits that are chosen, and then turned."""
 

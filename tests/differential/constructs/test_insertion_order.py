@@ -14,6 +14,8 @@ from modelcheck.frontend.pipeline import LoadedSpec, lower
 from modelcheck.semantics.interpreter.transition_system import initial_states, successors
 from modelcheck.source.diagnostic import SpecError
 
+pytestmark = pytest.mark.thorough
+
 SOURCE: Final = """\
 from modelcheck import Spec, action, require
 

@@ -18,6 +18,8 @@ from modelcheck.explicit.engines.python_engine import explore as explore_in_pyth
 from modelcheck.ir.bit_width import bit_width
 from modelcheck.ir.types import IntType
 
+pytestmark = pytest.mark.thorough
+
 SPEC: Final = '''
 """One number, and one step."""
 

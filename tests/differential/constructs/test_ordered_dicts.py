@@ -19,6 +19,8 @@ from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import LoadedSpec, lower
 from modelcheck.source.diagnostic import SpecError
 
+pytestmark = pytest.mark.thorough
+
 HEADER: Final = """\
 from collections import OrderedDict
 

@@ -37,6 +37,8 @@ from modelcheck.source.diagnostic import SpecError
 from modelcheck.symbolic.encoding.encoder import encode_system
 from modelcheck.symbolic.smt.integers import UnboundedIntEncoding
 
+pytestmark = pytest.mark.thorough
+
 COMPILED: Final = {
     "records": [
         "self.jobs[k].runs += 1",

@@ -34,6 +34,8 @@ from modelcheck.source.diagnostic import SpecError
 from modelcheck.symbolic.encoding.encoder import encode_system
 from modelcheck.symbolic.smt.integers import BitVectorEncoding, UnboundedIntEncoding
 
+pytestmark = pytest.mark.thorough
+
 SPEC: Final = r"""
 import sys
 from collections import namedtuple

@@ -13,6 +13,8 @@ from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.options import Options
 from modelcheck.semantics.results.verdict import Holds
 
+pytestmark = pytest.mark.thorough
+
 SPECS = '''"""Numbers are removed."""
 
 from typing import Annotated

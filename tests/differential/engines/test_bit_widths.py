@@ -11,6 +11,8 @@ from support.engines import explore_native, load_program
 from modelcheck.explicit.engines.python_engine import Options
 from modelcheck.explicit.engines.python_engine import explore as explore_in_python
 
+pytestmark = pytest.mark.thorough
+
 SPEC = '''"""Processes deliver one value each."""
 
 from __future__ import annotations

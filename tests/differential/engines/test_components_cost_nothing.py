@@ -16,6 +16,8 @@ from modelcheck.explicit.engines.python_engine import explore as explore_in_pyth
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.semantics.results.verdict import Limits, Statistics, Violated
 
+pytestmark = pytest.mark.thorough
+
 FILES = sorted((Path(__file__).parents[1] / "specs" / "layers").glob("*.py"))
 VARIANTS = [
     (path, each.name)

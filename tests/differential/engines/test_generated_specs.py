@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
+import pytest
 from fuzz.runner import run_on_generated_specs
 from fuzz.source.specs import GeneratedSpec
 from support.fuzzing import IS_FUZZING
@@ -21,6 +22,8 @@ from support.oracles.semantics_comparison import DisagreementError, SemanticsCom
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import LoadedSpec, lower
 from modelcheck.source.diagnostic import SpecError
+
+pytestmark = pytest.mark.thorough
 
 SPECS: Final = 36
 SEED: Final = 0

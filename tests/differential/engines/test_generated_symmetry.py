@@ -8,6 +8,7 @@ from itertools import count
 from pathlib import Path
 from typing import Final
 
+import pytest
 from compare_engines import generate_seeded_spec
 from fuzz.runner import run_on_generated_specs
 from fuzz.source.draw import RandomSource
@@ -27,6 +28,8 @@ from modelcheck.explicit.symmetry.value_permutation import permute_state
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.verdict import Limits, Reason, Result, Violated
 from modelcheck.source.diagnostic import SpecError
+
+pytestmark = pytest.mark.thorough
 
 SPECS: Final = 12
 SPARSE_SPECS: Final = 2

@@ -41,6 +41,8 @@ from modelcheck.explicit.store.memory import max_budget_bytes
 from modelcheck.semantics.results.verdict import Limits
 from modelcheck.semantics.trace import State
 
+pytestmark = pytest.mark.thorough
+
 ROOT: Final = Path(__file__).parents[3]
 SPECS: Final = fuzz_spec_count(24)
 """The number of generated specs."""

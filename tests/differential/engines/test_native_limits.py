@@ -28,6 +28,8 @@ from modelcheck.explicit.jit.tiered_compilation import compile_spec
 from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import Limits, Violated
 
+pytestmark = pytest.mark.thorough
+
 ROOT: Final = Path(__file__).parents[3]
 SPECS: Final = (
     ("isis", "Isis"),

@@ -22,6 +22,8 @@ from modelcheck.explicit.engines.python_engine import Options
 from modelcheck.ir.values import Atom, MapValue, Value
 from modelcheck.semantics.results.verdict import Result, Violated
 
+pytestmark = pytest.mark.thorough
+
 SPEC = Path(__file__).parents[3] / "specs" / "byzantine_generals_oral.py"
 DECIDED = Atom("Phase", "DECIDED", 4)
 

@@ -25,6 +25,8 @@ from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower
 from modelcheck.semantics.results.verdict import Result
 
+pytestmark = pytest.mark.thorough
+
 MORE = Path(__file__).parents[1] / "specs"
 
 TWO_PHASE, EAGER, ISIS = "two_phase_commit", "eager_reliable_broadcast", "isis"

@@ -22,6 +22,8 @@ from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import Limits
 
+pytestmark = pytest.mark.thorough
+
 SPEC: Final = '''
 """Something that takes many bits."""
 

@@ -24,6 +24,8 @@ from modelcheck.frontend.python_tier.declare import declare
 from modelcheck.semantics.results.verdict import Limits, Result, Violated
 from modelcheck.source.diagnostic import SpecError
 
+pytestmark = pytest.mark.thorough
+
 OPTIONS: Final = Options(Limits(states=1000 if IS_FUZZING else 60), keep_going=True)
 COMPILED_ONLY: Final = ("tendermint",)
 """The Python tier rejects monotonic sorts."""

@@ -33,6 +33,8 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Limits, Reason, Violated
 
+pytestmark = pytest.mark.thorough
+
 SPECS: Final = Path(__file__).parents[1] / "specs"
 SHARDED: Final = SPECS / "sharded.py"
 ALL: Final = Options(keep_going=True, picks_best_traces=False)

@@ -15,6 +15,8 @@ from modelcheck.explicit.engines.native_simulation import NativeStepper
 from modelcheck.explicit.engines.random_walk import SimulationOptions
 from modelcheck.explicit.engines.simulation import simulate
 
+pytestmark = pytest.mark.thorough
+
 ROOT = Path(__file__).parents[3]
 
 

@@ -25,6 +25,8 @@ from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import Result
 
+pytestmark = pytest.mark.thorough
+
 SPECS: Final = '''"""Specs that are slow to check."""
 
 from collections import Counter

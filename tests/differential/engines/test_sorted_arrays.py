@@ -12,6 +12,8 @@ from modelcheck.explicit.engines.python_engine import Options
 from modelcheck.explicit.engines.python_engine import explore as explore_in_python
 from modelcheck.semantics.results.verdict import Limits
 
+pytestmark = pytest.mark.thorough
+
 SPEC: Final = '''
 """Messages of a type with 320,000 values, few at a time."""
 

@@ -32,6 +32,8 @@ from modelcheck.ir.sparse_types import SparseSetType
 from modelcheck.ir.types import IntType, SetType
 from modelcheck.semantics.results.verdict import Holds, Limits, Violated
 
+pytestmark = pytest.mark.thorough
+
 MESSAGES: Final = Path(__file__).parents[1] / "specs/many/messages.py"
 NESTED: Final = MESSAGES.with_name("nested.py")
 SPECS: Final = fuzz_spec_count(6)

@@ -18,6 +18,8 @@ from modelcheck.explicit.engines.simulation import simulate
 from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Result, Violated
 
+pytestmark = pytest.mark.thorough
+
 SPEC = '''"""Counters that go up by one or two, and are looked at where they go up by one."""
 
 from __future__ import annotations

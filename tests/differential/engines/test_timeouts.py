@@ -6,6 +6,7 @@ from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
+import pytest
 from support.engines import explore_native, load_program
 from support.oracles.tlc import needs_tlc, run_tlc
 from support.python_tier import check, declared_program
@@ -22,6 +23,8 @@ from modelcheck.report.explanations.guards import explain_false_guard
 from modelcheck.semantics.interpreter import transition_system as interpreter
 from modelcheck.semantics.results.verdict import Holds, Result, Violated
 from modelcheck.semantics.trace import State, Step
+
+pytestmark = pytest.mark.thorough
 
 SPEC = Path(__file__).parents[1] / "specs" / "timeouts.py"
 

@@ -20,6 +20,8 @@ from modelcheck.semantics.results.vacuity import UnreachedClause
 from modelcheck.semantics.results.verdict import Holds, Result
 from modelcheck.source.span import Span
 
+pytestmark = pytest.mark.thorough
+
 ROOT: Final = Path(__file__).parents[3]
 CASES: Final = (("tests/differential/specs/untested.py", "Outbox"),)
 

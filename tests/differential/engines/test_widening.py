@@ -29,6 +29,8 @@ from modelcheck.explicit.search.python_fallback import ReferenceFallback
 from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Reason
 
+pytestmark = pytest.mark.thorough
+
 UNBOUNDED: Final = Path(__file__).parents[1] / "specs/widening/unbounded.py"
 SPECS: Final = fuzz_spec_count(5)
 ALL: Final = Options(keep_going=True)

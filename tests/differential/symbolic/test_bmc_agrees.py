@@ -20,6 +20,8 @@ from modelcheck.explicit.engines.python_engine import Options
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.verdict import Inconclusive, Limits, Reason, Result, Violated
 
+pytestmark = pytest.mark.thorough
+
 ROOT = Path(__file__).parents[3]
 
 DEPTH = 1

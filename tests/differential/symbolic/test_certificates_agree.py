@@ -20,6 +20,8 @@ from modelcheck.semantics.results.certificate import InductionProof
 from modelcheck.symbolic.smt.smtlib import check_script, fresh_context
 from modelcheck.symbolic.smt.solver import Deadline, Sat, Unsat
 
+pytestmark = pytest.mark.thorough
+
 SPECS = Path(__file__).parents[3] / "specs"
 
 

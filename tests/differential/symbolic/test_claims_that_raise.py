@@ -29,6 +29,8 @@ from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.verdict import Holds, Limits, Result, Verdict, Violated
 
+pytestmark = pytest.mark.thorough
+
 HEAD: Final = '''
 from typing import Annotated
 

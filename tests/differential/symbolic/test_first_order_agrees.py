@@ -15,6 +15,8 @@ from support.spec_library import lower_cached_spec, main_spec_name
 
 from modelcheck.ir.types import SortType
 
+pytestmark = pytest.mark.thorough
+
 STATES: Final = 12 if IS_FUZZING else 1
 SIZES: Final = (1, 2, 3)
 HERE: Final = Path(__file__).parents[1] / "specs/of_any_size"

@@ -20,6 +20,8 @@ from modelcheck.commands.proofs.manifest_proofs import reprove_claims
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.verdict import Limits, Violated
 
+pytestmark = pytest.mark.thorough
+
 SPEC: Final = """
 from collections.abc import Iterable
 from enum import Enum

@@ -41,6 +41,8 @@ from modelcheck.symbolic.induction.k_induction import (
 from modelcheck.symbolic.smt.solver import Deadline, Sat, Solver
 from modelcheck.symbolic.smt.terms import iff, neg
 
+pytestmark = pytest.mark.thorough
+
 ROUTES: Final = """
 from collections import defaultdict
 from collections.abc import Callable

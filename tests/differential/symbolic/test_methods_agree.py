@@ -19,6 +19,8 @@ from support.oracles.method_comparison import (
 )
 from support.spec_library import spec_names
 
+pytestmark = pytest.mark.thorough
+
 ROOT: Final = Path(__file__).parents[3]
 STATES: Final = 2_000
 """The state limit: enough for each of these specs entirely, or for more than three steps."""

@@ -24,6 +24,8 @@ from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.verdict import Limits, Result, Violated
 
+pytestmark = pytest.mark.thorough
+
 HEAD: Final = '''
 from enum import Enum
 from typing import Annotated, Final

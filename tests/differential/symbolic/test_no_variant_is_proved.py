@@ -13,6 +13,8 @@ from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
 from modelcheck.ir.types import SortType
 from modelcheck.symbolic.smt.solver import Deadline
 
+pytestmark = pytest.mark.thorough
+
 SPECS: Final = Path(__file__).parents[3] / "specs"
 VARIANTS: Final = [
     (path, name)

@@ -10,6 +10,8 @@ from compare_proofs import REFUTED, compare_all, compare_one_spec
 from support.fuzzing import fuzz_spec_count
 from support.oracles.method_comparison import limited_z3
 
+pytestmark = pytest.mark.thorough
+
 
 def test_explicit_search_refutes_no_proof() -> None:
     tallies = compare_all(seed=0, count=fuzz_spec_count(4))

@@ -41,6 +41,8 @@ from modelcheck.symbolic.encoding.transition_system import TransitionSystem
 from modelcheck.symbolic.smt.integers import BitVectorEncoding, IntEncoding, UnboundedIntEncoding
 from modelcheck.symbolic.values.algebra import EncodingError
 
+pytestmark = pytest.mark.thorough
+
 POOL_SIZE: Final = 40
 """States are sampled from this many, in BFS order."""
 STATES, VARIANT_STATES = (POOL_SIZE, POOL_SIZE) if IS_FUZZING else (2, 1)

@@ -41,6 +41,8 @@ from modelcheck.semantics.results.vacuity import ForcedFault, NoFairBehaviour, U
 from modelcheck.semantics.results.verdict import Limits, Result, Violated
 from modelcheck.semantics.trace import Trace
 
+pytestmark = pytest.mark.thorough
+
 FALSE: Final = Disjunction(())
 MAX_OCCURRENCES: Final = 4
 MAX_STEPS: Final = 6

@@ -33,6 +33,8 @@ from modelcheck.semantics.results.verdict import (
     Violated,
 )
 
+pytestmark = pytest.mark.thorough
+
 SPEC = """
 from typing import Annotated
 from annotated_types import Interval

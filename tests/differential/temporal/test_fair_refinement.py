@@ -12,6 +12,8 @@ from modelcheck.explicit.liveness.lasso_finder import ReferenceLassoFinder
 from modelcheck.explicit.options import Options
 from modelcheck.semantics.results.verdict import Holds, Result, Violated
 
+pytestmark = pytest.mark.thorough
+
 SPECS = """
 from dataclasses import dataclass
 from modelcheck.lang import *

@@ -5,12 +5,15 @@
 
 from __future__ import annotations
 
+import pytest
 from fuzz.ltl_graphs import LtlProblem, ltl_problems, single_behaviour_problems
 from hypothesis import given, settings
 from support.fuzzing import example_count
 from support.oracles.brute_force_lassos import compare_single_behaviour, compare_with_brute_force
 
 from modelcheck.semantics.ltl.lasso import Lasso
+
+pytestmark = pytest.mark.thorough
 
 
 @settings(deadline=None, max_examples=example_count(100, 200))

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Final
 
+import pytest
 from fuzz.ltl_graphs import LtlProblem, ltl_problems
 from hypothesis import HealthCheck, given, settings
 from support.engines import explore_native, load_program
@@ -24,6 +25,8 @@ from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.liveness.automata.emptiness import find_lasso
 from modelcheck.explicit.options import Options
 from modelcheck.semantics.results.verdict import Limits, Result, Violated
+
+pytestmark = pytest.mark.thorough
 
 GRAPHS: Final = example_count(20, 40)
 BOUNDED: Final = example_count(12, 25)

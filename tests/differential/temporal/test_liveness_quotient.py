@@ -37,6 +37,8 @@ from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.ir.temporal import FairKind
 from modelcheck.semantics.results.verdict import Holds, Limits, Verdict, Violated
 
+pytestmark = pytest.mark.thorough
+
 SPECS: Final = fuzz_spec_count(3)
 CLAIMS: Final = 5
 FAIRNESS_CHOICES: Final = 8

@@ -16,6 +16,8 @@ from modelcheck.explicit.engines.python_engine import explore as explore_in_pyth
 from modelcheck.explicit.options import Options
 from modelcheck.semantics.results.verdict import Holds, Result, Violated
 
+pytestmark = pytest.mark.thorough
+
 TURNS = '''
 from __future__ import annotations
 

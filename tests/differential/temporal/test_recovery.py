@@ -27,6 +27,8 @@ from modelcheck.semantics.results.verdict import (
 )
 from tests.support.engines import native_options
 
+pytestmark = pytest.mark.thorough
+
 State = tuple[int, ...]
 """The shared variable, then the location of each process."""
 

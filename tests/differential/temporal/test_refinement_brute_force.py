@@ -18,6 +18,8 @@ from modelcheck.explicit.engines.python_engine import Options, explore
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.verdict import Result, Violated
 
+pytestmark = pytest.mark.thorough
+
 LINE = '''
 """A token on a line."""
 

@@ -15,6 +15,8 @@ from modelcheck.semantics.interpreter.transition_system import claim_env, initia
 from modelcheck.semantics.results.verdict import Violated
 from modelcheck.semantics.trace import State
 
+pytestmark = pytest.mark.thorough
+
 SPECS = Path(__file__).parents[3] / "specs"
 OTHERS = ("EchoesForgotten", "ThreeProcesses")
 """Variants that the other spec has an equivalent of."""

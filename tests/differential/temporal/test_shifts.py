@@ -36,6 +36,8 @@ from modelcheck.semantics.results.verdict import (
     Violated,
 )
 
+pytestmark = pytest.mark.thorough
+
 ROUNDS: Final = Path(__file__).parents[1] / "specs" / "rounds.py"
 ALL: Final = Options(Limits(states=100_000), keep_going=True)
 PYTHON: Final = EngineOptions(Engine.PYTHON)

@@ -9,6 +9,7 @@ from pathlib import Path
 from random import Random
 from typing import Final, TypeAlias
 
+import pytest
 from fuzz.runner import run_on_generated_specs
 from fuzz.source.specs import GeneratedSpec
 from support.fuzzing import fuzz_spec_count
@@ -24,6 +25,8 @@ from modelcheck.report.trace_formats.itf import render_itf
 from modelcheck.report.trace_formats.trace_selection import SelectedTrace
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import SpecError
+
+pytestmark = pytest.mark.thorough
 
 State: TypeAlias = tuple[int, int]
 Edges: TypeAlias = list[tuple[State, State]]

@@ -145,6 +145,7 @@ def test_every_command_line_option_has_an_api_argument() -> None:
     assert {renamed.get(each, each) for each in options} == arguments
 
 
+@pytest.mark.thorough
 def test_a_check_runs_in_its_own_process_and_prints_nothing(
     capfd: pytest.CaptureFixture[str],
 ) -> None:

@@ -211,6 +211,7 @@ def test_an_absolute_spec_path_is_reduced_to_the_file_name(
     assert fresh_certificate("../stairs.py").spec == "../stairs.py::Stairs"
 
 
+@pytest.mark.thorough
 def test_the_same_proofs_give_the_same_bytes() -> None:
     texts = {serialize_certificate(fresh_certificate("stairs.py", "N"))}
     assert fresh_certificate("steps.py").claims

@@ -332,6 +332,7 @@ class Sized(Spec):
 """
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("bound", "tries", "is_within_bounds"),
     [

@@ -161,6 +161,7 @@ class Mail(Spec):
 '''
 
 
+@pytest.mark.thorough
 def test_only_protocol_code_is_mutated_and_liveness_claims_can_kill_mutants(tmp_path: Path) -> None:
     path = tmp_path / "mail.py"
     path.write_text(MAIL, encoding="utf-8")

@@ -245,6 +245,7 @@ FIGURES: Final = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("command", "parameter"),
     [("prove", "Process"), ("gate", "Process"), ("prove", "N"), ("find", "N"), ("gate", "N")],

@@ -136,6 +136,7 @@ def test_a_certificate_lists_the_claims_in_proof_order(certificate: Certificate)
     assert groups == [("once", "agreement"), ("grows",), ("evaluation",)]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("seed", ["1", "2"])
 def test_another_process_rechecks_the_certificate(certificate: Certificate, seed: str) -> None:
     call = ["prove", "--recheck", str(save(certificate))]

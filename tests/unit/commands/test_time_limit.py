@@ -99,6 +99,7 @@ def _no_callbacks() -> Generator[None]:
     gc.enable()
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("text", [CHOICES, ELEMENTS], ids=["choices", "elements"])
 @pytest.mark.parametrize("engine", [run_native, run_python, run_simulation])
 def test_every_engine_stops_at_the_time_limit(

@@ -108,6 +108,7 @@ def check(program: Program) -> Result:
     return result
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("layer", "kind"),
     [
@@ -200,6 +201,7 @@ def test_a_custom_layer_replaces_the_one_below_on_both_tiers() -> None:
         assert violations(check(program)).keys() == {"history.validity", "history.agreement"}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("layer", ["FifoBroadcast", "CausalBroadcast"])
 def test_a_message_may_be_broadcast_while_the_layer_below_delivers_at_once(layer: str) -> None:
     request = "self.lower.broadcast(sender, message)"

@@ -255,6 +255,7 @@ for call in ([shop, "--engine=python"], [groups, "--engine=python"], [groups, "-
 """
 
 
+@pytest.mark.thorough
 def test_short_circuiting_does_not_depend_on_the_hash_seed(shop: Path) -> None:
     (shop.parent / "groups_helper.py").write_text(GROUPS_HELPER, encoding="utf-8")
     groups = shop.with_name("groups.py")

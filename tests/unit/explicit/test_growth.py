@@ -37,6 +37,7 @@ def with_constraint(name: str, constraint: ConstraintSuggestion, folder: Path) -
     return load_program(folder / "limited.py", "Limited")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("name", "fields"),
     [

@@ -105,6 +105,7 @@ configs = st.builds(
 
 
 # The first example of each width compiles a kernel.
+@pytest.mark.thorough
 @settings(deadline=None, max_examples=example_count(50, 200))
 @given(graphs(), configs, st.sampled_from([IDS_32, IDS_64]))
 def test_the_kernel_agrees_with_a_naive_bfs(

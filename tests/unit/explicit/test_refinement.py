@@ -692,6 +692,7 @@ class Idle(Ballots):
 """
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("kind", "expected"), [("weak", ["Idle"]), ("strong", ["Weaker", "Idle"]), (None, [])]
 )

@@ -29,6 +29,8 @@ from modelcheck.frontend.pipeline import lower
 from modelcheck.semantics.results.verdict import NO_SYMMETRY, Holds, Limits, Result
 from modelcheck.source.diagnostic import SpecError
 
+pytestmark = pytest.mark.thorough
+
 ABD = Path(__file__).parents[2] / "tlc" / "export_specs" / "abd.py"
 IMPORT = "from modelcheck.guarantees import CallHistory\n"
 

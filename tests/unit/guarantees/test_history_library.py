@@ -15,6 +15,8 @@ from modelcheck.explicit.options import Options
 from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
 from modelcheck.frontend.pipeline import lower
 
+pytestmark = pytest.mark.thorough
+
 SPECS = Path(__file__).parents[3] / "specs"
 
 

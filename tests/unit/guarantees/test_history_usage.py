@@ -168,6 +168,7 @@ FORMS = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("form", "tier"),
     [
@@ -377,6 +378,7 @@ class TestBadInput:
         assert (error.code, text) == ("MC192", "self.history.delivered")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("edits", "history"),
     [

@@ -138,6 +138,7 @@ def loaded() -> LoadedFile:
     )
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", [*BROADCASTS, *DECISIONS])
 def test_a_variant_violates_exactly_the_guarantees_that_it_declares(name: str) -> None:
     result = explore(build_program(lower(loaded(), name)), Options(keep_going=True))
@@ -145,6 +146,7 @@ def test_a_variant_violates_exactly_the_guarantees_that_it_declares(name: str) -
     assert {*violations(result)} == {*loaded().get_spec(name).breaks}
 
 
+@pytest.mark.thorough
 def test_all_engines_find_the_shortest_violation_of_each_invariant() -> None:
     shortest = {  # counted by hand
         "broadcast.no_creation": 1,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+import pytest
 from hypothesis import given, seed, settings
 from hypothesis import strategies as st
 from support.oracles.first_order_comparison import expand_quantifiers
@@ -25,6 +26,7 @@ models = st.tuples(
 )
 
 
+@pytest.mark.thorough
 @seed(1)
 @settings(max_examples=40, deadline=None, database=None)
 @given(models)

@@ -41,6 +41,8 @@ from modelcheck.symbolic.induction.k_induction import (
 from modelcheck.symbolic.smt.solver import Deadline
 from modelcheck.symbolic.smt.terms import z3
 
+pytestmark = pytest.mark.thorough
+
 ALL_N = Path(__file__).parents[3] / "specs" / "all_n"
 NTF = ("N", "T", "F")
 GENEROUS_S = 300.0

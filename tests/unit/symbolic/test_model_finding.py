@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import Final
 
+import pytest
 from hypothesis import given, seed, settings
 from hypothesis import strategies as st
 from support.oracles.first_order_comparison import expand_quantifiers
@@ -57,6 +58,7 @@ atoms: st.SearchStrategy[Term] = st.sampled_from(ATOMS)
 formulas: st.SearchStrategy[Term] = st.recursive(atoms, compound_formulas, max_leaves=6)
 
 
+@pytest.mark.thorough
 def test_unsat_is_answered_only_if_no_small_model_exists() -> None:
     answers: Counter[str] = Counter()
 

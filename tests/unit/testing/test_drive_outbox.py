@@ -11,6 +11,8 @@ from support.documents.doc_examples import DOCS, ROOT, code_blocks
 
 from modelcheck.testing import DriveFailure, drive, hypothesis, transitions
 
+pytestmark = pytest.mark.thorough
+
 EXAMPLE = ROOT / "examples" / "outbox"
 PAGE = DOCS / "drive.md"
 

@@ -73,6 +73,7 @@ def walk(stepper: Stepper, length: int) -> Position:
     return position
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("path", SPECS, ids=lambda each: each.stem)
 def test_a_walk_agrees_with_the_interpreter_and_survives_saving(path: Path) -> None:
     stepper = load_stepper(str(path))

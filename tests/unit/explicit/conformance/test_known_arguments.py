@@ -36,6 +36,7 @@ def completed(transitions: list[Transition]) -> list[Transition]:
     return [each for each in transitions if not isinstance(each[3], StepError)]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("is_compiled", [True, False], ids=["compiled", "python"])
 @pytest.mark.parametrize("path", ALL, ids=lambda path: path.stem)
 def test_random_walks_have_the_same_matching_steps_and_replay_in_place(

@@ -447,6 +447,7 @@ print(shown(simulate(network, SimulationOptions(runs=20, max_length=9, seed=7)))
 """
 
 
+@pytest.mark.thorough
 def test_the_result_does_not_depend_on_the_hash_seed() -> None:
     here = Path(__file__).parent
     script = SCRIPT.format(paths=[str(here), str(here.parents[2])])

@@ -1,5 +1,5 @@
-# Run in full the comparisons that each push only samples; see tests/support/thoroughness.py.
-name: thorough
+# Fuzz with new seeds and check the slow models. Every written test runs on each push.
+name: weekly
 
 on:
   schedule:
@@ -10,7 +10,7 @@ permissions:
   contents: read
 
 jobs:
-  thorough:
+  fuzzing:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v4
@@ -18,8 +18,18 @@ jobs:
         with:
           python-version: "3.13"
       - run: python -m pip install --constraint tests/versions.txt .[tests]
-      - run: python -m pytest -n auto --dist loadgroup
+      - run: python -m pytest -n auto --dist loadgroup --hypothesis-profile=search
         env:
           FUZZ_SPECS: "500"
       - run: python -m pyright # finds a few errors that pyrefly misses, but is ten times slower
         if: always()
+
+  slow-models:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.13"
+      - run: python -m pip install --constraint tests/versions.txt .
+      - run: mc gate specs --all --fresh
