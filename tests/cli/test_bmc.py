@@ -22,6 +22,7 @@ LONG = ("specs/two_phase_commit.py", "--max-depth", "4000")
 """Also takes minutes, but its first depths are checked quickly."""
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "call", ["['check', 'specs/g_set.py']", "['bmc', '--help']", "['dump', 'specs/g_set.py']"]
 )
@@ -58,18 +59,18 @@ def test_a_missing_z3_is_a_usage_error(words: tuple[str, ...], tmp_path: Path) -
     assert "Traceback" not in process.stderr
 
 
+@pytest.mark.usefixtures("untimed_loading")
 def test_the_time_limit_applies_during_encoding(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(ROOT)
-    assert run(["bmc", "specs/g_set.py", "--max-depth", "0"]) == 20  # warm up the imports
-    capsys.readouterr()
     assert run(["bmc", *WIDE, "--time", "2"]) == 20
     printed = capsys.readouterr()
     assert "no depth was fully checked; time limit reached" in printed.out
     assert not printed.err
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("limit", ["60M", "70M"])
 def test_the_memory_limit_is_enforced(limit: str) -> None:
     process = subprocess.run(
@@ -118,6 +119,7 @@ def test_a_violation_in_an_initial_state_leaves_no_depth_fully_checked(
     assert "no depth was fully checked; stopped at the first violation" in printed
 
 
+@pytest.mark.thorough
 def test_ctrl_c_reports_the_depth_reached_so_far() -> None:
     child: pexpect.spawn[str] = pexpect.spawn(
         MC,

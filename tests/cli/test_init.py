@@ -6,7 +6,6 @@ import os
 import shlex
 
 import pytest
-from support.thoroughness import IS_FULL
 
 from modelcheck.cli.main import run
 
@@ -17,6 +16,7 @@ def folder(tmp_path, monkeypatch):
     return tmp_path
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("name", "class_name"),
     [
@@ -41,8 +41,7 @@ def test_a_new_spec_matches_its_manifest(name, class_name, folder, capsys) -> No
         in capsys.readouterr().out
     )
     assert run(["gate", str(path), "--workers", "1"]) == 0
-    if IS_FULL or name == "lease":
-        assert run(["check", str(path), "--variant", "all"]) == 0
+    assert run(["check", str(path), "--variant", "all"]) == 0
 
 
 def test_an_existing_file_is_not_overwritten(folder, capsys) -> None:

@@ -131,6 +131,7 @@ def test_nothing_is_proved_under_a_false_assumption(capsys: pytest.CaptureFixtur
     assert "proved" not in out
 
 
+@pytest.mark.thorough
 def test_a_folder_is_proved_spec_by_spec(capsys: pytest.CaptureFixture[str]) -> None:
     code, out, _ = run_prove(capsys, ALL_N)
     assert code == ExitCode.HOLDS
@@ -167,6 +168,7 @@ def test_a_missing_z3_is_a_usage_error(tmp_path: Path) -> None:
     assert "z3 cannot be used here (no such library): install z3-solver" in process.stderr
 
 
+@pytest.mark.usefixtures("untimed_loading")
 def test_claims_left_at_the_time_limit_are_inconclusive(capsys: pytest.CaptureFixture[str]) -> None:
     code, out, _ = run_prove(capsys, "specs/isis.py", "--time", "0.3")
     assert code == ExitCode.INCONCLUSIVE

@@ -13,7 +13,7 @@ from textwrap import indent
 import pytest
 from hypothesis import event, given, settings
 from hypothesis import strategies as st
-from support.thoroughness import example_count
+from support.fuzzing import example_count
 
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower
@@ -22,7 +22,10 @@ from modelcheck.semantics.interpreter.transition_system import initial_states, s
 from modelcheck.semantics.trace import State
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.no_cover  # coverage nearly doubles the time
+pytestmark = [
+    pytest.mark.thorough,
+    pytest.mark.no_cover,  # coverage nearly doubles the time
+]
 
 SPEC = '''
 from collections import Counter

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple, TypeAlias, cast
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from support.thoroughness import example_count
+from support.fuzzing import example_count
 
 from modelcheck.ir.expr import (
     And,
@@ -81,7 +81,10 @@ from modelcheck.lang import the
 from modelcheck.semantics.interpreter.environment import Env, EvaluationError
 from modelcheck.semantics.interpreter.expressions import evaluate
 
-pytestmark = pytest.mark.no_cover  # coverage nearly doubles the time
+pytestmark = [
+    pytest.mark.thorough,
+    pytest.mark.no_cover,  # coverage nearly doubles the time
+]
 
 
 class Pair(NamedTuple):

@@ -8,14 +8,15 @@ from itertools import count
 from pathlib import Path
 from typing import Final
 
+import pytest
 from compare_engines import generate_seeded_spec
 from fuzz.runner import run_on_generated_specs
 from fuzz.source.draw import RandomSource
 from fuzz.source.specs import GeneratedSpec, random_spec
 from support.engines import load_program, native_options
+from support.fuzzing import IS_FUZZING, fuzz_spec_count
 from support.oracles.brute_force_orbits import all_permutations, reachable_states
 from support.oracles.engine_comparison import forced_sparse
-from support.thoroughness import IS_FULL, fuzz_spec_count
 
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.cpython.loaded_spec import Program
@@ -27,6 +28,8 @@ from modelcheck.explicit.symmetry.value_permutation import permute_state
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.verdict import Limits, Reason, Result, Violated
 from modelcheck.source.diagnostic import SpecError
+
+pytestmark = pytest.mark.thorough
 
 SPECS: Final = 12
 SPARSE_SPECS: Final = 2
@@ -40,7 +43,7 @@ MIN_COMPARED: Final = 0.5
 
 def mostly_symmetric_spec(rng: RandomSource) -> GeneratedSpec:
     """Generate a spec; in a few, constants may distinguish some or all of the processes."""
-    rng.is_brief = not (IS_FULL or rng.one_in(4))
+    rng.is_brief = not (IS_FUZZING or rng.one_in(4))
     return random_spec(rng, with_symmetry=rng.with_high_probability())
 
 

@@ -15,13 +15,14 @@ from typing import TypeAlias
 import pytest
 from support.engines import load_program, native_options
 from support.oracles.brute_force_orbits import reachable_states
-from support.thoroughness import if_thorough
 
 from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.engines.native import explore
 from modelcheck.explicit.engines.python_engine import Options
 from modelcheck.ir.values import Atom, MapValue, Value
 from modelcheck.semantics.results.verdict import Result, Violated
+
+pytestmark = pytest.mark.thorough
 
 SPEC = Path(__file__).parents[3] / "specs" / "byzantine_generals_oral.py"
 DECIDED = Atom("Phase", "DECIDED", 4)
@@ -145,7 +146,7 @@ SIZES = [
     (4, 2, 1),
     (5, 0, 2),
     (5, 1, 1),
-    *if_thorough((5, 1, 2)),
+    (5, 1, 2),
 ]
 
 

@@ -13,6 +13,7 @@ from unittest.mock import patch
 import pytest
 from compare_engines import compare_all
 from support.engines import load_program, native_options
+from support.fuzzing import fuzz_spec_count
 from support.oracles.erased_bounds import forced_widening
 from support.oracles.sharded_comparison import (
     answer,
@@ -20,7 +21,6 @@ from support.oracles.sharded_comparison import (
     compare_sharded,
     simulated_cluster,
 )
-from support.thoroughness import fuzz_spec_count
 
 from modelcheck.commands.common.engine_options import EngineOptions
 from modelcheck.commands.common.engines import explore as explore_with_engine
@@ -32,6 +32,8 @@ from modelcheck.explicit.options import Options
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Limits, Reason, Violated
+
+pytestmark = pytest.mark.thorough
 
 SPECS: Final = Path(__file__).parents[1] / "specs"
 SHARDED: Final = SPECS / "sharded.py"

@@ -10,7 +10,6 @@ import pytest
 from support.engines import explore_native, load_program
 from support.oracles.tlc import needs_tlc, run_tlc
 from support.python_tier import check, declared_program
-from support.thoroughness import IS_FULL
 
 from modelcheck.cli.main import run
 from modelcheck.commands.common.loader import build_program
@@ -24,6 +23,8 @@ from modelcheck.report.explanations.guards import explain_false_guard
 from modelcheck.semantics.interpreter import transition_system as interpreter
 from modelcheck.semantics.results.verdict import Holds, Result, Violated
 from modelcheck.semantics.trace import State, Step
+
+pytestmark = pytest.mark.thorough
 
 SPEC = Path(__file__).parents[1] / "specs" / "timeouts.py"
 
@@ -74,7 +75,6 @@ def test_a_proof_can_rely_on_the_guard() -> None:
 
 
 @needs_tlc
-@pytest.mark.skipif(not IS_FULL, reason="slow")
 def test_tlc_agrees(tmp_path: Path) -> None:
     assert run(["export", f"{SPEC}::Retry", "-o", str(tmp_path), "--symmetry", "off"]) == 0
     answer = run_tlc(tmp_path, "Retry.tla", "Retry.cfg")

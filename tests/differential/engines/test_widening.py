@@ -10,8 +10,8 @@ from unittest.mock import patch
 import pytest
 from compare_engines import compare_all
 from support.engines import explore_native, load_program, native_options
+from support.fuzzing import fuzz_spec_count
 from support.oracles.erased_bounds import compare_erased_bounds, forced_widening, summarise
-from support.thoroughness import fuzz_spec_count
 
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.abi.state_ids import IDS_32, IDS_64
@@ -28,6 +28,8 @@ from modelcheck.explicit.limits import TimeLimitExceeded
 from modelcheck.explicit.search.python_fallback import ReferenceFallback
 from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Reason
+
+pytestmark = pytest.mark.thorough
 
 UNBOUNDED: Final = Path(__file__).parents[1] / "specs/widening/unbounded.py"
 SPECS: Final = fuzz_spec_count(5)

@@ -6,7 +6,6 @@ from pathlib import Path
 
 import pytest
 from support.spec_library import BOUNDED_SPECS, load_cached_file, main_spec_name, variant_names
-from support.thoroughness import IS_FULL, every_other
 
 from modelcheck.commands.bmc import run_bmc
 from modelcheck.commands.common.engine_options import DEFAULT_ENGINE_OPTIONS
@@ -20,6 +19,8 @@ from modelcheck.commands.common.loader import (
 from modelcheck.explicit.engines.python_engine import Options
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.verdict import Inconclusive, Limits, Reason, Result, Violated
+
+pytestmark = pytest.mark.thorough
 
 ROOT = Path(__file__).parents[3]
 
@@ -86,17 +87,13 @@ def verdict_names(result: Result) -> dict[str, str]:
     }
 
 
-SLOW = ("causal_broadcast", "leader_total_order", "paxos", "sequencer_total_order")
-SAMPLE = every_other(
-    [
-        (path, name)
-        for path in BOUNDED_SPECS
-        if path.parent.name == "specs"
-        for name in (main_spec_name(path), *(variant_names(path)[: None if IS_FULL else 1]))
-        if name == main_spec_name(path) or path.stem in DEPTHS.keys() - WITHOUT_VARIANTS
-    ]
-)
-CLASSES = [(path, name) for path, name in SAMPLE if IS_FULL or path.stem not in SLOW]
+CLASSES = [
+    (path, name)
+    for path in BOUNDED_SPECS
+    if path.parent.name == "specs"
+    for name in (main_spec_name(path), *variant_names(path))
+    if name == main_spec_name(path) or path.stem in DEPTHS.keys() - WITHOUT_VARIANTS
+]
 
 
 @pytest.mark.parametrize(

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 from support.certificates import all_obligations, build_test_certificate
+from support.fuzzing import example_count
 from support.oracles.cvc5_solver import parse_with_cvc5, solve_with_cvc5
-from support.thoroughness import IS_FULL, if_thorough
 
 from modelcheck.commands.proofs.certificates import serialize_certificate
 from modelcheck.commands.proofs.prove import prove_all
@@ -20,6 +20,8 @@ from modelcheck.semantics.results.certificate import InductionProof
 from modelcheck.symbolic.smt.smtlib import check_script, fresh_context
 from modelcheck.symbolic.smt.solver import Deadline, Sat, Unsat
 
+pytestmark = pytest.mark.thorough
+
 SPECS = Path(__file__).parents[3] / "specs"
 
 
@@ -27,7 +29,7 @@ SPECS = Path(__file__).parents[3] / "specs"
     ("spec", "for_all", "logic"),
     [
         ("all_n/srikanth_toueg", ("N", "T", "F"), "QF_LIA"),
-        *if_thorough(("all_n/bracha", ("N", "T", "F"), "QF_LIA")),
+        ("all_n/bracha", ("N", "T", "F"), "QF_LIA"),
         ("all_n/majority_vote", ("N", "F"), "QF_LIA"),
         ("two_phase_commit", (), "QF_BV"),
     ],
@@ -49,15 +51,14 @@ def test_cvc5_accepts_every_obligation(
     assert rechecked.answered == len(obligations)
 
 
-TIMEOUT_S = 20.0
-"""cvc5's timeout per obligation; some would take it minutes."""
+RESOURCE_LIMIT = example_count(30_000, 2_000_000)
+"""cvc5's limit per obligation, in its own deterministic units; some would take it minutes."""
 UNKNOWN = "unknown"
 """The prefix of cvc5's answer when it gives up; a reason may follow."""
 DECLARED = [
     path
     for path in find_specs(SPECS)
-    if (IS_FULL or path.stem in {"leases", "lock_service"})
-    and get_model(read_manifest(path), DEFAULT_MODEL).expected.proved
+    if get_model(read_manifest(path), DEFAULT_MODEL).expected.proved
 ]
 
 
@@ -71,7 +72,7 @@ def test_cvc5_contradicts_no_proof_that_a_manifest_declares(path: Path, tmp_path
     assert certificate is not None
     assert {*expected.proved} <= {*certificate.claims}
     obligations = all_obligations(certificate)
-    answers = [solve_with_cvc5(each.smtlib, TIMEOUT_S) for each in obligations]
+    answers = [solve_with_cvc5(each.smtlib, RESOURCE_LIMIT) for each in obligations]
     contradictions = [
         (each.name, answer)
         for each, answer in zip(obligations, answers, strict=True)
@@ -98,9 +99,7 @@ def test_both_solvers_agree_on_valid_and_invalid_obligations(spec: str) -> None:
         assert solve_with_cvc5(each.smtlib) == answer, each.name
 
 
-@pytest.mark.parametrize(
-    "spec", ["byzantine_generals_signed", "g_counter", "paxos", *if_thorough("isis")]
-)
+@pytest.mark.parametrize("spec", ["byzantine_generals_signed", "g_counter", "paxos", "isis"])
 def test_every_state_type_is_encoded_in_standard_smt_lib(spec: str) -> None:
     certificate = build_test_certificate(str(SPECS / f"{spec}.py"), inductions=EVALUATION)
     for each in all_obligations(certificate):

@@ -10,12 +10,13 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Final
 
+import pytest
 from fuzz.ltl_graphs import LtlProblem, ltl_problems
 from hypothesis import HealthCheck, given, settings
 from support.engines import explore_native, load_program
+from support.fuzzing import example_count
 from support.graph_specs import render_graph_spec
 from support.oracles.method_comparison import lasso_lengths, only_result
-from support.thoroughness import example_count
 
 from modelcheck.commands.bmc import check_bounded
 from modelcheck.commands.common.check_request import CheckRequest
@@ -24,6 +25,8 @@ from modelcheck.explicit.jit.compiler import OptLevel
 from modelcheck.explicit.liveness.automata.emptiness import find_lasso
 from modelcheck.explicit.options import Options
 from modelcheck.semantics.results.verdict import Limits, Result, Violated
+
+pytestmark = pytest.mark.thorough
 
 GRAPHS: Final = example_count(20, 40)
 BOUNDED: Final = example_count(12, 25)

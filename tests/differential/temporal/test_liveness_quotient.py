@@ -12,7 +12,7 @@ from typing import Final
 import pytest
 from fuzz.symmetric_liveness import symmetric_spec
 from support.engines import load_program, native_options
-from support.thoroughness import fuzz_spec_count
+from support.fuzzing import fuzz_spec_count
 
 from modelcheck.explicit.cpython.choice_enumeration import InternedState, use_context
 from modelcheck.explicit.cpython.claim_evaluator import ClaimEvaluator
@@ -36,6 +36,8 @@ from modelcheck.explicit.options import Options
 from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.ir.temporal import FairKind
 from modelcheck.semantics.results.verdict import Holds, Limits, Verdict, Violated
+
+pytestmark = pytest.mark.thorough
 
 SPECS: Final = fuzz_spec_count(3)
 CLAIMS: Final = 5

@@ -9,9 +9,10 @@ from pathlib import Path
 from random import Random
 from typing import Final, TypeAlias
 
+import pytest
 from fuzz.runner import run_on_generated_specs
 from fuzz.source.specs import GeneratedSpec
-from support.thoroughness import fuzz_spec_count
+from support.fuzzing import fuzz_spec_count
 
 from modelcheck.commands.common.loader import prepare_single_spec
 from modelcheck.commands.external_replay import replay_external_trace
@@ -24,6 +25,8 @@ from modelcheck.report.trace_formats.itf import render_itf
 from modelcheck.report.trace_formats.trace_selection import SelectedTrace
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import SpecError
+
+pytestmark = pytest.mark.thorough
 
 State: TypeAlias = tuple[int, int]
 Edges: TypeAlias = list[tuple[State, State]]

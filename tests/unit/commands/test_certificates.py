@@ -32,8 +32,6 @@ from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.symbolic.smt.cancellation import CancelledError
 
-pytestmark = pytest.mark.slow
-
 if TYPE_CHECKING:
     from collections.abc import Callable
 
@@ -213,6 +211,7 @@ def test_an_absolute_spec_path_is_reduced_to_the_file_name(
     assert fresh_certificate("../stairs.py").spec == "../stairs.py::Stairs"
 
 
+@pytest.mark.thorough
 def test_the_same_proofs_give_the_same_bytes() -> None:
     texts = {serialize_certificate(fresh_certificate("stairs.py", "N"))}
     assert fresh_certificate("steps.py").claims

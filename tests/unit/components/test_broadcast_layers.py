@@ -8,7 +8,6 @@ from typing import Final
 import pytest
 from support.engines import explore_native
 from support.python_tier import violations
-from support.thoroughness import IS_FULL
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.cpython.loaded_spec import Program
@@ -109,6 +108,7 @@ def check(program: Program) -> Result:
     return result
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("layer", "kind"),
     [
@@ -116,16 +116,13 @@ def check(program: Program) -> Result:
         for layer in LAYERS
         for kind in KINDS
         if (layer, kind) != ("IsisBroadcast", "sort")
-    ]
-    if IS_FULL
-    else [("CausalBroadcast", "sort"), ("SequencerBroadcast", "int"), ("IsisBroadcast", "str")],
+    ],
 )
 def test_a_layer_keeps_its_guarantees_on_every_engine(layer: str, kind: str) -> None:
     file = load(layer, kind)
     program = compiled(file)
     results = [check(program), check(build_program(declare(file, "S")))]
-    if IS_FULL:  # otherwise the gate covers the native engine
-        results.append(explore_native(program, OPTIONS, 1, [OptLevel.NONE]))
+    results.append(explore_native(program, OPTIONS, 1, [OptLevel.NONE]))
     assert [violations(each) for each in results] == [{}] * len(results)
     assert all(cover.witness for each in results for cover in each.covers)
     assert len({each.statistics.distinct for each in results}) == 1
@@ -204,6 +201,7 @@ def test_a_custom_layer_replaces_the_one_below_on_both_tiers() -> None:
         assert violations(check(program)).keys() == {"history.validity", "history.agreement"}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("layer", ["FifoBroadcast", "CausalBroadcast"])
 def test_a_message_may_be_broadcast_while_the_layer_below_delivers_at_once(layer: str) -> None:
     request = "self.lower.broadcast(sender, message)"

@@ -23,8 +23,6 @@ from modelcheck.ir.values import Atom, MapValue, canonical_key
 from modelcheck.lang import Map, Ordered
 from modelcheck.lang.order import in_order, place_of
 
-pytestmark = pytest.mark.slow
-
 
 class Rank(Ordered, size=12):
     """A sort large enough that CPython's set order differs from the canonical one."""
@@ -257,6 +255,7 @@ for call in ([shop, "--engine=python"], [groups, "--engine=python"], [groups, "-
 """
 
 
+@pytest.mark.thorough
 def test_short_circuiting_does_not_depend_on_the_hash_seed(shop: Path) -> None:
     (shop.parent / "groups_helper.py").write_text(GROUPS_HELPER, encoding="utf-8")
     groups = shop.with_name("groups.py")

@@ -9,6 +9,7 @@ import psutil
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from support.fuzzing import example_count
 from support.manual_kernels import (
     ACTIONS,
     CLAIM,
@@ -26,7 +27,6 @@ from support.manual_kernels import (
     state_bytes,
     summarise_search,
 )
-from support.thoroughness import example_count
 
 from modelcheck.explicit.abi.claim_bits import ClaimMasks
 from modelcheck.explicit.abi.kernel_structs import DEADLOCK
@@ -36,8 +36,6 @@ from modelcheck.explicit.search.bfs import parallel_bfs
 from modelcheck.explicit.search.interface import SearchConfig
 from modelcheck.explicit.store.memory import MemoryBudget, Region
 from modelcheck.semantics.results.verdict import Limits, Reason
-
-pytestmark = pytest.mark.slow
 
 SMALL = SearchConfig(
     ACTIONS, keep_going=True, buckets=1, buffer_capacity=1, initial_work=1, parallel_threshold=1
@@ -107,6 +105,7 @@ configs = st.builds(
 
 
 # The first example of each width compiles a kernel.
+@pytest.mark.thorough
 @settings(deadline=None, max_examples=example_count(50, 200))
 @given(graphs(), configs, st.sampled_from([IDS_32, IDS_64]))
 def test_the_kernel_agrees_with_a_naive_bfs(

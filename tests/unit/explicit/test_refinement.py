@@ -44,8 +44,6 @@ from modelcheck.semantics.results.verdict import (
 )
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.slow
-
 COUNTERS = '''
 """Votes, counted."""
 
@@ -694,6 +692,7 @@ class Idle(Ballots):
 """
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("kind", "expected"), [("weak", ["Idle"]), ("strong", ["Weaker", "Idle"]), (None, [])]
 )

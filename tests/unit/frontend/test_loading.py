@@ -6,25 +6,25 @@ import ast
 import builtins
 import linecache
 import os
+import re
 import signal
 import sys
 import threading
 import typing
 from pathlib import Path
 from textwrap import dedent
-from types import FunctionType
+from types import FunctionType, SimpleNamespace
 
 import pytest
 
 from modelcheck.frontend.errors import loading as errors
-from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
+from modelcheck.frontend.loader import import_hooks
+from modelcheck.frontend.loader.loader import IMPORT_LIMIT_S, LoadedFile, load_spec_file
 from modelcheck.lang import Spec
 from modelcheck.manifests.discovery import find_specs
 from modelcheck.runtime.limits import MAX_ITERATIONS
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.span import NO_SPAN, Span
-
-pytestmark = pytest.mark.slow
 
 HEAD = "from modelcheck.lang import Spec, variant\n"
 SPEC = HEAD + "class S(Spec):\n    n: bool\n"
@@ -34,7 +34,9 @@ def load(folder: Path, text: str, name: str = "s.py", **files: str) -> LoadedFil
     for other, content in files.items():
         (folder / f"{other}.py").write_text(dedent(content))
     (folder / name).write_text(text)
-    return load_spec_file(folder / name, {}, shown=f"specs/{name}", limit_s=0.5)
+    is_endless = re.search(r"while (True|1):", text)
+    limit_s = 0.5 if is_endless else IMPORT_LIMIT_S
+    return load_spec_file(folder / name, {}, shown=f"specs/{name}", limit_s=limit_s)
 
 
 def rejection(folder: Path, text: str, **files: str) -> Diagnostic:
@@ -348,6 +350,21 @@ def test_a_module_that_fails_is_reported_at_the_failing_line(
     assert what in diagnostic.message
     assert "\n" not in diagnostic.message
     assert location(diagnostic) == ("specs/s.py", *place)
+
+
+@pytest.mark.parametrize(
+    ("elapsed_s", "processor_s", "is_over"),
+    [(6, 6, True), (29, 1, False), (31, 0, True), (1, 8, False)],
+    ids=["loops", "waits for a core", "blocks", "uses many cores"],
+)
+def test_the_import_limit_counts_processor_time_but_ends_an_import_that_blocks(
+    elapsed_s: int, processor_s: int, is_over: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    clock = SimpleNamespace(monotonic=lambda: 0, process_time=lambda: 0)
+    monkeypatch.setattr(import_hooks, "time", clock)
+    check = import_hooks._deadline_check(5)  # noqa: SLF001
+    clock.monotonic, clock.process_time = lambda: elapsed_s, lambda: processor_s
+    assert (check() is not None) == is_over
 
 
 def test_an_exception_whose_str_raises_is_reported_by_class_name(tmp_path: Path) -> None:

@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 from support.engines import native_options
 from support.python_tier import depths, violations
-from support.thoroughness import IS_FULL
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.commands.mutants.operators import find_mutations
@@ -146,7 +145,11 @@ FORMS = {
         LAMBDA: "self.is_up",
         "# members": "def is_up(self, p): return p not in self.crashed",
     },
-    "component declared later": {**FAULTS, "# members": "history: BroadcastHistory[P, str]"},
+    "component declared later": {
+        **FAULTS,
+        "# members": "history: BroadcastHistory[P, str]; faults: CrashFaults[P]",
+    },
+    "component without annotation": {**FAULTS, "# members": "history: BroadcastHistory[P, str]"},
     "integers and tuples": {**INTEGERS, '"hello"': "(1, True)"},
     "strings and dataclasses": {
         **STRINGS,
@@ -165,15 +168,12 @@ FORMS = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("form", "tier"),
     [
         *((each, lower) for each in FORMS),
-        *(
-            (each, declare)
-            for each in FORMS
-            if IS_FULL or " and " in each or each == "no annotation"
-        ),
+        *((each, declare) for each in FORMS if each != "component without annotation"),
     ],
 )
 def test_every_form_of_declaration_gives_the_same_verdicts(form: str, tier: Tier) -> None:
@@ -182,6 +182,13 @@ def test_every_form_of_declaration_gives_the_same_verdicts(form: str, tier: Tier
     assert {*violations(result)} == UNIFORM
     assert result.statistics.distinct == 1 + 2 * 4 * 2  # sender, receivers, crash
     assert [each.name for each in result.covers if each.witness] == ["history.some_delivery"]
+
+
+def test_the_python_tier_asks_for_the_annotation_of_a_generic_component_with_actions() -> None:
+    with pytest.raises(SpecError) as raised:
+        declare(load(FORMS["component without annotation"]), "S")
+    (error,) = raised.value.diagnostics
+    assert "`faults: CrashFaults[" in error.help
 
 
 @on_both_tiers
@@ -371,6 +378,7 @@ class TestBadInput:
         assert (error.code, text) == ("MC192", "self.history.delivered")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("edits", "history"),
     [

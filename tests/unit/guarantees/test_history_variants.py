@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 from support.engines import explore_native
 from support.python_tier import depths, violations
-from support.thoroughness import IS_FULL
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.engines.python_engine import explore
@@ -139,6 +138,7 @@ def loaded() -> LoadedFile:
     )
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", [*BROADCASTS, *DECISIONS])
 def test_a_variant_violates_exactly_the_guarantees_that_it_declares(name: str) -> None:
     result = explore(build_program(lower(loaded(), name)), Options(keep_going=True))
@@ -146,6 +146,7 @@ def test_a_variant_violates_exactly_the_guarantees_that_it_declares(name: str) -
     assert {*violations(result)} == {*loaded().get_spec(name).breaks}
 
 
+@pytest.mark.thorough
 def test_all_engines_find_the_shortest_violation_of_each_invariant() -> None:
     shortest = {  # counted by hand
         "broadcast.no_creation": 1,
@@ -163,7 +164,6 @@ def test_all_engines_find_the_shortest_violation_of_each_invariant() -> None:
     program = build_program(lower(loaded(), "Anything"))
     declared = build_program(declare(loaded(), "Anything"))
     results = [explore(program, options), explore(declared, options)]
-    if IS_FULL:
-        results.append(explore_native(program, options, 1, (OptLevel.NONE,)))
+    results.append(explore_native(program, options, 1, (OptLevel.NONE,)))
     assert [depths(each) for each in results] == [shortest] * len(results)
     assert len({each.statistics for each in results}) == 1
