@@ -296,10 +296,20 @@ class TestImplicitCalls:
 
 
 GHOSTS: Final = """\
+import modelcheck
 @dataclass
 class Node:
     n: int = 0
     def bump(self, by: int) -> None: self.n = by
+@dataclass(frozen=True)
+class Clock:
+    n: int
+    def bump(self, by: int) -> int: return self.n + by
+    def add(self, by: int) -> int: return self.n + by
+@dataclass
+class Entry:
+    n: int
+    seen: set[int]
 class Part(Component):
     n: int
     calls: Ghost[int]
@@ -315,12 +325,14 @@ class S(Spec):
     @init
     def start(self):
         self.g, self.n, self.past, self.seen, self.node = 0, 0, {0: set()}, set(), Node()
-        self.part = Part()
+        self.part, self.clock, self.keys, self.tally = Part(), Clock(0), {0}, defaultdict(int)
         TIER
     def put(self, value: int) -> None: self.n = value
+    def put_second(self, first: int, second: int) -> None: self.n = second
     @action
     def step(self):
         self.put(0); self.node.bump(0); self.part.bump(); self.part.count()
+        self.put_second(self.clock.add(0), self.clock.bump(0))
         BODY
 """
 
@@ -353,6 +365,14 @@ class TestGhosts:
             "try: x = self.past[1];; except KeyError: self.n = 1",
             "self.n = max([0, 1], key=lambda i: i * self.g)",
             "self.n = sum(1 for i in range(2) if i in self.past)",
+            "self.g = min([0, 1], key=lambda i: i);; require(self.g == 0)",
+            "self.g = sorted([0, 1], key=lambda i: -i)[0];; self.n = self.g",
+            "modelcheck.require(self.g == 0)",
+            "self.g = self.tally[self.g]",
+            "pair = (0, self.g);; self.put_second(*pair)",
+            "seen = {0};; self.seen = seen;; seen.add(self.g)",
+            "keys = self.keys;; keys |= {self.g}",
+            "for i in [0]:;;     x = self.g;;     if self.n: break;;     x = 0;; self.n = x",
         ],
     )
     def test_a_ghost_that_affects_behaviour_is_rejected(
@@ -370,9 +390,24 @@ class TestGhosts:
             "self.past.setdefault(self.n, set()).add(self.g)",
             "for i in range(2):;;     if self.g: break;;     self.g = i;; self.n = 1",
             "self.g, self.n = 1 - self.g, 1",
+            "self.g = self.clock.add(self.g) + self.clock.bump(self.g)",
+            "past = {k: {0} for k in self.keys};; past[0].add(self.g);; self.past = past",
+            "entry = Entry(self.n, set());; entry.seen.add(self.g);; self.past[0] = entry.seen",
         ],
     )
     def test_a_ghost_that_only_affects_ghosts_is_accepted(
         self, check: Check, body: str, tier: str
     ) -> None:
         assert outcome(check(ghost_spec(body, tier), *PYTHON_ENGINE)) == "holds"
+
+
+def test_a_ghost_of_a_component_in_a_list_may_be_assigned(check: Check) -> None:
+    text = ghost_spec("self.parts[0].calls = self.g", ";; self.parts = [Part()]")
+    assert outcome(check(text)) == "holds"
+
+
+def test_the_ghost_analysis_ends_on_methods_that_all_call_each_other(check: Check) -> None:
+    term = "@dataclass(frozen=True);;class T{0}:;;     a: object;;     def f(self): return {1}"
+    classes = ";;".join(term.format(n, "self.a.f() if self.a else 0") for n in range(12))
+    text = spec_with("self.t = T0(T1(None))", "self.t.f()", "g: Ghost[int] = 0", classes)
+    assert outcome(check(text)) == "holds"

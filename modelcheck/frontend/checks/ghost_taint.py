@@ -8,13 +8,23 @@ implicitly to anything that runs under a tainted condition, or after a tainted `
 from __future__ import annotations
 
 import ast
+import builtins
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, MutableMapping, MutableSequence, MutableSet
+from collections.abc import (
+    Iterable,
+    Iterator,
+    Mapping,
+    MutableMapping,
+    MutableSequence,
+    MutableSet,
+    Sequence,
+)
 from dataclasses import dataclass, field, replace
+from enum import Enum
 from functools import reduce
 from inspect import getattr_static, ismodule, unwrap
-from types import FunctionType
-from typing import Annotated, Final, NamedTuple, TypeAlias, get_args, get_origin
+from types import FunctionType, UnionType
+from typing import Annotated, Final, NamedTuple, TypeAlias, Union, get_args, get_origin
 
 from modelcheck import lang
 from modelcheck.frontend.errors.checks import GhostRead
@@ -30,6 +40,7 @@ from modelcheck.frontend.syntax.guards.leading_guards import MUTATING_METHODS
 from modelcheck.frontend.syntax.traversal import child_nodes, scope_statements
 from modelcheck.lang.marks import MARK, Role
 from modelcheck.lang.order import is_a
+from modelcheck.lang.sorts import Sort
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
 
@@ -37,8 +48,12 @@ _SELECTING: Final = frozenset(
     {"get", "pop", "popleft", "setdefault", "min", "max", "next", "oneof", "the"}
 )
 """The library functions and methods that return an item of an argument, not a new object."""
-_MUTABLE_COLLECTIONS: Final[tuple[type, ...]] = (MutableSet, MutableSequence, MutableMapping)
+_COLLECTIONS: Final[tuple[type, ...]] = (MutableSet, MutableSequence, MutableMapping)
 _RAISING: Final = frozenset({"pop", "popleft", "remove", "index"})
+_SCALARS: Final = (int, float, str, Enum, Sort)
+_MAX_DEPTH: Final = 24
+_MAX_INLININGS: Final = 32
+"""How often a step inlines one function with the same taints; calls may form a dense graph."""
 
 
 class _Source(NamedTuple):
@@ -65,6 +80,8 @@ class _Instance:
     cls: type
     path: str
     members: dict[str, _Value] = field(default_factory=dict[str, "_Value"])
+    classes: dict[str, object] = field(default_factory=dict[str, object])
+    """The class of each field's first value, which stands in for a missing annotation."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -108,13 +125,14 @@ class _Value:
         inner = (
             _Reference(x.target, x.depth - 1, x.annotation) if x.depth
             else _Reference(x.target, 0, _item_annotation(x.annotation))
-            for x in self.references
+            for x in self.references if not _is_of(x.annotation, _SCALARS)
         )  # fmt: skip
         return _Value(self.taint(), tuple(inner))
 
     def wrapped(self) -> _Value:
         """Return a new container that holds the value."""
-        inner = (each._replace(depth=each.depth + 1) for each in self.references)
+        objects = (each for each in self.references if not _is_of(each.annotation, _SCALARS))
+        inner = (each._replace(depth=each.depth + 1) for each in objects)
         return _Value(self.taint(), (_Reference(_Storage()), *inner))
 
 
@@ -135,6 +153,8 @@ class _Frame:
     """The control of a `return`, which decides on the rest of the body."""
     jumped: _Control = None
     """The control of a `break` or `continue`, which decides on the rest of the loop."""
+    at_jumps: list[dict[str, _Value]] = field(default_factory=list[dict[str, _Value]])
+    """The locals at each `break` and `continue` of the current loop."""
 
 
 def check_ghost_flow(loaded: LoadedFile, name: str) -> tuple[Diagnostic, ...]:
@@ -165,17 +185,46 @@ def _qualified(path: str, name: str) -> str:
 
 
 def _item_annotation(annotation: object) -> object:
-    return (*get_args(_without_metadata(annotation)), None)[-2:][0]
+    is_uniform = _is_of(annotation, (*_COLLECTIONS, frozenset))
+    return (None, *get_args(_without_metadata(annotation)))[-1] if is_uniform else None
 
 
 def _without_metadata(annotation: object) -> object:
     return get_args(annotation)[0] if get_origin(annotation) is Annotated else annotation
 
 
-def _is_collection(annotation: object) -> bool:
-    """Return whether an augmented assignment changes a value of this type in place."""
-    cls = get_origin(_without_metadata(annotation)) or annotation
-    return isinstance(cls, type) and issubclass(cls, _MUTABLE_COLLECTIONS)
+def _class_of(annotation: object) -> object:
+    return get_origin(bare := _without_metadata(annotation)) or bare
+
+
+def _is_of(annotation: object, bases: type | tuple[type, ...]) -> bool:
+    return isinstance(cls := _class_of(annotation), type) and issubclass(cls, bases)
+
+
+def _is_related(annotation: object, owner: type | None) -> bool:
+    """Return whether a type, or a member of a union, inherits from `owner` or is a base of it."""
+    bare = _without_metadata(annotation)
+    members = get_args(bare) if get_origin(bare) in {Union, UnionType} else [_class_of(bare)]
+    bases = getattr(owner, "__mro__", ())
+    return any(each in bases or owner in getattr(each, "__mro__", ()) for each in members)
+
+
+def _evident_class(node: ast.expr, module: UserModule) -> object:
+    """Return the class of a literal, a comprehension or a constructor's result, else `None`."""
+    match node:
+        case ast.Constant(int() | float() | str() as value):
+            return type(value)
+        case ast.List() | ast.ListComp() | ast.Set() | ast.SetComp() | ast.Dict() | ast.DictComp():
+            return vars(builtins)[type(node).__name__.removesuffix("Comp").lower()]
+        case ast.Call(ast.Name(name)):
+            return module.namespace.get(name, vars(builtins).get(name))
+        case _:
+            return None
+
+
+def _merge(scopes: Sequence[Mapping[str, _Value]]) -> dict[str, _Value]:
+    names = dict.fromkeys(name for each in scopes for name in each)
+    return {name: _join(each[name] for each in scopes if name in each) for name in names}
 
 
 def _join(values: Iterable[_Value]) -> _Value:
@@ -206,6 +255,8 @@ class _TaintAnalysis:
         self.assigned_path = ""
         """The field that the current statement assigns, which names a new component."""
         self.annotations: dict[type, Mapping[str, object]] = {}
+        self.results: defaultdict[object, list[_Control]] = defaultdict(list)
+        """The taints that each function has returned in this step, by the taints of its inputs."""
         self.functions: dict[tuple[str, str], _Function] = {}
         self.plain_methods: defaultdict[str, list[_Function]] = defaultdict(list)
         """The methods of classes other than specs and components, which are called by name."""
@@ -214,10 +265,11 @@ class _TaintAnalysis:
                 function = self.functions[module.name, name] = _Function(node, module)
                 cls = module.namespace.get(name.rpartition(".")[0])
                 if isinstance(cls, type) and not issubclass(cls, lang.Spec | lang.Component):
-                    self.plain_methods[node.name].append(function)
+                    self.plain_methods[node.name].append(replace(function, owner=cls))
 
     def analyse_step(self, instance: _Instance, method: str) -> None:
         """Analyse a method for any arguments."""
+        self.results.clear()
         for each in self._member(instance.cls.__mro__, method, _refer(instance)).references:
             if isinstance(each.target, _Function):
                 self._inline(each.target, [], {}, None, is_statement=True)
@@ -287,7 +339,9 @@ class _TaintAnalysis:
                 case type() as cls:
                     result |= self._member(cls.__mro__, name, None)
                 case module if ismodule(module):
-                    result |= self._global(vars(module).get(name))
+                    result |= self._global(getattr(module, name, None))
+                case _ if isinstance(cls := _class_of(each.annotation), type) and not each.depth:
+                    result |= _Value(None, (each._replace(annotation=self._fields(cls).get(name)),))
                 case _:
                     result |= _Value(None, (_Reference(each.target, each.depth),)).item()
         return result
@@ -300,9 +354,8 @@ class _TaintAnalysis:
         if isinstance(getattr_static(cls, name, None), property):
             return self._read_at(self._apply(method, [], {}, control), node)
         known = instance.members.get(name, method)
-        if any(
-            isinstance(x.target, _Instance | _Function) and not x.depth for x in known.references
-        ):
+        kind = _Function if known is method else _Instance
+        if any(isinstance(each.target, kind) and not each.depth for each in known.references):
             return known
         reference = self._field(instance, name)
         span = self.frames[-1].function.module.source.span(node)
@@ -314,7 +367,7 @@ class _TaintAnalysis:
         return _Value(source, (reference,)) | known
 
     def _field(self, instance: _Instance, name: str) -> _Reference:
-        annotation = self._fields(instance.cls).get(name)
+        annotation = self._fields(instance.cls).get(name) or instance.classes.get(name)
         storage = _Storage(_qualified(instance.path, name), is_ghost(annotation))
         return _Reference(storage, 0, annotation)
 
@@ -334,7 +387,7 @@ class _TaintAnalysis:
                 self._assignment([target], value, control)
             case ast.AugAssign(target, _, operand):
                 old, value = self._evaluate(target, control), self._evaluate(operand, control)
-                aliases = tuple(x for x in old.references if _is_collection(x.annotation))
+                aliases = tuple(x for x in old.references if _is_of(x.annotation, _COLLECTIONS))
                 self._mutate(_Value(None, aliases), value.taint() or control)
                 self._assign(target, _Value(value.taint()) | old, control)
             case ast.Delete(targets):
@@ -348,6 +401,7 @@ class _TaintAnalysis:
                 frame.returned = frame.returned or control
             case ast.Break() | ast.Continue():
                 frame.jumped = frame.jumped or control
+                frame.at_jumps.append(dict(frame.locals))
             case ast.Raise():
                 self._fail(control)
             case ast.Assert(test):
@@ -371,28 +425,28 @@ class _TaintAnalysis:
 
     def _branches(self, blocks: Iterable[list[ast.stmt]], control: _Control) -> None:
         frame = self.frames[-1]
-        before, after = frame.locals, dict[str, _Value]()
+        before, after = frame.locals, list[dict[str, _Value]]()
         for each in blocks:
             frame.locals = dict(before)
             self._block(each, control)
-            after |= {name: x | after.get(name, _CLEAN) for name, x in frame.locals.items()}
-        frame.locals = after
+            after.insert(0, frame.locals)
+        frame.locals = _merge(after)
 
     def _loop(self, loop: ast.For | ast.While, control: _Control) -> None:
         frame, previous = self.frames[-1], None
-        outer = frame.jumped
+        outer, outer_jumps = frame.jumped, frame.at_jumps
         while True:
             head = self._evaluate(loop.iter if isinstance(loop, ast.For) else loop.test, control)
             tainted = {name for name, each in frame.locals.items() if each.taint()}
             current = tainted, frame.jumped is None, frame.returned is None
             if current == previous:
                 break
-            previous, before = current, dict(frame.locals)
+            previous, frame.at_jumps = current, [dict(frame.locals)]
             if isinstance(loop, ast.For):
                 self._assign(loop.target, head.item(), control)
             self._block(loop.body, head.taint() or control)
-            frame.locals |= {name: frame.locals[name] | each for name, each in before.items()}
-        jumped, frame.jumped = frame.jumped, outer
+            frame.locals = _merge([frame.locals, *frame.at_jumps])
+        jumped, frame.jumped, frame.at_jumps = frame.jumped, outer, outer_jumps
         self._branches([loop.orelse, []], jumped or control)
 
     def _match(self, node: ast.Match, control: _Control) -> None:
@@ -424,21 +478,26 @@ class _TaintAnalysis:
                 self._report(control, "it decides whether the step fails")
 
     def _assignment(self, targets: list[ast.expr], node: ast.expr, control: _Control) -> None:
-        match targets[0], node:
-            case ast.Tuple(names), ast.Tuple(items) if len(names) == len(items) and not targets[1:]:
-                values = [self._evaluate(each, control) for each in items]
+        match targets, node:
+            case [ast.Tuple(names)], ast.Tuple(items) if len(names) == len(items):
+                pairs = [*zip(names, items, strict=True)]
+                values = [self._assigned_value(target, each, control) for target, each in pairs]
                 for target, value in zip(names, values, strict=True):
                     self._assign(target, value, control)
-                return
-            case ast.Attribute(ast.Name(owner), name), _:
-                owners = self.frames[-1].locals.get(owner, _CLEAN).references
-                path = next((getattr(each.target, "path", "") for each in owners), "")
-                self.assigned_path = _qualified(path, name)
             case _:
-                pass
-        value = self._evaluate(node, control)
-        for each in targets:
-            self._assign(each, value, control)
+                value = self._assigned_value(targets[0], node, control)
+                for each in targets:
+                    self._assign(each, value, control)
+
+    def _assigned_value(self, target: ast.expr, node: ast.expr, control: _Control) -> _Value:
+        frame = self.frames[-1]
+        if isinstance(target, ast.Attribute) and isinstance(target.value, ast.Name):
+            for each in frame.locals.get(target.value.id, _CLEAN).references:
+                if isinstance(instance := each.target, _Instance):
+                    self.assigned_path = _qualified(instance.path, target.attr)
+                    cls = _evident_class(node, frame.function.module)
+                    instance.classes.setdefault(target.attr, cls)
+        return self._evaluate(node, control)
 
     def _assign(self, target: ast.expr, value: _Value, control: _Control) -> None:
         match target:
@@ -451,28 +510,30 @@ class _TaintAnalysis:
                 self._assign(inner, value.wrapped(), control)
             case ast.Subscript(container, key):
                 owner, index = self._evaluate(container, control), self._evaluate(key, control)
-                self._mutate(owner, index.taint() or value.taint() or control)
+                self._mutate(owner, index.taint() or value.taint() or control, value)
             case ast.Attribute(container, name):
                 owner = self._evaluate(container, control)
                 known = tuple(x for x in value.references if not isinstance(x.target, _Storage))
-                for each in owner.references:
-                    if isinstance(instance := each.target, _Instance):
-                        instance.members[name] = instance.members.get(name, _CLEAN) | _Value(
-                            None, known
-                        )
-                        owner |= _Value(None, (self._field(instance, name),))
-                self._mutate(owner, value.taint() or control)
+                instances = [x.target for x in owner.references if isinstance(x.target, _Instance)]
+                for each in instances:
+                    each.members[name] = each.members.get(name, _CLEAN) | _Value(None, known)
+                fields = tuple(self._field(each, name) for each in instances)
+                owner = replace(owner, references=fields or owner.references)
+                self._mutate(owner, value.taint() or control, value)
             case _:
                 pass
 
-    def _mutate(self, owner: _Value, source: _Source | None) -> None:
-        """Record that a change to the object `owner` depends on `source`."""
+    def _mutate(self, owner: _Value, source: _Source | None, stored: _Value = _CLEAN) -> None:
+        """Record that a change to the object `owner`, which gains `stored`, depends on `source`."""
         for each in owner.references:
             if isinstance(storage := each.target, _Storage) and each.depth == 0:
                 if storage.name is None:
                     storage.source = storage.source or source or owner.source
                 elif not storage.is_ghost:
                     self._report(owner.source or source, f"`self.{storage.name}` depends on it")
+                    for part in (x.target for x in stored.references if not x.depth):
+                        if isinstance(part, _Storage) and part.name is None:
+                            part.name = storage.name
 
     # Expressions.
 
@@ -489,8 +550,10 @@ class _TaintAnalysis:
             case ast.Attribute(owner):
                 return self._attribute(self._evaluate(owner, control), node, control)
             case ast.Subscript(container, key):
-                items = self._evaluate(container, control).item()
-                result = items | _Value(self._evaluate(key, control).taint())
+                owner, index = self._evaluate(container, control), self._evaluate(key, control)
+                inserting = tuple(x for x in owner.references if _is_of(x.annotation, defaultdict))
+                self._mutate(_Value(None, inserting), index.taint() or control)
+                result = owner.item() | _Value(index.taint())
                 self.failing_read = self.failing_read or result.taint()
                 return result.wrapped() if isinstance(key, ast.Slice) else result
             case ast.Call():
@@ -515,7 +578,10 @@ class _TaintAnalysis:
                 items = self._evaluate_all(child_nodes(node), control) | _Value(control)
                 frame.result |= items.wrapped() if isinstance(node, ast.Yield) else items
                 return _CLEAN
-            case ast.List() | ast.Tuple() | ast.Set() | ast.Dict():
+            case ast.Dict(keys, values):
+                source = self._evaluate_all(filter(None, keys), control).taint()
+                return (_Value(source) | self._evaluate_all(values, control)).wrapped()
+            case ast.List() | ast.Tuple() | ast.Set():
                 return self._evaluate_all(child_nodes(node), control).wrapped()
             case ast.Starred(operand):
                 return self._evaluate(operand, control).item()
@@ -542,8 +608,10 @@ class _TaintAnalysis:
             source = source or items.taint()
             tests = self._evaluate_all(each.ifs, source or control)
             source = source or tests.taint()
-        parts = (node.key, node.value) if isinstance(node, ast.DictComp) else (node.elt,)
-        result = _Value(source) | self._evaluate_all(parts, source or control)
+        if isinstance(node, ast.DictComp):
+            source = self._evaluate(node.key, source or control).taint() or source
+        item = node.value if isinstance(node, ast.DictComp) else node.elt
+        result = _Value(source) | self._evaluate(item, source or control)
         frame.locals = outer
         return result.wrapped()
 
@@ -560,6 +628,8 @@ class _TaintAnalysis:
                 callee = self._evaluate(function, control)
         arguments = [self._evaluate(each, control) for each in node.args]
         keywords = {each.arg or "": self._evaluate(each.value, control) for each in node.keywords}
+        if any(isinstance(each, ast.Starred) for each in node.args):
+            keywords[""] = keywords.get("", _CLEAN) | _Value(_join(arguments).taint())
         inputs = _join((*arguments, *keywords.values()))
         targets = [each.target for each in callee.references]
         if lang.require in targets:
@@ -576,18 +646,25 @@ class _TaintAnalysis:
                 constructor = self._member(cls.__mro__, "__init__", _refer(instance))
                 self._apply(constructor, arguments, keywords, control)
                 return _refer(instance)
-        objects = (x for x in receiver.references if not _is_collection(x.annotation))
-        if any(isinstance(each.target, _Storage) for each in objects):
-            methods = (replace(each, receiver=receiver) for each in self.plain_methods[name])
-            callee |= _join(map(_refer, methods))
-        result = self._apply(callee, arguments, keywords, control, is_statement=is_statement)
-        if not any(isinstance(each, _Function) for each in targets):
+        methods, is_exact = self._plain_methods(receiver, name)
+        result = self._apply(
+            callee | methods, arguments, keywords, control, is_statement=is_statement
+        )
+        if not is_exact and not any(isinstance(each, _Function) for each in targets):
             result = (
                 self._library_call(name, receiver, [*arguments, *keywords.values()], control)
                 | result
             )
             return result | _Value(callee.taint())
         return self._read_at(result | _Value(callee.taint()), node)
+
+    def _plain_methods(self, receiver: _Value, name: str) -> tuple[_Value, bool]:
+        """Return the methods that a call may run, and whether the receiver's class is known."""
+        types = [x.annotation for x in receiver.references if isinstance(x.target, _Storage)]
+        named = self.plain_methods[name] if any(not _is_of(x, _COLLECTIONS) for x in types) else []
+        related = [x for x in named if all(_is_related(each, x.owner) for each in types)]
+        bound = (replace(each, receiver=receiver) for each in related or named)
+        return _join(map(_refer, bound)), bool(related)
 
     def _inherited(self, name: str) -> _Value:
         """Return the method `super().name`."""
@@ -614,7 +691,8 @@ class _TaintAnalysis:
         if name in _SELECTING:
             items = receiver if receiver.references else _join(arguments[:1])
             return _Value(source) | items.item() | _join(arguments[1:])
-        return (_Value(source) | (_CLEAN if name == "deepcopy" else data.item())).wrapped()
+        items = _Value(source) | (_CLEAN if name == "deepcopy" else data.item())
+        return (items.wrapped() if name in {"items", "zip", "enumerate"} else items).wrapped()
 
     def _apply(
         self,
@@ -645,10 +723,14 @@ class _TaintAnalysis:
     ) -> _Value:
         node, receiver = function.node, function.receiver
         arguments = arguments if receiver is None else [receiver, *arguments]
-        if sum(each.function.node is node for each in self.frames) > 1:  # recursion, unrolled once
-            return _Value(_join((*arguments, *keywords.values())).taint())
+        taints = [control, *(each.taint() for each in (*arguments, *keywords.values()))]
+        results = self.results[node, *(each and each.name for each in taints)]
+        is_unrolled = sum(each.function.node is node for each in self.frames) > 1
+        if is_unrolled or len(results) >= _MAX_INLININGS or len(self.frames) >= _MAX_DEPTH:
+            return _Value(next(filter(None, (*taints[1:], *results)), None))
         names = [each.arg for each in (*node.args.posonlyargs, *node.args.args)]
-        variables = dict.fromkeys((*names, *(each.arg for each in node.args.kwonlyargs)), _CLEAN)
+        unpacked = keywords.get("", _CLEAN)  # `*args` and `**kwargs` may fill any parameter
+        variables = dict.fromkeys((*names, *(each.arg for each in node.args.kwonlyargs)), unpacked)
         variables |= {**dict(zip(names, arguments, strict=False)), **keywords}
         for rest, values in (
             (node.args.vararg, arguments[len(names) :]),
@@ -669,4 +751,5 @@ class _TaintAnalysis:
             frame.result = self._evaluate(node.body, control)
         else:
             self._block(node.body, control)
+        results.append(frame.result.taint())
         return self.frames.pop().result
