@@ -16,7 +16,7 @@ from modelcheck.commands.common.engines import explore
 from modelcheck.commands.common.iteration_limits import explain_iteration_limits, table_lookups
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.commands.common.spec_runner import SpecResult
-from modelcheck.commands.proofs.encoding_limits import describe_table_miss
+from modelcheck.commands.proofs.encoding_limits import describe_table_miss, search_for_hidden_errors
 from modelcheck.commands.proofs.smt_encoding import not_encodable
 from modelcheck.explicit.claim_hits import Hit, HitLog, LocatedHit
 from modelcheck.explicit.cpython.claims import check_assumptions
@@ -101,6 +101,8 @@ def run_bmc(
         budget = _BmcBudget(options.limits, on_progress, interrupts, is_full)
         safety, steps = _check_safety(spec, options, budget)
         liveness = _check_liveness(spec, options, budget, safety, steps)
+    if safety.complete:
+        search_for_hidden_errors(spec, budget.clock)
     has_error = any(each.kind is ClaimKind.EVALUATION for each in safety.counterexamples)
     if not has_error or not table_lookups(spec.loaded.module):
         return _build_result(spec, options, safety, liveness)

@@ -224,6 +224,29 @@ def test_the_gate_does_not_prove_a_claim_that_a_missing_entry_hides():
     assert reprove_claims(prepare_spec(target, (), file, cls), ["one_shard"], 60, ("N",)) == set()
 
 
+# Searches of dicts
+
+HIDDEN_ERROR = """\
+from modelcheck import Spec, action, final, require
+class Shares(Spec):
+    weights: dict[int, int] = {2: 0, 1: 1}
+    is_whole: bool = False
+    @action
+    def add_up(self) -> None:
+        require(not self.is_whole)
+        self.is_whole = any(1 // each == 1 for each in self.weights.values())
+    @final
+    def done(self) -> bool:
+        return True
+"""
+
+
+@pytest.mark.parametrize("command", ["prove", "bmc"])
+def test_an_error_that_the_order_of_keys_hides_is_rejected(mc, tmp_path, command):
+    (path := tmp_path / "spec.py").write_text(HIDDEN_ERROR, "utf-8")
+    assert mc(command, path) == (150, ["MC409"])
+
+
 # Values that are computed at import time
 
 CONSTANT = "F: ClassVar = (len(GROUP) - 1) // 3"
@@ -241,6 +264,10 @@ def test_a_constant_from_another_name_of_a_sort_is_rejected(mc):
     [
         [(CONSTANT, "F: ClassVar = sum(1 for _ in GROUP) // 100 + 1")],
         [(CONSTANT, "f: int = len(Process) // 100 + 1\n    F: ClassVar = f")],
+        [
+            ("class Crashes", "Shared = ClassVar\n\n\nclass Crashes"),
+            (CONSTANT, "F: Shared[int] = len(Process) // 100 + 1"),
+        ],
         [(CONSTANT, "f: int = len(Process) // 100 + 1\n    F: int = f")],
         [(CONSTANT, "f: int = len(Process) // 100 + 1"), ("self.F", "Crashes.f")],
         [(CONSTANT, "F: ClassVar = GROUP.__len__() // 100 + 1")],
@@ -289,6 +316,12 @@ def test_a_default_of_a_field_and_one_element_may_use_the_sort(mc, edit):
     fields = "up: set[Process] = {p for p in Process}\n    FIRST: ClassVar = one(GROUP)"
     path = edit("sort_alias", (CONSTANT, fields), ("self.F", "1"))
     assert mc("prove", path, *FOR_SORT)[0] == 0
+
+
+def test_a_member_of_an_enum_may_have_the_name_of_a_field(mc, edit):
+    mode = "class Mode(Enum):\n    up = 1\n\n\nFIRST = Mode.up\n\n\nclass Crashes"
+    changes = (CONSTANT, "up: set[Process] = set(Process)"), ("class Crashes", mode)
+    assert mc("prove", edit("sort_alias", *changes, ("self.F", "1")), *FOR_SORT)[0] == 0
 
 
 def test_a_constant_that_a_decorator_computes_is_rejected(mc):

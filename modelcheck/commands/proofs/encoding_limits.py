@@ -19,6 +19,7 @@ from modelcheck.commands.proofs.counterexample_replay import try_instantiate_spe
 from modelcheck.commands.proofs.counterexample_search import find_counterexamples
 from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
 from modelcheck.commands.proofs.smt_encoding import encode_spec
+from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.frontend.parametric.unbounded_sorts import sorts_among
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.certificate import InductionProof
@@ -66,6 +67,8 @@ class EncodingLimits:
     def withdraw(self, proofs: list[tuple[Goal, ProofResult]]) -> list[tuple[Goal, ProofResult]]:
         """Replace the proofs that may overlook a step, with a counterexample if one is found."""
         proved = [goal.name for goal, each in proofs if isinstance(each, Proved)]
+        if EVALUATION in proved and not sorts_among(self.spec.loaded.module, self.for_all):
+            search_for_hidden_errors(self.spec, self.deadline)
         if not proved or EVALUATION in proved or not self.may_be_reached:
             return proofs
         why = describe_table_miss(self.spec)
@@ -107,13 +110,9 @@ class EncodingLimits:
             claims = (each for each in claim_goals(system) if not each.over_steps)
             invariants, _ = houdini(context, (*candidate_lemmas(system), *claims))
             proof = prove_by_induction(replace(context, invariants=invariants), goal, _MAX_K)
-        return (
-            None
-            if isinstance(proof, Proved)
-            else {}
-            if isinstance(proof, Unknown)
-            else proof.values
-        )
+        if isinstance(proof, Proved):
+            return None
+        return {} if isinstance(proof, Unknown) else proof.values
 
     def _first_order_miss(self) -> Mapping[str, int] | None:
         prover = ParameterizedProver(self.spec, self.spec.loaded.file, self.for_all, self.deadline)
@@ -126,13 +125,15 @@ class EncodingLimits:
         queries = {name: conditions.queries[name] for name in conditions.invariants}
         conditions = replace(conditions, queries={**queries, EVALUATION: misses}, unencoded=None)
         outcome = InductionProver(conditions, self.deadline).prove_all()[EVALUATION]
-        return (
-            outcome.sizes
-            if isinstance(outcome, NotInductive)
-            else {}
-            if isinstance(outcome, Unknown)
-            else None
-        )
+        if isinstance(outcome, NotInductive):
+            return outcome.sizes
+        return {} if isinstance(outcome, Unknown) else None
+
+
+def search_for_hidden_errors(spec: PreparedSpec, deadline: Deadline) -> None:
+    """Raise MC409 if a short search finds an error that the encoded order of a dict hides."""
+    if spec.loaded.searches and all(each.holds for each in check_assumptions(spec.program)):
+        find_counterexamples(spec, [EVALUATION], deadline)
 
 
 def describe_table_miss(spec: PreparedSpec) -> str:

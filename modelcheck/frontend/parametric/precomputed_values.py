@@ -17,6 +17,11 @@ from typing import Final, TypeAlias
 
 from modelcheck.frontend.errors.parametric import UnsupportedDependency
 from modelcheck.frontend.loader.loader import LoadedFile
+from modelcheck.frontend.lowering.resolution.annotation_evaluation import (
+    InvalidAnnotation,
+    evaluate_annotation,
+)
+from modelcheck.frontend.lowering.resolution.class_members import is_constant_annotation
 from modelcheck.frontend.parametric.dependency_analysis import (
     Dependencies,
     format_names,
@@ -111,24 +116,29 @@ def _compiled_defaults(loaded: LoadedFile, module: Module) -> Iterator[ast.expr]
     """Yield the defaults of fields, unless the value in the class may be read as a constant."""
     fields = {each.name.rpartition(".")[2] for each in module.fields}
     constants = {*_class_attribute_reads(loaded)}
-    for node in module_classes(loaded.tree):
-        cls = loaded.namespace.get(node.name)
-        has_fields = isinstance(cls, type) and issubclass(cls, Spec | Component)
+    for node in _classes_with_fields(loaded):
         for statement in node.body:
             match statement:
                 case ast.AnnAssign(ast.Name(name), annotation, ast.expr() as value):
-                    is_field = not re.search(r"\b(Final|ClassVar)\b", ast.unparse(annotation))
+                    declared = evaluate_annotation(ast.unparse(annotation), loaded.namespace)
+                    is_known = not isinstance(declared, InvalidAnnotation)
+                    is_field = is_known and not is_constant_annotation(declared)
                 case ast.Assign([ast.Name(name)], value):
                     is_field = name in fields
                 case _:
                     continue
-            if has_fields and is_field and name not in constants:
+            if is_field and name not in constants:
                 yield value
 
 
+def _classes_with_fields(loaded: LoadedFile) -> list[ast.ClassDef]:
+    classes = ((x, loaded.namespace.get(x.name)) for x in module_classes(loaded.tree))
+    return [x for x, cls in classes if isinstance(cls, type) and issubclass(cls, Spec | Component)]
+
+
 def _class_attribute_reads(loaded: LoadedFile) -> Iterator[str]:
-    """Yield the names that are read in the scope of a class, or as attributes of one."""
-    classes = {"cls", "type", "super", "__class__", *(x.name for x in module_classes(loaded.tree))}
+    """Yield the names that are read in the scope of a class, or as attributes of a spec's."""
+    classes = {"cls", "type", "super", "__class__", *(x.name for x in _classes_with_fields(loaded))}
     for node in ast.walk(loaded.tree):
         if isinstance(node, ast.Attribute):
             if classes.intersection(re.findall(r"\w+", ast.unparse(node.value))):

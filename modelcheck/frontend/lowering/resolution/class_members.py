@@ -167,7 +167,8 @@ def _defined_names(statement: ast.stmt) -> set[str]:
             return set()
 
 
-def _is_constant_annotation(annotation: object) -> bool:
+def is_constant_annotation(annotation: object) -> bool:
+    """Return whether an annotation is `Final` or `ClassVar`."""
     return any(each is (get_origin(annotation) or annotation) for each in (Final, ClassVar))
 
 
@@ -308,7 +309,7 @@ class _MemberCollector:
             case ast.Expr(value=ast.Constant()) | ast.Pass():
                 return
             case ast.AnnAssign(target=ast.Name(id=name), value=ast.expr()) if (
-                _is_constant_annotation(annotations.get(name)) and name not in self.fields
+                is_constant_annotation(annotations.get(name)) and name not in self.fields
             ):
                 self.instance.constants.add(name)
             case ast.AnnAssign(ast.Name(id=name) as target, annotation, value):
