@@ -42,13 +42,19 @@ def _disagreement_rows(found: Disagreement) -> Iterator[tuple[str, str]]:
 
 def cross_check_notes(*results: Result | None) -> Iterator[str]:
     """Yield each failed cross-check as one line, for the commands that print no full report."""
-    for check in filter(None, (result.cross_check for result in results if result)):
-        if check.refuted is not None:
-            yield _missed_text(check.refuted)
-        elif (found := check.disagreement) is not None:
-            where = f"after {', '.join(found.steps)}" if found.steps else "in a stored state"
-            sides = f"checker: {found.checker}; CPython: {found.python}"
-            yield escape_controls(f"{where}, {_summary(found)}; {sides}")
+    checks = (result.cross_check for result in results if result)
+    yield from filter(None, (cross_check_note(check) for check in checks if check))
+
+
+def cross_check_note(check: CrossCheck) -> str | None:
+    """Return a failed cross-check as one line."""
+    if check.refuted is not None:
+        return _missed_text(check.refuted)
+    if (found := check.disagreement) is None:
+        return None
+    where = f"after {', '.join(found.steps)}" if found.steps else "in a stored state"
+    sides = f"checker: {found.checker}; CPython: {found.python}"
+    return escape_controls(f"{where}, {_summary(found)}; {sides}")
 
 
 def _missed_text(claim: str) -> str:
