@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Final
 
 from modelcheck.commands.bmc_liveness import check_liveness_bounded
@@ -14,6 +15,7 @@ from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.commands.common.iteration_limits import explain_iteration_limits
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.commands.common.spec_runner import SpecResult
+from modelcheck.commands.proofs.cross_check import cross_check_result
 from modelcheck.commands.proofs.smt_encoding import not_encodable
 from modelcheck.explicit.claim_hits import Hit, HitLog, LocatedHit
 from modelcheck.explicit.cpython.claims import check_assumptions
@@ -52,6 +54,7 @@ from modelcheck.symbolic.encoding.finite_fields import (
     encode_with_inferred_bounds,
 )
 from modelcheck.symbolic.encoding.smtlib_printer import format_system
+from modelcheck.symbolic.encoding.transition_system import TransitionSystem
 from modelcheck.symbolic.smt.cancellation import (
     CancelledError,
     memory_watchdog,
@@ -75,15 +78,20 @@ def check_bounded(
 
     Raises: `ConfigError` if the request itself is invalid.
     """
-    yield from check_with_search(request, run_bmc, on_progress)
+    search = partial(run_bmc, cross_check=request.engine_options.cross_check)
+    yield from check_with_search(request, search, on_progress)
 
 
 def run_bmc(
-    spec: PreparedSpec, options: Options, on_progress: ProgressCallback | None = None
+    spec: PreparedSpec,
+    options: Options,
+    on_progress: ProgressCallback | None = None,
+    cross_check: int | None = None,
 ) -> Result:
     """Check the traces of `spec` up to the depth limit, or `DEFAULT_MAX_DEPTH`.
 
-    Every reported trace has been replayed by the Python engine.
+    Every reported trace has been replayed by the Python engine.  For `cross_check`, see
+    `EngineOptions`.
     Raises: `ConfigError` (MC356) if the spec cannot be encoded; `InternalError` if a trace does not
     replay.
     """
@@ -95,9 +103,14 @@ def run_bmc(
         memory_watchdog(memory_limit) as is_full,
     ):
         budget = _BmcBudget(options.limits, on_progress, interrupts, is_full)
-        safety, steps = _check_safety(spec, options, budget)
+        safety, steps, system = _check_safety(spec, options, budget)
         liveness = _check_liveness(spec, options, budget, safety, steps)
-    return _build_result(spec, options, safety, liveness)
+    result = _build_result(spec, options, safety, liveness)
+    # A search that ended by itself has covered every trace, up to its last step.
+    depth = safety.depth + (safety.stopped in {None, Reason.CONSTRAINT})
+    has_searched = system is not None and (depth > 0 or safety.stopped is Reason.DEPTH)
+    formulas = [system] if has_searched and result.stopped is not Reason.INTERRUPTED else []
+    return cross_check_result(spec, result, formulas, cross_check, depth)
 
 
 @translate_z3_errors()
@@ -160,8 +173,8 @@ class _BmcBudget:
 
 def _check_safety(
     spec: PreparedSpec, options: Options, budget: _BmcBudget
-) -> tuple[BmcResult, SpecialisedTransitions | None]:
-    """Run the safety search; also return the encoded transitions, if encoding finished."""
+) -> tuple[BmcResult, SpecialisedTransitions | None, TransitionSystem | None]:
+    """Run the safety search; also return its formulas, if encoding finished."""
     max_depth = DEFAULT_MAX_DEPTH if options.limits.depth is None else options.limits.depth
     bounds = BmcOptions(max_depth, options.properties, options.keep_going)
     try:
@@ -172,16 +185,16 @@ def _check_safety(
                 fields.with_initial_states(budget.tick), bounds, budget
             )
     except CancelledError as error:
-        return _empty_result(error.reason), None
+        return _empty_result(error.reason), None, None
     except MemoryError:
-        return _empty_result(Reason.MEMORY), None
+        return _empty_result(Reason.MEMORY), None, None
     except KeyboardInterrupt:
-        return _empty_result(Reason.INTERRUPTED), None
+        return _empty_result(Reason.INTERRUPTED), None, None
 
 
 def _search_with_growing_bounds(
     fields: FiniteFields, options: BmcOptions, budget: _BmcBudget
-) -> tuple[BmcResult, SpecialisedTransitions]:
+) -> tuple[BmcResult, SpecialisedTransitions, TransitionSystem]:
     """Run the safety search, and start again whenever a step exceeds an inferred bound."""
     looks_ahead = bool(fields.inferred) and _tests_enabledness(fields.declared.module)
     while True:
@@ -191,7 +204,7 @@ def _search_with_growing_bounds(
         system = steps.build_system(fields.normal)
         result = run_safety_bmc(system, options, budget.clock, budget.start_length, budget.tick)
         if not fields.inferred:
-            return result, steps
+            return result, steps, system
         errors = [each for each in result.counterexamples if each.kind is ClaimKind.EVALUATION]
         traces = [each.trace for each in errors]
         if looks_ahead:  # an action whose step exceeds a bound seems to be disabled
@@ -209,7 +222,7 @@ def _search_with_growing_bounds(
             # After a real error the search no longer looks for steps that exceed a bound.
             options = replace(options, keep_going=False)
         else:
-            return result, steps
+            return result, steps, system
 
 
 def _tests_enabledness(module: Module) -> bool:

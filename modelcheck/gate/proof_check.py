@@ -8,6 +8,7 @@ from importlib import import_module
 from typing import Final
 
 from modelcheck.commands.common.loader import PreparedSpec
+from modelcheck.commands.proofs.errors import ContradictedProofError
 from modelcheck.frontend.tiers import require_compiled
 from modelcheck.gate.job import Job
 from modelcheck.manifests.errors import UnmetExpectation
@@ -36,9 +37,11 @@ def failed_proofs(job: Job, spec: PreparedSpec) -> Iterator[Diagnostic]:
         from modelcheck.commands.proofs.manifest_proofs import reprove_claims  # z3 is slow to load
 
         require_compiled(spec.loaded, "`proved` in the manifest")
-        proved = reprove_claims(spec, names, _PROOF_TIMEOUT_S, for_all)
+        proved = reprove_claims(spec, names, _PROOF_TIMEOUT_S, for_all, job.cross_check)
     except ImportError:
         problem = "z3 is not available to prove it"
+    except ContradictedProofError as error:
+        problem = f"the cross-check of its proof failed: {error}"
     except (ConfigError, SpecError) as error:
         yield from error.diagnostics
         return

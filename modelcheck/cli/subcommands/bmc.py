@@ -10,6 +10,7 @@ import click
 from modelcheck.cli.options import (
     CHECK_FORMATS,
     color_option,
+    cross_check_option,
     full_option,
     parameter_option,
     report_options,
@@ -20,6 +21,7 @@ from modelcheck.cli.output import print_note
 from modelcheck.cli.param_types import DurationType, SizeType
 from modelcheck.cli.report_on_failure import ReportCommand
 from modelcheck.commands.common.check_request import CheckRequest
+from modelcheck.commands.common.engine_options import EngineOptions
 from modelcheck.semantics.results.verdict import Limits
 
 if TYPE_CHECKING:
@@ -93,6 +95,7 @@ spec, 255 internal error.
     type=SizeType(),
     help="Memory limit, e.g. 512M or 2G.  The result is inconclusive if it is exceeded.",
 )
+@cross_check_option
 @report_options(*CHECK_FORMATS)
 @full_option
 @color_option
@@ -109,6 +112,7 @@ def command(
     max_depth: int,
     seconds: float | None,
     memory: int | None,
+    cross_check: int | None,
     writer: ReportWriter,
 ) -> int:
     """Check all traces of SPEC up to a given length, shortest first.
@@ -131,6 +135,7 @@ def command(
         regardless=regardless,
         on_note=print_note,
         within=within,
+        engine_options=EngineOptions(cross_check=cross_check),
         lists_lemmas=writer.has_json,
     )
     reporter = Reporter(

@@ -12,6 +12,7 @@ from click.core import ParameterSource
 from modelcheck.cli.options import (
     CHECK_FORMATS,
     color_option,
+    cross_check_option,
     full_option,
     parameter_option,
     report_options,
@@ -151,6 +152,7 @@ Exit codes: 0 proved, 2 usage error, 10 assumption is false, 12 safety violation
     metavar="PATH",
     help="Verify this certificate against SPEC, or against the spec that it names.",
 )
+@cross_check_option
 @report_options(*CHECK_FORMATS)
 @full_option
 @color_option
@@ -169,6 +171,7 @@ def command(
     find: bool,
     certificate: Path | None,
     recheck: Path | None,
+    cross_check: int | None,
     writer: ReportWriter,
 ) -> int:
     """Prove the claims of SPEC by induction, with its lemmas."""
@@ -200,6 +203,7 @@ def command(
         find=find,
         memory_bytes=memory,
         on_note=print_note,
+        cross_check=cross_check,
     )
     reporter = Reporter(
         writer,

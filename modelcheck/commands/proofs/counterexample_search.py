@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from modelcheck.commands.common.engine_options import DEFAULT_ENGINE_OPTIONS, Engine, EngineOptions
+from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.commands.common.engines import explore
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.explicit.engines.python_engine import Options
@@ -15,10 +15,13 @@ from modelcheck.symbolic.smt.solver import Deadline
 
 SEARCH_TIMEOUT_S: Final = 5.0
 _SEARCH_STAGES: Final = (
-    (EngineOptions(Engine.PYTHON), 300, 0.5),
-    (DEFAULT_ENGINE_OPTIONS, 200_000, SEARCH_TIMEOUT_S),
+    (EngineOptions(Engine.PYTHON, cross_check=0), 300, 0.5),
+    (EngineOptions(cross_check=0), 200_000, SEARCH_TIMEOUT_S),
 )
-"""Engine, state limit and timeout of each stage.  The first avoids compile time."""
+"""Engine, state limit and timeout of each stage.  The first avoids compile time.
+
+No verdict holds because of them, and their traces are cross-checked with the result of the proof.
+"""
 
 
 @dataclass(frozen=True)

@@ -1,106 +1,357 @@
-"""Cross-check proofs for every size against an explicit-state search of the smallest models.
+"""Cross-check the formulas of a proof, or of a bounded check, against a live instance.
 
-The search runs the spec's class in CPython, so it shares no code with the SMT encoding.  It comes
-before the proof: then no limit can leave a proof that was not cross-checked.
+A false proof means that the encoding lost a real state or step.  So random walks of the class must
+satisfy the very formulas that the solver was given.  A proof for every size is walked at the
+smallest size, the declared one and a large one, where thresholds matter.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
-from dataclasses import dataclass
-from typing import Final
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
+from itertools import islice
+from typing import Final, NamedTuple, TypeAlias, cast
 
-from modelcheck.commands.common.engine_options import Engine, EngineOptions
-from modelcheck.commands.common.engines import explore
+from modelcheck.commands.common.cross_check import cross_check, silenced, withdraw
 from modelcheck.commands.common.loader import PreparedSpec
-from modelcheck.commands.proofs.counterexample_replay import try_instantiate_spec
-from modelcheck.explicit.options import Options
+from modelcheck.commands.proofs.counterexample_replay import instantiate_spec, try_instantiate_spec
+from modelcheck.commands.proofs.live_walks import LiveWalk
+from modelcheck.crosscheck.instance import Undecidable
+from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.semantics.results.verdict import Limits, Reason, Violated
-from modelcheck.source.diagnostic import InternalError
-from modelcheck.symbolic.induction.k_induction import EVALUATION, ProofContext
+from modelcheck.ir.module import Claim
+from modelcheck.ir.values import format_value
+from modelcheck.semantics.results.cross_check import CrossCheck, Disagreement
+from modelcheck.semantics.results.proof import ClaimProof
+from modelcheck.semantics.results.verdict import (
+    NO_LIMITS,
+    Holds,
+    Method,
+    PropertyResult,
+    Reason,
+    Result,
+    Violated,
+)
+from modelcheck.semantics.trace import Binding, State, Step, Trace
+from modelcheck.symbolic.encoding.concrete_steps import ConcreteSteps, Encoding
+from modelcheck.symbolic.encoding.transition_system import TransitionSystem
+from modelcheck.symbolic.first_order.concrete_steps import FirstOrderSteps
+from modelcheck.symbolic.first_order.signature import sort_size_constant
+from modelcheck.symbolic.first_order.values import SymbolicInt
+from modelcheck.symbolic.first_order.verification_conditions import VerificationConditions
+from modelcheck.symbolic.induction.k_induction import EVALUATION
 from modelcheck.symbolic.induction.model_minimisation import smallest_values
 from modelcheck.symbolic.smt.solver import Deadline
-from modelcheck.symbolic.smt.terms import Formula, Term
+from modelcheck.symbolic.smt.terms import Term
 
-_SIZES: Final = (1, 2, 3)
-_MAX_STATES: Final = 200
-_TIMEOUT_S: Final = 1.0
-_TIME_FRACTION: Final = 0.05
-"""The share of the remaining time that choosing or searching one model may take."""
-_SEARCHED_KINDS: Final = frozenset({ClaimKind.INVARIANT, ClaimKind.STEP_INVARIANT, ClaimKind.COVER})
-"""Covers are evaluated because `evaluation` says that they do not raise."""
+Formulas: TypeAlias = TransitionSystem | VerificationConditions
 
-
-@dataclass(frozen=True, slots=True)
-class SmallModels:
-    """The claims that are violated in a small model, each with the parameters of that model."""
-
-    violated: Mapping[str, Mapping[str, int]]
-
-    def check_not_violated(self, proved: Collection[str]) -> None:
-        """Raise `InternalError` if one of the claims that were proved is violated."""
-        for name, values in self.violated.items():
-            if name in proved:
-                model = " ".join(f"-p {each}={value}" for each, value in values.items())
-                message = f"`{name}` was proved for every size, but is violated with {model}"
-                raise InternalError(message)
+_MAX_STEPS: Final = 150
+_MAX_WORK: Final = 120_000
+"""The default budget of a model ends at either; a unit of work is about a microsecond."""
+_MIN_STEPS: Final = 8
+_WALK_LENGTH: Final = 30
+_STEPS_PER_ELEMENT: Final = 5
+"""A walk in a large model lets every element take this many steps, on average."""
+_MAX_BINDINGS: Final = 8
+_MAX_CONSTRAINT_BINDINGS: Final = 256
+_COMPARED_CLAIMS: Final = 2
+"""The claims that are compared with their formulas after a step, besides the violated ones."""
+_SIZING_TIMEOUT_S: Final = 10.0
+"""Only nonlinear assumptions can take so long."""
 
 
-NO_MODELS: Final = SmallModels({})
+class _Model(NamedTuple):
+    """A spec with values for the symbolic parameters, and its share of the budget."""
+
+    spec: PreparedSpec
+    sizes: Mapping[str, int]
+    share: float
+    is_large: bool = False
 
 
-def search_small_counter_systems(spec: PreparedSpec, context: ProofContext) -> SmallModels:
-    """Search the smallest models of a system whose symbolic parameters are all integers."""
-    return search_small_models(
-        spec, context.assumptions, {}, context.system.parameters, context.deadline
-    )
+class Finding(NamedTuple):
+    """The outcome of the walks: the claims that they violate, each with its model."""
+
+    summary: CrossCheck
+    violations: Mapping[str, tuple[Violated, ClaimProof]]
 
 
-def search_small_models(
+def cross_check_result(
     spec: PreparedSpec,
-    assumed: Formula,
-    sorts: Mapping[str, Term],
-    integers: Mapping[str, Term],
-    deadline: Deadline,
-) -> SmallModels:
-    """Search the smallest models whose sort sizes and `integers` satisfy `assumed`.
+    result: Result,
+    formulas: Sequence[Formulas],
+    budget: int | None,
+    depth: int | None = None,
+) -> Result:
+    """Replay the counterexamples of a solver's result, and walk if it says that anything holds.
 
-    Raises: `KeyboardInterrupt`; `CancelledError` if the deadline has passed.
+    `budget` is the number of steps; `None` is the default, and 0 is off.  A bounded check has the
+    `depth` up to which it found no violation.  The work is bounded, so no time limit applies.
     """
-    claims = [each.name for each in spec.loaded.module.claims if each.kind in _SEARCHED_KINDS]
-    properties = frozenset((*claims, EVALUATION))
-    violated: dict[str, Mapping[str, int]] = {}
-    for values in _smallest_parameters(assumed, sorts, integers, deadline):
-        deadline.check_cancelled()
-        model = try_instantiate_spec(spec, values)
-        if model is None:
-            continue
-        limits = Limits(states=_MAX_STATES, seconds=_budget_s(deadline))
-        options = Options(limits, keep_going=True, properties=properties, picks_best_traces=False)
-        result = explore(model, options, EngineOptions(Engine.PYTHON))
-        if result.stopped is Reason.INTERRUPTED:
-            raise KeyboardInterrupt
-        for each in result.properties:
-            if isinstance(each.verdict, Violated):
-                violated.setdefault(each.name, values)
-                violated.setdefault(each.verdict.raising_claim or each.name, values)
-    return SmallModels(violated)
+    if budget == 0:
+        return result
+    is_bounded = result.method is Method.BOUNDED
+    unrefuted = {each.name for each in result.properties if not isinstance(each.verdict, Violated)}
+    asserted = {each.name for each in result.properties if isinstance(each.verdict, Holds)}
+    if is_bounded and (asserted or len(unrefuted) == len(result.properties)):
+        unrefuted |= {EVALUATION} - {each.name for each in result.properties}
+        asserted = unrefuted
+    try:
+        result = _replay_counterexamples(spec, result)
+        if not (asserted and formulas) or result.stopped is Reason.CROSS_CHECK:
+            return result
+        summary, violations = walk_encodings(spec, formulas, unrefuted, asserted, budget, depth)
+    except KeyboardInterrupt:
+        return _withdraw(result, Reason.INTERRUPTED)
+    traces = result.cross_check.traces if result.cross_check else 0
+    result = replace(result, cross_check=replace(summary, traces=traces))
+    if summary.refuted or summary.disagreement:
+        result = _withdraw(result, Reason.CROSS_CHECK)
+    properties = {each.name: each for each in result.properties}
+    proofs = {each.name: each for each in result.proofs}
+    for name, (verdict, proof) in violations.items():
+        kind = properties[name].kind if name in properties else ClaimKind.EVALUATION
+        properties[name] = PropertyResult(name, kind, verdict)
+        proofs |= {} if is_bounded else {name: proof}
+    return replace(result, properties=(*properties.values(),), proofs=(*proofs.values(),))
 
 
-def _smallest_parameters(
-    assumed: Formula, sorts: Mapping[str, Term], integers: Mapping[str, Term], deadline: Deadline
-) -> Iterator[Mapping[str, int]]:
-    """Yield the least solutions with sorts of at least 1, 2 and 3, and integers of one less."""
-    seen: list[Mapping[str, int]] = []
-    for size in _SIZES:
-        floors = {**dict.fromkeys(sorts, size), **dict.fromkeys(integers, size - 1)}
-        short_deadline = Deadline.after(_budget_s(deadline), deadline.is_interrupted)
-        values = smallest_values(assumed, {**sorts, **integers}, floors, short_deadline) or floors
-        if values not in seen:
-            seen.append(values)
-            yield values
+def _withdraw(result: Result, reason: Reason) -> Result:
+    """Return a result without proofs, or anything that was derived from the same formulas."""
+    violated = {each.name for each in result.properties if isinstance(each.verdict, Violated)}
+    proofs = (each if each.name in violated else ClaimProof(each.name) for each in result.proofs)
+    return replace(withdraw(result, reason), proofs=tuple(proofs), certificate=None, lemmas=())
 
 
-def _budget_s(deadline: Deadline) -> float:
-    return min(_TIMEOUT_S, _TIME_FRACTION * deadline.remaining_s)
+def _replay_counterexamples(spec: PreparedSpec, result: Result) -> Result:
+    """Replay each trace on a live instance of its own model."""
+    models = {each.name: each.values for each in result.proofs}
+    violated = [each for each in result.properties if isinstance(each.verdict, Violated)]
+    traces = 0
+    for values in dict.fromkeys([(), *(models.get(each.name, ()) for each in violated)]):
+        own = tuple(each for each in violated if models.get(each.name, ()) == values)
+        part = replace(result, properties=own, covers=() if values else result.covers)
+        model = instantiate_spec(spec, cast("dict[str, int]", dict(values)))
+        replayed = cross_check(model, part, NO_LIMITS)
+        summary = replayed.cross_check or CrossCheck()
+        traces += summary.traces
+        if summary.disagreement is not None:
+            verdicts = {each.name: each for each in (*result.properties, *replayed.properties)}
+            failed = replace(replayed, properties=tuple(verdicts.values()))
+            return _withdraw(failed, Reason.CROSS_CHECK)
+    return replace(result, cross_check=CrossCheck(traces=traces)) if traces else result
+
+
+def walk_encodings(
+    spec: PreparedSpec,
+    formulas: Sequence[Formulas],
+    selected: Collection[str],
+    asserted: Collection[str],
+    budget: int | None = None,
+    depth: int | None = None,
+) -> Finding:
+    """Compare walks with `formulas`, and look for violations of the `selected` claims.
+
+    The formulas have shown that those in `asserted` hold, in traces of up to `depth` steps.
+    """
+    check = _Comparison(selected, asserted)
+    with silenced():
+        for model in _models(spec, formulas[0]):
+            encodings = [
+                ConcreteSteps(each, model.sizes)
+                if isinstance(each, TransitionSystem)
+                else FirstOrderSteps(each, model.sizes, asserted)
+                for each in formulas
+            ]
+            check.run(model, encodings, budget, depth)
+            if check.summary.refuted or check.summary.disagreement:
+                break
+    return Finding(check.summary, check.violations)
+
+
+def _models(spec: PreparedSpec, formulas: Formulas) -> Iterator[_Model]:
+    """Yield the models to walk, which satisfy the assumptions if there are symbolic parameters."""
+    terms: Mapping[str, Term]
+    if isinstance(formulas, TransitionSystem):
+        assumed, terms = formulas.assumption, formulas.parameters
+    else:
+        assumed, system = formulas.size_constraints, formulas.spec
+        terms = {name: sort_size_constant(name) for name in system.signature.open_sorts}
+        for name, value in system.constants.items():
+            if isinstance(value, SymbolicInt) and str(value.value) == f"the constant {name}":
+                terms[name] = value.value
+    if not terms:
+        yield _Model(spec, {}, 1)
+        return
+    values = {each.name: each.value for each in spec.loaded.file.parameters}
+    declared = {name: cast("int", values[name]) for name in terms}
+    seen = [declared] if all(each.holds for each in check_assumptions(spec.program)) else []
+    yield from (_Model(spec, sizes, 0.4) for sizes in seen)
+    for is_large in (False, True):
+        goal = {name: 3 * abs(size) + 7 if is_large else 0 for name, size in declared.items()}
+        excess = {name: term - goal[name] for name, term in terms.items()}
+        deadline = Deadline.after(_SIZING_TIMEOUT_S)
+        nearest = smallest_values(assumed, excess, dict.fromkeys(terms, 0), deadline) or {}
+        sizes = {name: goal[name] + nearest.get(name, 0) for name in terms}
+        try:
+            model = None if sizes in seen else try_instantiate_spec(spec, sizes)
+        except MemoryError:
+            model = None
+        if model is not None and model.loaded.module.has_bodies:
+            seen.append(sizes)
+            yield _Model(model, sizes, 1 if is_large else 0.1, is_large)
+
+
+class _Comparison:
+    """The findings so far.  After a disagreement the walks go on, in search of a violation."""
+
+    def __init__(self, selected: Collection[str], asserted: Collection[str]) -> None:
+        self._selected, self._asserted = selected, asserted
+        self.summary = CrossCheck()
+        self.violations: dict[str, tuple[Violated, ClaimProof]] = {}
+
+    def run(
+        self, model: _Model, encodings: Sequence[Encoding], budget: int | None, depth: int | None
+    ) -> None:
+        """Walk one model.  Steps are skipped while the formulas have used more than their share."""
+        self._model, self._encodings = model, encodings
+        try:
+            walk = self._walk = LiveWalk(model.spec, is_large=model.is_large)
+        except Undecidable:  # a constant lists the subsets of a large set
+            return
+        max_steps = max(1, round(model.share * (budget or _MAX_STEPS)))
+        max_work = model.share * _MAX_WORK
+        length = _WALK_LENGTH + model.is_large * _STEPS_PER_ELEMENT * max(
+            [0, *model.sizes.values()]
+        )
+        taken, compared = 0, set[str | None]()
+        while taken < max_steps:
+            taken += 1  # a walk may have no step
+            for step in islice(walk.walk(), 1 + (length if depth is None else depth)):
+                progress = max(taken / max_steps, walk.work / max_work)
+                is_due = sum(each.work for each in encodings) <= progress * max_work
+                compares = bool(budget) or is_due or step.action not in compared
+                compared.add(step.action)
+                goes_on = self._check_step(step, compares=compares)
+                taken += step.action is not None
+                is_spent = budget is None and walk.work > max_work and taken > _MIN_STEPS
+                if self.summary.refuted or is_spent:
+                    return
+                if not goes_on or taken > max_steps:
+                    break
+
+    def _check_step(self, step: Step, *, compares: bool) -> bool:
+        """Check the last step and the claims after it; return whether the walk may go on."""
+        walk = self._walk
+        before = walk.steps[-2].state if step.action is not None else None
+        if step.error is not None:
+            self._refute(
+                EVALUATION, lambda last: last.error and Violated(Trace(()), (), last.error)
+            )
+        if compares or step.error is not None:
+            self._compare_step(before, step)
+        if step.error is not None:
+            return False
+        values: list[tuple[Claim, Binding, bool]] = []
+        goes_on = True
+        for claim in walk.module.claims:
+            is_constraint = claim.kind is ClaimKind.CONSTRAINT
+            is_evaluated = claim.kind.is_safety or claim.kind in {ClaimKind.COVER, ClaimKind.FINAL}
+            if (claim.over_steps and before is None) or not (is_evaluated or is_constraint):
+                continue
+            limit = _MAX_CONSTRAINT_BINDINGS if is_constraint else _MAX_BINDINGS
+            bindings, is_all = walk.bindings(claim, limit)
+            for binding in bindings:
+                value = walk.evaluate(claim, binding)
+                if claim.kind.is_safety and value not in {True, None}:
+                    self._check_failure(before, step, claim, binding, raises=value is not False)
+                    break
+                values += [(claim, binding, value)] if isinstance(value, bool) else []
+                is_all &= value is True
+            is_exempt = claim.over_steps and before == step.state
+            goes_on &= is_all or is_exempt or not is_constraint
+        for row in walk.random.sample(values, min(len(values), _COMPARED_CLAIMS * compares)):
+            self._compare_value(before, step, *row[:2], value=row[2])
+        return goes_on
+
+    def _check_failure(
+        self, before: State | None, step: Step, claim: Claim, binding: Binding, *, raises: bool
+    ) -> None:
+        def violation(last: Step) -> Violated | None:
+            is_defined = last.error is None and not (claim.over_steps and last.action is None)
+            value = self._walk.evaluate(claim, binding) if is_defined else None
+            if raises and isinstance(value, str):
+                return Violated(Trace(()), binding, f"{claim.name} raises {value}", claim.name)
+            return Violated(Trace(()), binding) if value is False and not raises else None
+
+        if claim.name in self._selected:
+            self._refute(EVALUATION if raises else claim.name, violation)
+        self._compare_value(before, step, claim, binding, value=False)
+
+    def _refute(self, name: str, violation: Callable[[Step], Violated | str | None]) -> None:
+        """Record the walk as a counterexample, without the moves that it does not need."""
+        if name not in self._selected or name in self.violations:
+            return
+        walk = LiveWalk(self._model.spec, is_large=self._model.is_large)
+        own, self._walk = self._walk, walk
+        moves, found = own.moves, None
+        # Dropping a move could enable an ordinary action, or leave the constraints.
+        module = walk.module
+        is_rigid = module.timeouts() or any(c.kind is ClaimKind.CONSTRAINT for c in module.claims)
+        for index in reversed(range(len(moves) if is_rigid else 1, len(moves) + 1)):
+            fewer = [*moves[:index], *moves[index + 1 :]]
+            steps = [*walk.walk(fewer)]
+            if len(steps) == len(fewer) and isinstance(verdict := violation(steps[-1]), Violated):
+                moves, found = fewer, replace(verdict, trace=Trace(tuple(steps)))
+        self._walk = own
+        if found is not None:
+            proof = ClaimProof(name, values=tuple(self._model.sizes.items()), module=module)
+            self.violations[name] = found, proof
+            if name in self._asserted:
+                self.summary = replace(self.summary, refuted=name, disagreement=None)
+
+    def _compare_step(self, before: State | None, step: Step) -> None:
+        answers: list[bool | None] = []
+        for encoding in self._encodings if self.summary.disagreement is None else ():
+            answers.append(encoding.admits_step(before, step))
+            if answers[-1] is False and step.error is not None:
+                self._record(step.action, "the last step", "no error", f"fails: {step.error}")
+            elif answers[-1] is False:
+                other = encoding.other_value(before, step)
+                if other is None or step.state is None:
+                    self._record(step.action, "the last step", "no such step", "enabled")
+                else:
+                    index, text = other
+                    name = self._walk.module.fields[index].name
+                    self._record(step.action, name, text, format_value(step.state[index]))
+            elif step.error is None and step.state is not None:
+                answers.append(encoding.admits_state(step.state))
+                if answers[-1] is False:
+                    self._record(step.action, "the last state", "no such state", "reached")
+        if answers and all(answers):
+            self.summary = replace(self.summary, steps=self.summary.steps + 1)
+
+    def _compare_value(
+        self, before: State | None, step: Step, claim: Claim, binding: Binding, *, value: bool
+    ) -> None:
+        for encoding in self._encodings if self.summary.disagreement is None else ():
+            if encoding.admits_value(before, step, claim, binding, value=value) is False:
+                subject = f"{claim.name}({', '.join(format_value(each) for _, each in binding)})"
+                self._record(claim.name, subject, str(not value), str(value))
+
+    def _record(self, method: str | None, subject: str, checker: str, python: str) -> None:
+        module, state = self._walk.module, self._walk.steps[-1].state or ()
+        functions = [member.function for member in (*module.actions, *module.claims)]
+        sizes = ", ".join(f"{name} = {size}" for name, size in self._model.sizes.items())
+        fields = zip(module.fields, state, strict=False)
+        disagreement = Disagreement(
+            f"{subject} with {sizes}" if sizes else subject,
+            checker,
+            python,
+            next((each.span for each in functions if each.name == method), module.init.span),
+            tuple(map(str, self._walk.moves)),
+            tuple(f"{field.name} = {format_value(value)}" for field, value in fields),
+        )
+        if self.summary.refuted is None and self.summary.disagreement is None:
+            self.summary = replace(self.summary, disagreement=disagreement)

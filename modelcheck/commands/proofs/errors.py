@@ -216,3 +216,7 @@ class InferenceUnsupported(Diagnostic):
 
 
 INFERENCE_DIAGNOSTICS: tuple[type[Diagnostic], ...] = (InferenceUnsupported,)
+
+
+class ContradictedProofError(Exception):
+    """The cross-check contradicts the proofs of a manifest; the message says how."""

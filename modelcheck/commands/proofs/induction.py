@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from functools import cached_property
 
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.commands.proofs.smt_encoding import encode_spec
@@ -42,6 +43,11 @@ class InductionProver:
     deadline: Deadline
     for_all: tuple[str, ...] = ()
 
+    @cached_property
+    def context(self) -> ProofContext:
+        """The encoded spec.  Raises: as `encode_spec` does."""
+        return encode_spec(self.spec, self.file, self.for_all, self.deadline)
+
     def prove_claims(
         self,
         names: Sequence[str],
@@ -55,8 +61,7 @@ class InductionProver:
 
         Raises: `CancelledError`.
         """
-        context = encode_spec(self.spec, self.file, self.for_all, self.deadline)
-        system = context.system
+        context, system = self.context, self.context.system
         goals_by_name = {each.name: each for each in proof_goals(system)}
         missing = find_size_without_init(context)
         if missing is not None:  # without an initial state, every claim is vacuous

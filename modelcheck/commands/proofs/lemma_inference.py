@@ -21,6 +21,7 @@ from modelcheck.passes.normal_form import normalise
 from modelcheck.semantics.packed_states import PackedStates
 from modelcheck.semantics.results.proof import InferredLemma
 from modelcheck.semantics.results.verdict import Limits, Reason
+from modelcheck.symbolic.encoding.transition_system import TransitionSystem
 from modelcheck.symbolic.induction.k_induction import (
     Goal,
     ProofContext,
@@ -63,6 +64,8 @@ class InferredLemmas:
     """The inferred lemmas that each claim depends on."""
     stopped: Reason | None
     """Why the work was cut short, if it was."""
+    system: TransitionSystem | None = None
+    """The formulas of the proofs, if there are any."""
 
 
 def prove_with_inferred_lemmas(
@@ -77,12 +80,13 @@ def prove_with_inferred_lemmas(
         deadline = replace(deadline, expires_at=deadline.now() + _TIMEOUT_PER_CLAIM_S * len(names))
     proved = _prove_with_existing_lemmas(spec, file, names, deadline)
     if proved:
-        return InferredLemmas(proved, (), {}, None)
+        return proved
     if not all(is_bounded(each.type) for each in spec.loaded.module.fields):
         # Candidate lemmas are evaluated on bit-packed states.
         declared = [each.name for each in spec.loaded.module.claims if each.lemma]
-        proofs = InductionProver(spec, file, deadline).prove_claims(names, declared, None, None)
-        return InferredLemmas(proofs, (), {}, None)
+        prover = InductionProver(spec, file, deadline)
+        proofs = prover.prove_claims(names, declared, None, None)
+        return InferredLemmas(proofs, (), {}, None, prover.context.system)
     search_deadline = replace(
         deadline, expires_at=deadline.now() + _SEARCH_TIME_FRACTION * deadline.remaining_s
     )
@@ -128,35 +132,37 @@ def prove_with_inferred_lemmas(
     )
     prover = InductionProver(_with_claims(spec, [each.claim for each in sources]), file, deadline)
     proofs: tuple[tuple[Goal, ProofResult], ...]
+    system = None
     try:
         proofs = prover.prove_claims(
             [each.name for each in wanted], lemma_names, open_goal, stopped
         )
+        system = prover.context.system
     except CancelledError as error:
         stopped = error.reason
         proofs = tuple((each, Unknown(error.reason, "")) for each in wanted)
-    return InferredLemmas(proofs, tuple(by_name.values()), lemmas_by_claim, stopped)
+    return InferredLemmas(proofs, tuple(by_name.values()), lemmas_by_claim, stopped, system)
 
 
 def _prove_with_existing_lemmas(
     spec: PreparedSpec, file: LoadedFile, names: Sequence[str], deadline: Deadline
-) -> tuple[tuple[Goal, ProofResult], ...]:
-    """Prove the claims from the spec's own lemmas; return nothing unless all are proved."""
+) -> InferredLemmas | None:
+    """Prove the claims from the spec's own lemmas; return `None` unless all are proved."""
     declared = [each.name for each in spec.loaded.module.claims if each.lemma]
     if not declared:
-        return ()
+        return None
     short_deadline = replace(
         deadline, expires_at=deadline.now() + _EXISTING_LEMMAS_TIME_FRACTION * deadline.remaining_s
     )
+    prover = InductionProver(spec, file, short_deadline)
     try:
-        proofs = InductionProver(spec, file, short_deadline).prove_claims(
-            names, declared, None, None
-        )
+        proofs = prover.prove_claims(names, declared, None, None)
     except CancelledError as error:
         if error.reason is not Reason.TIME:
             raise
-        return ()
-    return proofs if all(isinstance(proof, Proved) for _, proof in proofs) else ()
+        return None
+    is_proved = proofs and all(isinstance(proof, Proved) for _, proof in proofs)
+    return InferredLemmas(proofs, (), {}, None, prover.context.system) if is_proved else None
 
 
 def _with_claims(spec: PreparedSpec, claims: Sequence[Claim]) -> PreparedSpec:

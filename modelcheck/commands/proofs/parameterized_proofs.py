@@ -11,7 +11,6 @@ from typing import Final
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.commands.proofs.counterexample_replay import instantiate_spec, try_instantiate_spec
 from modelcheck.commands.proofs.counterexample_search import find_counterexamples
-from modelcheck.commands.proofs.cross_check import search_small_models
 from modelcheck.commands.proofs.errors import ContradictoryAssumptions, NotEncodable
 from modelcheck.commands.proofs.induction import InductionProver
 from modelcheck.commands.proofs.uniformity_check import check_uniform
@@ -32,9 +31,7 @@ from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.symbolic.encoding.type_invariants import erase_int_bounds
 from modelcheck.symbolic.first_order.induction import InductionProver as FirstOrderProver
 from modelcheck.symbolic.first_order.induction import NotInductive, Outcome, ProvedForAllSizes
-from modelcheck.symbolic.first_order.signature import sort_size_constant
 from modelcheck.symbolic.first_order.transition_system import FirstOrderSystem
-from modelcheck.symbolic.first_order.values import SymbolicInt
 from modelcheck.symbolic.first_order.verification_conditions import (
     VerificationConditions,
     verification_conditions,
@@ -119,7 +116,7 @@ class ParameterizedProver:
 
     @cached_property
     def outcomes(self) -> Mapping[str, Outcome]:
-        """The outcome of each claim, cross-checked against the smallest models."""
+        """The outcome of each claim."""
         conditions = self.conditions
         induction = FirstOrderProver(conditions, self.deadline)
         induction.check_consistency()
@@ -133,19 +130,7 @@ class ParameterizedProver:
             if isinstance(answer, Unknown):
                 unknown = Unknown(answer.reason, "whether any size satisfies the assumptions")
                 return dict.fromkeys(conditions.queries, unknown)
-        sorts = {name: sort_size_constant(name) for name in self._unbounded_sorts.sorts}
-        constants = conditions.spec.constants
-        integers = {
-            name: number.value
-            for name in self._unbounded_sorts.integers
-            if isinstance(number := constants[name], SymbolicInt)
-        }
-        models = search_small_models(
-            self.spec, conditions.size_constraints, sorts, integers, self.deadline
-        )
-        outcomes = induction.prove_all()
-        models.check_not_violated(_proved_names(outcomes))
-        return outcomes
+        return induction.prove_all()
 
     def prove_claims(
         self,
@@ -154,7 +139,7 @@ class ParameterizedProver:
 
         Raises: `ConfigError` for an unsupported dependence on a size (MC340 to MC343, MC347) or an
         unencodable construct (MC356); `CancelledError`; `InternalError` if the encoding is
-        inconsistent or proves a claim that is violated.
+        inconsistent.
         """
         outcomes = self.outcomes
         claims = {each.name: each for each in self.spec.loaded.module.claims}

@@ -18,7 +18,7 @@ from modelcheck.commands.common.spec_runner import SpecResult, run_engine, valid
 from modelcheck.commands.proofs.assumption_analysis import AssumptionAnalysis
 from modelcheck.commands.proofs.counterexample_replay import confirm_violation, instantiate_spec
 from modelcheck.commands.proofs.counterexample_search import SEARCH_TIMEOUT_S, find_counterexamples
-from modelcheck.commands.proofs.cross_check import NO_MODELS, search_small_counter_systems
+from modelcheck.commands.proofs.cross_check import Formulas, cross_check_result
 from modelcheck.commands.proofs.errors import (
     NotAnInvariant,
     RequiresFixedSize,
@@ -152,7 +152,11 @@ class _ProofSession:
         self.violations: Mapping[str, PropertyResult] = {}
         self.proofs: dict[str, ProofResult] = {}
         self.inductions: list[InductionProof] = []
-        self.small_models = NO_MODELS
+        self.formulas: list[Formulas] = []
+        result = self._run_until_cancelled()
+        return cross_check_result(self.spec, result, self.formulas, self.request.cross_check)
+
+    def _run_until_cancelled(self) -> Result:
         try:
             with translate_z3_errors(self.is_out_of_memory):
                 return self._run_proofs()
@@ -194,9 +198,8 @@ class _ProofSession:
         self.assumption_analysis = AssumptionAnalysis(
             base_context, (), self.request.k, self._replay_with_parameters
         )
+        self.formulas.append(base_context.system)
         with self.budget.catch_cancellation():
-            if names:
-                self.small_models = search_small_counter_systems(self.spec, base_context)
             self._prove_by_induction(base_context)
         results = self.proofs
         wanted = [*self._selected_goals(base_context), *self._unselected_goals(base_context)]
@@ -217,6 +220,7 @@ class _ProofSession:
             self.spec, self.file, names, self.proof_deadline, self.request.wants_certificate
         )
         proofs, self.needs = prover.prove_claims()
+        self.formulas.append(prover.conditions)
         outline = proof_outline(prover.conditions, prover.outcomes)
         certificate = self._build_certificate(
             partial(build_parameterized_certificate, prover, outline)
@@ -317,8 +321,6 @@ class _ProofSession:
     def _prove_with_inference(self, names: tuple[str, ...]) -> list[tuple[Goal, ProofResult]]:
         """Prove the selected claims from inferred invariants, or else inferred lemmas."""
         if names:
-            context = encode_spec(self.spec, self.file, names, self.proof_deadline)
-            self.small_models = search_small_counter_systems(self.spec, context)
             return self._prove_with_spacer(names, self.proof_deadline)
         selected = self._selected_names()
         if not is_counter_system(self.module):
@@ -352,6 +354,7 @@ class _ProofSession:
             for name, each in inference.invariants.items()
         }
         self.budget.stopped = inference.stopped
+        self.formulas.append(inference.context.system)
         self.assumption_analysis = AssumptionAnalysis(
             inference.context, inference.conjuncts, 1, self._replay_with_parameters
         )
@@ -375,6 +378,7 @@ class _ProofSession:
             self.spec, self.file, names, limits, self.proof_deadline
         )
         self.lemmas, self.budget.stopped = inference.lemmas, inference.stopped
+        self.formulas += filter(None, [inference.system])
         self.invariants = {
             name: tuple(each.condition for each in lemmas)
             for name, lemmas in inference.lemmas_by_claim.items()
@@ -385,9 +389,6 @@ class _ProofSession:
         self, proofs: list[tuple[Goal, ProofResult]], certificate: Certificate | None
     ) -> Result:
         proofs = _within_iteration_limits(self.module, proofs)
-        self.small_models.check_not_violated(
-            [goal.name for goal, each in proofs if isinstance(each, Proved)]
-        )
         wanted = self.request.properties
         if any(proof == _NO_INITIAL_STATE for goal, proof in proofs if goal.name in wanted):
             wanted = (*wanted, EVALUATION)

@@ -30,6 +30,8 @@ class ProveRequest:
     find: bool = False
     memory_bytes: int | None = None
     on_note: NoteCallback = ignore_note
+    cross_check: int | None = None
+    """The number of steps to compare with CPython; `None` is the default, and 0 is off."""
 
     @property
     def method(self) -> Method:

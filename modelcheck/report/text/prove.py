@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.values import format_value
+from modelcheck.report.cross_check import cross_check_rows
 from modelcheck.report.docstring_summaries import claim_docstring
 from modelcheck.report.explanations.violations import explain_violation
 from modelcheck.report.phrases import (
@@ -68,6 +69,8 @@ def proof_report(outcome: Outcome, options: RenderOptions) -> str:
     if not others and not any(each.kind.has_counterexamples for each in outcome.module.claims):
         footer.add("no claims", "only the absence of evaluation errors was checked")
     footer.add_wrapped("model", model_scope_text(outcome))
+    for label, text in cross_check_rows(outcome.result.cross_check):
+        footer.add_wrapped(label, text)
     ended = f"; {inconclusive_reason_text(Reason.INTERRUPTED)}" * (
         outcome.result.stopped is Reason.INTERRUPTED
     )

@@ -81,6 +81,8 @@ class Transition:
 
     They contain no guards.  `enabled` and `raises` both imply them.
     """
+    arguments: tuple[tuple[str, Type], ...] = ()
+    """The symbol name and the type of each parameter."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -217,8 +219,10 @@ class FirstOrderSystem:
     ) -> Transition:
         side_conditions = SideConditions()
         env = FirstOrderEnv(self.signature, self.constants, fields, side_conditions)
+        arguments: list[tuple[str, Type]] = []
         for each in step.parameters:
-            argument = self.signature.declare_value(each.type, self.signature.fresh_name(each.name))
+            arguments.append((self.signature.fresh_name(each.name), each.type))
+            argument = self.signature.declare_value(each.type, arguments[-1][0])
             env = replace(env, free=(*env.free, *_leaf_constants(argument)))
             if each.domain is None:
                 side_conditions.guards.append(bounds_invariant(each.type, argument, self.signature))
@@ -252,6 +256,7 @@ class FirstOrderSystem:
             side_conditions.cardinalities,
             conj_all(side_conditions.possible) if is_unguarded else False,
             defined,
+            tuple(arguments),
         )
 
     def encode_claim(
