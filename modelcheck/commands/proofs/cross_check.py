@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import islice
+from math import inf
 from typing import Final, NamedTuple, TypeAlias, cast
 
 from modelcheck.commands.common.cross_check import cross_check, silenced, withdraw
@@ -46,16 +47,15 @@ from modelcheck.symbolic.smt.terms import Term
 
 Formulas: TypeAlias = TransitionSystem | VerificationConditions
 
-_MAX_STEPS: Final = 150
-_MAX_WORK: Final = 120_000
-"""The default budget of a model ends at either; a unit of work is about a microsecond."""
-_MIN_STEPS: Final = 8
+_MAX_STEPS: Final = 100
+_MAX_WORK: Final = 40_000
+"""The default budget ends at either.  Claims get as much work again, and formulas twice as much."""
 _WALK_LENGTH: Final = 30
 _STEPS_PER_ELEMENT: Final = 5
 """A walk in a large model lets every element take this many steps, on average."""
 _MAX_BINDINGS: Final = 8
 _MAX_CONSTRAINT_BINDINGS: Final = 256
-_COMPARED_CLAIMS: Final = 2
+_COMPARED_CLAIMS: Final = 1
 """The claims that are compared with their formulas after a step, besides the violated ones."""
 _SIZING_TIMEOUT_S: Final = 10.0
 """Only nonlinear assumptions can take so long."""
@@ -161,7 +161,7 @@ def walk_encodings(
             encodings = [
                 ConcreteSteps(each, model.sizes)
                 if isinstance(each, TransitionSystem)
-                else FirstOrderSteps(each, model.sizes, asserted)
+                else FirstOrderSteps(each, model.sizes, () if model.is_large else asserted)
                 for each in formulas
             ]
             check.run(model, encodings, budget, depth)
@@ -187,7 +187,7 @@ def _models(spec: PreparedSpec, formulas: Formulas) -> Iterator[_Model]:
     values = {each.name: each.value for each in spec.loaded.file.parameters}
     declared = {name: cast("int", values[name]) for name in terms}
     seen = [declared] if all(each.holds for each in check_assumptions(spec.program)) else []
-    yield from (_Model(spec, sizes, 0.4) for sizes in seen)
+    yield from (_Model(spec, sizes, 0.5) for sizes in seen)
     for is_large in (False, True):
         goal = {name: 3 * abs(size) + 7 if is_large else 0 for name, size in declared.items()}
         excess = {name: term - goal[name] for name, term in terms.items()}
@@ -200,7 +200,7 @@ def _models(spec: PreparedSpec, formulas: Formulas) -> Iterator[_Model]:
             model = None
         if model is not None and model.loaded.module.has_bodies:
             seen.append(sizes)
-            yield _Model(model, sizes, 1 if is_large else 0.1, is_large)
+            yield _Model(model, sizes, 1.5 if is_large else 0.1, is_large)
 
 
 class _Comparison:
@@ -214,7 +214,7 @@ class _Comparison:
     def run(
         self, model: _Model, encodings: Sequence[Encoding], budget: int | None, depth: int | None
     ) -> None:
-        """Walk one model.  Steps are skipped while the formulas have used more than their share."""
+        """Walk one model.  Formulas and claims are skipped while they are over their budget."""
         self._model, self._encodings = model, encodings
         try:
             walk = self._walk = LiveWalk(model.spec, is_large=model.is_large)
@@ -225,23 +225,27 @@ class _Comparison:
         length = _WALK_LENGTH + model.is_large * _STEPS_PER_ELEMENT * max(
             [0, *model.sizes.values()]
         )
-        taken, compared = 0, set[str | None]()
+        min_steps = length // 4
+        taken, claim_work, compared = 0, 0, set[str | None]()
         while taken < max_steps:
             taken += 1  # a walk may have no step
             for step in islice(walk.walk(), 1 + (length if depth is None else depth)):
-                progress = max(taken / max_steps, walk.work / max_work)
-                is_due = sum(each.work for each in encodings) <= progress * max_work
-                compares = bool(budget) or is_due or step.action not in compared
+                taken, start = taken + (step.action is not None), walk.work
+                spent = (start - claim_work) / max_work
+                is_spent = budget is None and spent > 1 and taken > min_steps
+                due = inf if budget else max_work * min(1, max(taken / max_steps, spent))
+                is_new = step.action not in compared
                 compared.add(step.action)
-                goes_on = self._check_step(step, compares=compares)
-                taken += step.action is not None
-                is_spent = budget is None and walk.work > max_work and taken > _MIN_STEPS
+                compares = is_new or sum(each.work for each in encodings) <= 2 * due
+                judges = claim_work <= due or is_spent or taken > max_steps
+                goes_on = self._check_step(step, compares=compares, judges=judges)
+                claim_work += walk.work - start
                 if self.summary.refuted or is_spent:
                     return
                 if not goes_on or taken > max_steps:
                     break
 
-    def _check_step(self, step: Step, *, compares: bool) -> bool:
+    def _check_step(self, step: Step, *, compares: bool, judges: bool) -> bool:
         """Check the last step and the claims after it; return whether the walk may go on."""
         walk = self._walk
         before = walk.steps[-2].state if step.action is not None else None
@@ -258,7 +262,8 @@ class _Comparison:
         for claim in walk.module.claims:
             is_constraint = claim.kind is ClaimKind.CONSTRAINT
             is_evaluated = claim.kind.is_safety or claim.kind in {ClaimKind.COVER, ClaimKind.FINAL}
-            if (claim.over_steps and before is None) or not (is_evaluated or is_constraint):
+            is_needed = is_constraint or (judges and is_evaluated)
+            if not is_needed or (claim.over_steps and before is None):
                 continue
             limit = _MAX_CONSTRAINT_BINDINGS if is_constraint else _MAX_BINDINGS
             bindings, is_all = walk.bindings(claim, limit)

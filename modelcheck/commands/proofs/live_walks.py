@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence, Sized
 from contextlib import suppress
 from dataclasses import replace
-from functools import cache
+from functools import cache, lru_cache, partial
 from itertools import product
 from math import inf, prod
 from operator import attrgetter
@@ -22,7 +22,7 @@ from modelcheck.commands.common.cross_check import spec_file
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.crosscheck.instance import LiveInstance, LiveModule, Move, Undecidable
 from modelcheck.crosscheck.rules import Namespace
-from modelcheck.crosscheck.values import Plain, PyObject
+from modelcheck.crosscheck.values import OPAQUE, PyObject
 from modelcheck.explicit.cpython.error_messages import describe_exception
 from modelcheck.explicit.cpython.value_conversion import to_declared_value, to_value
 from modelcheck.explicit.cross_check_views import to_plain
@@ -70,6 +70,7 @@ class LiveWalk:
         self._live = LiveModule(replace(file, execute=execute))
         self._scout = LiveInstance(self._live)
         self._values = cache(enumerate_type)
+        self._to_plain = lru_cache(None, typed=True)(partial(to_plain, classes=self._live.classes))
         self._taken = Counter[str]()
         self._recent: dict[Type, Value] = {}
 
@@ -101,8 +102,8 @@ class LiveWalk:
 
     def _observe(self, live: LiveInstance, move: Move) -> Step | None:
         self._call_start = self.work
-        call, fields = live.call(move), self.module.fields
-        self.work += 20 + 4 * len(live.parts)
+        old, call, fields = live.fields, live.call(move), self.module.fields
+        self.work += 40 + 2 * len(live.parts)
         if not call.is_enabled:
             return None
         parameters = self.module.action(move.action).function.parameters if move.action else ()
@@ -111,15 +112,16 @@ class LiveWalk:
         if call.error is not None:
             message = describe_exception(call.error, live.method(move.action))
             return Step(move.action, binding, _choices(call.chosen), None, message)
-        state = tuple(to_declared_value(attrgetter(f.name)(live.root), f.type) for f in fields)
-        before = self.steps[-1].state if self.steps else None
-        errors = (
-            bounds_violation(state[n], field.type, field.name)
-            for n, field in enumerate(fields)
-            if before is None or before[n] != state[n]
-        )
-        error = next(filter(None, errors), None)
-        return Step(move.action, binding, _choices(call.chosen), state, error)
+        state, error = [*(self._state or [None] * len(fields))], None
+        for n, field in enumerate(fields):
+            if not old or old[n] != live.fields[n] or old[n] == OPAQUE:
+                state[n] = to_declared_value(attrgetter(field.name)(live.root), field.type)
+                error = error or bounds_violation(state[n], field.type, field.name)
+        return Step(move.action, binding, _choices(call.chosen), tuple(state), error)
+
+    @property
+    def _state(self) -> State:
+        return (self.steps[-1].state or ()) if self.steps else ()
 
     def _find_move(self) -> Move | None:
         """Let the scout make a move; prefer rare actions, and steps that change the state."""
@@ -129,24 +131,22 @@ class LiveWalk:
                 if (call := self._scout.call(Move(None), self.random)).is_enabled:
                     return call.move
             return None
-        state, scout, stutter = self.steps[-1].state or (), self._scout, None
+        state, scout, stutter = self._state, self._scout, None
         before, random = scout.fields, self.random.random
         for action in sorted(self.module.actions, key=lambda a: random() * self._rarity(a)):
             for arguments, is_declared in self._guesses(action, state):
                 self.work = self._call_start = self.work + 10
-                call = scout.call(Move(action.name, self._plain(arguments)), self.random)
+                move = Move(action.name, tuple(map(self._to_plain, arguments)))
+                call = scout.call(move, self.random)
                 if not call.is_enabled or not (is_declared or call.error is None):
                     continue
-                if call.error is None:
-                    scout.moves.pop()
-                    self.work += len(scout.parts)
+                self.work += len(scout.parts)
                 if call.error is not None or scout.fields != before or random() < 1 / _GUESSES:
                     self._taken[action.name] += 1
-                    scout.moves.append(call.move)
                     types = (each.type for each in action.function.parameters)
                     self._recent.update(zip(types, arguments, strict=True))
                     return call.move
-                stutter = call.move
+                stutter = scout.moves.pop()
         if stutter is None or random() < 1 / 2:  # a walk that only stutters has ended
             return None
         scout.moves.append(stutter)
@@ -201,9 +201,6 @@ class LiveWalk:
             case _:
                 return self.random.choice(self._values(type_))
 
-    def _plain(self, values: Iterable[Value]) -> tuple[Plain, ...]:
-        return tuple(to_plain(value, self._live.classes) for value in values)
-
     def bindings(self, claim: Claim, limit: int) -> tuple[list[Binding], bool]:
         """Return up to `limit` bindings of a claim's parameters, and whether that is all."""
         names = [each.name for each in claim.function.parameters]
@@ -217,7 +214,7 @@ class LiveWalk:
         """Return a claim's value after the last step, or its error; `None` if it has neither."""
         self.work = self._call_start = self.work + 10
         try:
-            return self._scout.evaluate(claim.name, self._plain(value for _, value in binding))
+            return self._scout.evaluate(claim.name, [self._to_plain(v) for _, v in binding])
         except (Undecidable, Disabled):
             return None
         except MemoryError:

@@ -42,7 +42,7 @@ class Encoding(Protocol):
     """
 
     work: int
-    """The effort so far, in units of about a microsecond."""
+    """The effort so far, in units of a few microseconds."""
 
     def admits_state(self, state: State, /) -> bool | None:
         """Return whether a state satisfies the type invariant, and the size the assumptions."""

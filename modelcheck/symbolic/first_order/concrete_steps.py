@@ -119,11 +119,6 @@ class FirstOrderSteps:
     def _admits(
         self, formula: Formula, before: State | None, step: Step | None, after: State | None
     ) -> bool | None:
-        tables: dict[str, Table] = {}
-        for name, size in self._sizes.items():
-            tables[f"the size of {name}"] = tables[f"the constant {name}"] = {(): size}
-        for elements in self._signature.named_elements.values():
-            tables |= {term.decl().name(): {(): index} for index, term in elements.items()}
         values = [
             (f"{field.name}{suffix}", field.type, value)
             for suffix, state in (("", before), ("!next", after))
@@ -132,6 +127,14 @@ class FirstOrderSteps:
         if step is not None:
             pairs = zip(self._steps[step.action].arguments, step.arguments, strict=True)
             values += [(name, type_, value) for (name, type_), (_, value) in pairs]
+        return self._evaluate(formula, values)
+
+    def _evaluate(self, formula: Formula, values: Iterable[tuple[str, Type, Value]]) -> bool | None:
+        tables: dict[str, Table] = {}
+        for name, size in self._sizes.items():
+            tables[f"the size of {name}"] = tables[f"the constant {name}"] = {(): size}
+        for elements in self._signature.named_elements.values():
+            tables |= {term.decl().name(): {(): index} for index, term in elements.items()}
         try:
             for value in values:
                 tables |= self._tables(*value)
@@ -168,8 +171,8 @@ class FirstOrderSteps:
         field = self._fields[index]
         if not _has_dict(field.type):
             return True
-        state = tuple(value if each is field else None for each in self._fields)
-        return self._admits(self._is_next(index, None, is_before=True), state, None, state)
+        values = [(name, field.type, value) for name in (field.name, f"{field.name}!next")]
+        return self._evaluate(self._is_next(index, None, is_before=True), values)
 
     def admits_state(self, state: State, /) -> bool | None:
         conditions = self._conditions

@@ -145,8 +145,8 @@ class FiniteStructure:
                 if _is_known(truth := test(env))
                 else charge(z3.If(truth, then(env), otherwise(env)))
             )
-        function = self._symbol(declaration) if kind == z3.Z3_OP_UNINTERPRETED else None
-        if (apply := function or _OPERATORS.get(kind)) is None:
+        is_symbol = kind == z3.Z3_OP_UNINTERPRETED
+        if (apply := self._symbol(declaration) if is_symbol else _OPERATORS.get(kind)) is None:
             raise UndecidedError
         return lambda env: charge(apply(*[code(env) for code in codes]))
 
