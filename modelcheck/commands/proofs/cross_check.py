@@ -19,6 +19,7 @@ from modelcheck.commands.proofs.counterexample_replay import instantiate_spec, t
 from modelcheck.commands.proofs.live_walks import LiveWalk
 from modelcheck.crosscheck.instance import Undecidable
 from modelcheck.explicit.cpython.claims import check_assumptions
+from modelcheck.explicit.limits import STOP_EXCEPTIONS, stop_reason
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim
 from modelcheck.ir.values import format_value
@@ -42,6 +43,7 @@ from modelcheck.symbolic.first_order.values import SymbolicInt
 from modelcheck.symbolic.first_order.verification_conditions import VerificationConditions
 from modelcheck.symbolic.induction.k_induction import EVALUATION
 from modelcheck.symbolic.induction.model_minimisation import smallest_values
+from modelcheck.symbolic.smt.cancellation import CancelledError, translate_z3_errors
 from modelcheck.symbolic.smt.solver import Deadline
 from modelcheck.symbolic.smt.terms import Term
 
@@ -50,13 +52,13 @@ Formulas: TypeAlias = TransitionSystem | VerificationConditions
 _MAX_STEPS: Final = 100
 _MAX_WORK: Final = 40_000
 """The default budget ends at either.  Claims get as much work again, and formulas twice as much."""
+_FOR_ALL_FACTOR: Final = 2
+_MAX_SHRINKING_WORK: Final = 200_000
 _WALK_LENGTH: Final = 30
 _STEPS_PER_ELEMENT: Final = 5
 """A walk in a large model lets every element take this many steps, on average."""
 _MAX_BINDINGS: Final = 8
 _MAX_CONSTRAINT_BINDINGS: Final = 256
-_COMPARED_CLAIMS: Final = 1
-"""The claims that are compared with their formulas after a step, besides the violated ones."""
 _SIZING_TIMEOUT_S: Final = 10.0
 """Only nonlinear assumptions can take so long."""
 
@@ -98,12 +100,15 @@ def cross_check_result(
         unrefuted |= {EVALUATION} - {each.name for each in result.properties}
         asserted = unrefuted
     try:
-        result = _replay_counterexamples(spec, result)
-        if not (asserted and formulas) or result.stopped is Reason.CROSS_CHECK:
-            return result
-        summary, violations = walk_encodings(spec, formulas, unrefuted, asserted, budget, depth)
-    except KeyboardInterrupt:
-        return _withdraw(result, Reason.INTERRUPTED)
+        with translate_z3_errors():
+            result = _replay_counterexamples(spec, result)
+            if not (asserted and formulas) or result.stopped is Reason.CROSS_CHECK:
+                return result
+            summary, violations = walk_encodings(spec, formulas, unrefuted, asserted, budget, depth)
+    except CancelledError as error:
+        return _withdraw(result, error.reason)
+    except STOP_EXCEPTIONS as error:
+        return _withdraw(result, stop_reason(error))
     traces = result.cross_check.traces if result.cross_check else 0
     result = replace(result, cross_check=replace(summary, traces=traces))
     if summary.refuted or summary.disagreement:
@@ -165,7 +170,7 @@ def walk_encodings(
                 for each in formulas
             ]
             check.run(model, encodings, budget, depth)
-            if check.summary.refuted or check.summary.disagreement:
+            if check.summary.refuted:
                 break
     return Finding(check.summary, check.violations)
 
@@ -187,20 +192,17 @@ def _models(spec: PreparedSpec, formulas: Formulas) -> Iterator[_Model]:
     values = {each.name: each.value for each in spec.loaded.file.parameters}
     declared = {name: cast("int", values[name]) for name in terms}
     seen = [declared] if all(each.holds for each in check_assumptions(spec.program)) else []
-    yield from (_Model(spec, sizes, 0.5) for sizes in seen)
+    yield from (_Model(spec, sizes, 0.25) for sizes in seen)
     for is_large in (False, True):
         goal = {name: 3 * abs(size) + 7 if is_large else 0 for name, size in declared.items()}
         excess = {name: term - goal[name] for name, term in terms.items()}
         deadline = Deadline.after(_SIZING_TIMEOUT_S)
         nearest = smallest_values(assumed, excess, dict.fromkeys(terms, 0), deadline) or {}
         sizes = {name: goal[name] + nearest.get(name, 0) for name in terms}
-        try:
-            model = None if sizes in seen else try_instantiate_spec(spec, sizes)
-        except MemoryError:
-            model = None
+        model = None if sizes in seen else try_instantiate_spec(spec, sizes)
         if model is not None and model.loaded.module.has_bodies:
             seen.append(sizes)
-            yield _Model(model, sizes, 1.5 if is_large else 0.1, is_large)
+            yield _Model(model, sizes, 0.7 if is_large else 0.05, is_large)
 
 
 class _Comparison:
@@ -210,6 +212,7 @@ class _Comparison:
         self._selected, self._asserted = selected, asserted
         self.summary = CrossCheck()
         self.violations: dict[str, tuple[Violated, ClaimProof]] = {}
+        self._failed: set[tuple[str, bool]] = set()
 
     def run(
         self, model: _Model, encodings: Sequence[Encoding], budget: int | None, depth: int | None
@@ -217,33 +220,34 @@ class _Comparison:
         """Walk one model.  Formulas and claims are skipped while they are over their budget."""
         self._model, self._encodings = model, encodings
         try:
-            walk = self._walk = LiveWalk(model.spec, is_large=model.is_large)
+            walk = LiveWalk(model.spec, is_large=model.is_large)
         except Undecidable:  # a constant lists the subsets of a large set
             return
-        max_steps = max(1, round(model.share * (budget or _MAX_STEPS)))
-        max_work = model.share * _MAX_WORK
+        self._walk: LiveWalk = walk
+        share = model.share * (_FOR_ALL_FACTOR if model.sizes and budget is None else 1)
+        max_steps, max_work = max(1, round(share * (budget or _MAX_STEPS))), share * _MAX_WORK
         length = _WALK_LENGTH + model.is_large * _STEPS_PER_ELEMENT * max(
             [0, *model.sizes.values()]
         )
         min_steps = length // 4
-        taken, claim_work, compared = 0, 0, set[str | None]()
+        taken, claim_work, compared = 0, 0, set[tuple[str | None, bool]]()
         while taken < max_steps:
-            taken += 1  # a walk may have no step
             for step in islice(walk.walk(), 1 + (length if depth is None else depth)):
-                taken, start = taken + (step.action is not None), walk.work
+                taken, start = taken + 1, walk.meter.work
                 spent = (start - claim_work) / max_work
                 is_spent = budget is None and spent > 1 and taken > min_steps
                 due = inf if budget else max_work * min(1, max(taken / max_steps, spent))
-                is_new = step.action not in compared
-                compared.add(step.action)
+                is_new = (step.action, step.error is None) not in compared
+                compared.add((step.action, step.error is None))
                 compares = is_new or sum(each.work for each in encodings) <= 2 * due
-                judges = claim_work <= due or is_spent or taken > max_steps
+                judges = claim_work <= due or is_spent or taken == max_steps
                 goes_on = self._check_step(step, compares=compares, judges=judges)
-                claim_work += walk.work - start
+                claim_work += walk.meter.work - start
                 if self.summary.refuted or is_spent:
                     return
-                if not goes_on or taken > max_steps:
+                if not goes_on or taken == max_steps:
                     break
+            taken += not walk.steps
 
     def _check_step(self, step: Step, *, compares: bool, judges: bool) -> bool:
         """Check the last step and the claims after it; return whether the walk may go on."""
@@ -253,7 +257,7 @@ class _Comparison:
             self._refute(
                 EVALUATION, lambda last: last.error and Violated(Trace(()), (), last.error)
             )
-        if compares or step.error is not None:
+        if compares:
             self._compare_step(before, step)
         if step.error is not None:
             return False
@@ -276,8 +280,9 @@ class _Comparison:
                 is_all &= value is True
             is_exempt = claim.over_steps and before == step.state
             goes_on &= is_all or is_exempt or not is_constraint
-        for row in walk.random.sample(values, min(len(values), _COMPARED_CLAIMS * compares)):
-            self._compare_value(before, step, *row[:2], value=row[2])
+        if compares and values:  # one is enough, over many steps
+            claim, binding, truth = walk.random.choice(values)
+            self._compare_value(before, step, claim, binding, value=truth)
         return goes_on
 
     def _check_failure(
@@ -290,6 +295,9 @@ class _Comparison:
                 return Violated(Trace(()), binding, f"{claim.name} raises {value}", claim.name)
             return Violated(Trace(()), binding) if value is False and not raises else None
 
+        if (claim.name, raises) in self._failed:
+            return
+        self._failed.add((claim.name, raises))
         if claim.name in self._selected:
             self._refute(EVALUATION if raises else claim.name, violation)
         self._compare_value(before, step, claim, binding, value=False)
@@ -309,6 +317,8 @@ class _Comparison:
             steps = [*walk.walk(fewer)]
             if len(steps) == len(fewer) and isinstance(verdict := violation(steps[-1]), Violated):
                 moves, found = fewer, replace(verdict, trace=Trace(tuple(steps)))
+            if walk.meter.work > _MAX_SHRINKING_WORK:
+                break
         self._walk = own
         if found is not None:
             proof = ClaimProof(name, values=tuple(self._model.sizes.items()), module=module)

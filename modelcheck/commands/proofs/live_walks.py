@@ -6,14 +6,13 @@ guesses are therefore tried on a scout, and only enabled moves on the instance t
 
 from __future__ import annotations
 
-import ast
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence, Sized
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import replace
+from copy import deepcopy
 from functools import cache, lru_cache, partial
 from itertools import product
-from math import inf, prod
+from math import prod
 from operator import attrgetter
 from random import Random
 from typing import Final
@@ -21,8 +20,8 @@ from typing import Final
 from modelcheck.commands.common.cross_check import spec_file
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.crosscheck.instance import LiveInstance, LiveModule, Move, Undecidable
-from modelcheck.crosscheck.rules import Namespace
-from modelcheck.crosscheck.values import OPAQUE, PyObject
+from modelcheck.crosscheck.values import OPAQUE
+from modelcheck.crosscheck.work_limit import NO_VALUE, WorkMeter
 from modelcheck.explicit.cpython.error_messages import describe_exception
 from modelcheck.explicit.cpython.value_conversion import to_declared_value, to_value
 from modelcheck.explicit.cross_check_views import to_plain
@@ -30,7 +29,6 @@ from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.module import Action, Claim
 from modelcheck.ir.types import RecordType, SetType, Type, UnionType
 from modelcheck.ir.values import Record, Value
-from modelcheck.lang import Disabled, subsets
 from modelcheck.semantics.interpreter.domains import bounds_violation, enumerate_type
 from modelcheck.semantics.interpreter.environment import Env
 from modelcheck.semantics.interpreter.transition_system import (
@@ -43,47 +41,29 @@ from modelcheck.semantics.trace import Binding, State, Step
 
 _GUESSES: Final = 12
 """The bindings that are tried for an action in a state."""
-_MAX_LISTED_ELEMENTS: Final = 6
-"""The subsets of a larger set are sampled."""
-_MAX_CALL_WORK: Final = 200_000
-"""The loop iterations after which a call is abandoned."""
 
 
 class LiveWalk:
-    """Walks one model.  `steps` and `moves` are the current walk; `work` measures all effort."""
+    """Walks one model.  `steps` and `moves` are the current walk."""
 
     def __init__(self, spec: PreparedSpec, *, is_large: bool) -> None:
         """With `is_large`, timeouts are not taken: they need every other step to be ruled out."""
         self.module, self._is_large = spec.loaded.module, is_large
         self.random = Random(0)  # noqa: S311  # for reproducible samples
-        self.work, self._call_start = 0, inf  # the module itself may take any time
+        self.meter = WorkMeter()
         self.steps: list[Step] = []
         self.moves: list[Move] = []
-        file = spec_file(spec)
-
-        def execute(
-            rewrite: Callable[[ast.Module], ast.Module], hooks: Namespace
-        ) -> Sequence[Namespace]:
-            own = {"__count__": self._count, "__subsets__": _limit_subsets}
-            return file.execute(lambda tree: rewrite(_limit_work(tree)), {**hooks, **own})
-
-        self._live = LiveModule(replace(file, execute=execute))
+        self._live = LiveModule(self.meter.instrument(spec_file(spec)))
         self._scout = LiveInstance(self._live)
         self._values = cache(enumerate_type)
         self._to_plain = lru_cache(None, typed=True)(partial(to_plain, classes=self._live.classes))
         self._taken = Counter[str]()
         self._recent: dict[Type, Value] = {}
 
-    def _count(self, iterable: Iterable[object]) -> Iterable[object]:
-        self.work += len(iterable) if isinstance(iterable, Sized) else 4
-        if self.work - self._call_start > _MAX_CALL_WORK:
-            raise Undecidable
-        return iterable
-
     def walk(self, moves: Sequence[Move] | None = None) -> Iterator[Step]:
         """Start again, and yield random steps, or those of `moves` while they are enabled."""
         live, self._scout = LiveInstance(self._live), LiveInstance(self._live)
-        self.steps, self.moves, pending = [], [], iter(moves or ())
+        self.steps, self.moves, pending = list[Step](), list[Move](), iter(moves or ())
         with suppress(Undecidable):
             while move := self._find_move() if moves is None else next(pending, None):
                 step = self._observe(live, move)
@@ -92,8 +72,8 @@ class LiveWalk:
                 if moves is not None:
                     self._scout = live
                 elif self._scout.fields != live.fields and step.error is None:
-                    self._scout = self._live.replay(live.moves)
-                    self.work += len(live.moves) * len(live.parts)
+                    self._scout.root, self._scout.fields = deepcopy(live.root), live.fields
+                    self.meter.work += 4 * len(live.parts)
                 self.steps.append(step)
                 self.moves.append(move)
                 yield step
@@ -101,9 +81,9 @@ class LiveWalk:
                     return
 
     def _observe(self, live: LiveInstance, move: Move) -> Step | None:
-        self._call_start = self.work
+        self.meter.start_call()
         old, call, fields = live.fields, live.call(move), self.module.fields
-        self.work += 40 + 2 * len(live.parts)
+        self.meter.work += 40 + 2 * len(live.parts)
         if not call.is_enabled:
             return None
         parameters = self.module.action(move.action).function.parameters if move.action else ()
@@ -127,7 +107,8 @@ class LiveWalk:
         """Let the scout make a move; prefer rare actions, and steps that change the state."""
         if not self.steps:
             for _ in range(_GUESSES):
-                self._scout, self._call_start = LiveInstance(self._live), self.work
+                self._scout = LiveInstance(self._live)
+                self.meter.start_call()
                 if (call := self._scout.call(Move(None), self.random)).is_enabled:
                     return call.move
             return None
@@ -135,12 +116,12 @@ class LiveWalk:
         before, random = scout.fields, self.random.random
         for action in sorted(self.module.actions, key=lambda a: random() * self._rarity(a)):
             for arguments, is_declared in self._guesses(action, state):
-                self.work = self._call_start = self.work + 10
+                self.meter.start_call()
                 move = Move(action.name, tuple(map(self._to_plain, arguments)))
                 call = scout.call(move, self.random)
                 if not call.is_enabled or not (is_declared or call.error is None):
                     continue
-                self.work += len(scout.parts)
+                self.meter.work += len(scout.parts)
                 if call.error is not None or scout.fields != before or random() < 1 / _GUESSES:
                     self._taken[action.name] += 1
                     types = (each.type for each in action.function.parameters)
@@ -164,14 +145,15 @@ class LiveWalk:
         @cache
         def domain(prefix: Binding) -> list[Value]:
             rows = [*enumerate_bindings((parameters[len(prefix)],), Env(fields, dict(prefix)))]
-            self.work += 10 + 4 * len(rows)
+            self.meter.work += 10 + 4 * len(rows)
             return [row[0][1] for row in rows if not isinstance(row, DomainError)]
 
         seen: set[Binding] = set()
         for _ in range(_GUESSES):
-            binding: Binding = ()
+            row: list[tuple[str, Value]] = []
             is_declared = True
             for each in parameters:
+                binding = tuple(row)
                 # Thresholds are reached by repeating an argument, such as a ballot.
                 repeats = each.type in self._recent and self.random.random() < 1 / 3
                 if repeats:  # it may also show a value that the domain has lost
@@ -183,10 +165,10 @@ class LiveWalk:
                     value = self.random.choice(values)
                 else:
                     break
-                binding += ((each.name, value),)
-            if len(binding) == len(parameters) and binding not in seen:
-                seen.add(binding)
-                yield tuple(value for _, value in binding), is_declared
+                row.append((each.name, value))
+            if len(row) == len(parameters) and tuple(row) not in seen:
+                seen.add(tuple(row))
+                yield tuple(value for _, value in row), is_declared
 
     def _random_value(self, type_: Type) -> Value:
         match type_:
@@ -212,10 +194,10 @@ class LiveWalk:
 
     def evaluate(self, claim: Claim, binding: Binding) -> bool | str | None:
         """Return a claim's value after the last step, or its error; `None` if it has neither."""
-        self.work = self._call_start = self.work + 10
+        self.meter.start_call()
         try:
             return self._scout.evaluate(claim.name, [self._to_plain(v) for _, v in binding])
-        except (Undecidable, Disabled):
+        except NO_VALUE:
             return None
         except MemoryError:
             raise
@@ -228,41 +210,3 @@ def _choices(objects: Iterable[object]) -> tuple[Value, ...]:
         return tuple(map(to_value, objects))
     except TypeError:  # an instance of a plain class; choices are only displayed
         return ()
-
-
-def _limit_work(tree: ast.Module) -> ast.Module:
-    """Count the iterations of loops, and keep `subsets` from listing those of a large set."""
-    chosen: set[ast.expr] = set()
-    for node in [*ast.walk(tree)]:  # parents come first
-        match node:
-            case ast.For() | ast.comprehension():
-                node.iter = _call("__count__", node.iter)
-            case ast.Call(func=ast.Name(id="oneof") | ast.Attribute(attr="oneof"), args=[options]):
-                chosen.add(options)
-            case ast.Call(func=ast.Name(id="subsets") | ast.Attribute(attr="subsets")):
-                node.func = _call("__subsets__", node.func, ast.Constant(node in chosen))
-            case _:
-                pass
-    return ast.fix_missing_locations(tree)
-
-
-def _call(name: str, *arguments: ast.expr) -> ast.expr:
-    return ast.copy_location(ast.Call(ast.Name(name, ast.Load()), [*arguments], []), arguments[0])
-
-
-def _limit_subsets(function: PyObject, is_chosen: bool) -> PyObject:  # noqa: FBT001  # generated
-    """Return `subsets`; for a choice from a large set, with only a few of each size."""
-
-    def sample(elements: Iterable[object], **bounds: int) -> list[frozenset[object]]:
-        members = [member for (member,) in subsets(elements, size=1)]
-        if len(members) <= (_MAX_LISTED_ELEMENTS if is_chosen else 2 * _MAX_LISTED_ELEMENTS):
-            return subsets(members, **bounds)
-        if not is_chosen:
-            raise Undecidable
-        random = Random(0)  # noqa: S311  # a replay must be offered the same options
-        size, most = bounds.get("size"), bounds.get("max")
-        low, high = (bounds.get("min", 0), most) if size is None else (size, size)
-        sizes = [n for n in range(len(members) + 1) if low <= n and (high is None or n <= high)]
-        return [frozenset(random.sample(members, n)) for n in sizes * 3]
-
-    return sample if function is subsets else function

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from functools import cache, lru_cache
+from itertools import starmap
 from typing import Final, Protocol
 
 from modelcheck.ir.module import Claim
@@ -41,8 +42,10 @@ class Encoding(Protocol):
     `before` is `None` for the step of `@init`.
     """
 
-    work: int
-    """The effort so far, in units of a few microseconds."""
+    @property
+    def work(self) -> int:
+        """The effort so far, in units of a few microseconds."""
+        ...
 
     def admits_state(self, state: State, /) -> bool | None:
         """Return whether a state satisfies the type invariant, and the size the assumptions."""
@@ -178,9 +181,9 @@ class ConcreteSteps:
 
     def other_value(self, before: State | None, step: Step, /) -> tuple[int, str] | None:
         system, unrolling = self._system, Unrolling(self._system)
-        pairs = (*self._sizes, *zip(system.current, self._state_terms(before) or (), strict=False))
+        pairs = [*self._sizes, *zip(system.current, self._state_terms(before) or [], strict=False)]
         formula = system.init if before is None else self._next(step)
-        pinned = conj(formula, *(equal(variable, term) for variable, term in pairs))
+        pinned = conj(formula, *starmap(equal, pairs))
         answer = Solver(Deadline(None), finite=False).check(unrolling.at_frame(pinned, 0))
         if not isinstance(answer, Sat):
             return None

@@ -132,7 +132,8 @@ class FirstOrderSteps:
     def _evaluate(self, formula: Formula, values: Iterable[tuple[str, Type, Value]]) -> bool | None:
         tables: dict[str, Table] = {}
         for name, size in self._sizes.items():
-            tables[f"the size of {name}"] = tables[f"the constant {name}"] = {(): size}
+            tables[f"the size of {name}"] = {(): size}
+            tables[f"the constant {name}"] = {(): size}
         for elements in self._signature.named_elements.values():
             tables |= {term.decl().name(): {(): index} for index, term in elements.items()}
         try:

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import operator
 from collections.abc import Callable, Iterable, Mapping
-from functools import reduce
-from itertools import product
+from functools import partial, reduce
+from itertools import combinations, product, starmap
 from typing import Any, Final, TypeAlias
 
 from modelcheck.symbolic.first_order.environment import CardinalityDefinition
@@ -52,23 +52,38 @@ def _divide(left: Partial, right: Partial) -> Partial:
     return (left - left % abs(right)) // right if right else 0
 
 
+def _modulo(left: Partial, right: Partial) -> Partial:
+    return left - right * _divide(left, right)
+
+
+def _are_distinct(*values: Partial) -> Formula:
+    return conj_all(starmap(operator.ne, combinations(values, 2)))
+
+
+def _folded(binary: Callable[[Partial, Partial], Partial]) -> Callable[..., Partial]:
+    def apply(*values: Partial) -> Partial:
+        return reduce(binary, values)
+
+    return apply
+
+
 _OPERATORS: Final[Mapping[int, Callable[..., Partial]]] = {
     z3.Z3_OP_TRUE: lambda: True,
     z3.Z3_OP_FALSE: lambda: False,
     z3.Z3_OP_NOT: neg,
     z3.Z3_OP_IMPLIES: implies,
     z3.Z3_OP_EQ: operator.eq,
-    z3.Z3_OP_DISTINCT: lambda *xs: conj_all(x != y for n, x in enumerate(xs) for y in xs[:n]),
+    z3.Z3_OP_DISTINCT: _are_distinct,
     z3.Z3_OP_LE: operator.le,
     z3.Z3_OP_LT: operator.lt,
     z3.Z3_OP_GE: operator.ge,
     z3.Z3_OP_GT: operator.gt,
-    z3.Z3_OP_ADD: lambda *xs: sum(xs),
-    z3.Z3_OP_SUB: lambda *xs: reduce(operator.sub, xs),
-    z3.Z3_OP_MUL: lambda *xs: reduce(operator.mul, xs),
+    z3.Z3_OP_ADD: _folded(operator.add),
+    z3.Z3_OP_SUB: _folded(operator.sub),
+    z3.Z3_OP_MUL: _folded(operator.mul),
     z3.Z3_OP_UMINUS: operator.neg,
     z3.Z3_OP_IDIV: _divide,
-    z3.Z3_OP_MOD: lambda left, right: left - right * _divide(left, right),
+    z3.Z3_OP_MOD: _modulo,
 }
 
 
@@ -93,7 +108,8 @@ class FiniteStructure:
         if isinstance(formula, bool):
             return formula
         code, _ = self._compile(formula)
-        self._tables, self._memo, self._max_work = tables, {}, self.work + _MAX_WORK
+        self._tables, self._max_work = tables, self.work + _MAX_WORK
+        self._memo.clear()
         return code(())
 
     def _compile(self, term: Term) -> tuple[_Code, int]:
@@ -175,13 +191,17 @@ class FiniteStructure:
         if name in self._cardinalities:
             return self._cardinality(self._cardinalities[name])
         if self._is_interpreted(name):
-            return lambda *arguments: self._look_up(name, arguments, is_predicate=is_predicate)
+            return partial(self._look_up, name, is_predicate=is_predicate)
         result = z3.BoolSort() if is_predicate else z3.IntSort()
         unknown = z3.Function(name, *[z3.IntSort()] * declaration.arity(), result)
         size = self._sizes.get(declaration.range().name())
-        return unknown if size is None else lambda *arguments: unknown(*arguments) % size
 
-    def _look_up(self, name: str, arguments: tuple[Partial, ...], *, is_predicate: bool) -> Partial:
+        def element(*arguments: Partial) -> Partial:
+            return unknown(*arguments) % size
+
+        return unknown if size is None else element
+
+    def _look_up(self, name: str, *arguments: Partial, is_predicate: bool) -> Partial:
         table, value = self._tables.get(name, {}), False if is_predicate else 0
         if all(map(_is_known, arguments)):
             return table.get(arguments, value)

@@ -186,19 +186,20 @@ def break_steps(monkeypatch: pytest.MonkeyPatch, **changes: Any) -> None:
 
 
 @pytest.mark.parametrize(
-    ("least", "claim", "model"),
+    ("least", "claim", "size"),
     [
-        (1, "len(self.seen) < len(Process) or len(Process) > 1", "Process=1"),
-        (1, "len(self.seen) < 3", "Process=3"),
-        (6, "len(self.seen) < 2", "Process=6"),
+        (1, "len(self.seen) < len(Process) or len(Process) > 1", 1),
+        (1, "len(self.seen) < 3", 13),
+        (6, "len(self.seen) < 2", 6),
     ],
 )
-def test_a_proof_that_the_smallest_allowed_models_refute_is_an_internal_error(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, least: int, claim: str, model: str
+def test_a_proof_that_an_allowed_model_refutes_is_a_violation(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, least: int, claim: str, size: int
 ) -> None:
     break_steps(monkeypatch, enabled=False)
-    with pytest.raises(InternalError, match=f"`bounded` was proved .* violated with -p {model}"):
-        prove(tmp_path, SEEN.format(least=least, claim=claim), "Process")
+    outcome = prove(tmp_path, SEEN.format(least=least, claim=claim), "Process")
+    assert outcome.exit_code == ExitCode.SAFETY
+    assert outcome.result.proofs[0].values == (("Process", size),)
 
 
 COUNTER: Final = """
@@ -249,7 +250,7 @@ FIGURES: Final = {
     ("command", "parameter"),
     [("prove", "Process"), ("gate", "Process"), ("prove", "N"), ("find", "N"), ("gate", "N")],
 )
-def test_no_command_prints_a_proof_that_a_small_model_refutes(
+def test_no_command_prints_a_proof_that_another_model_refutes(
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
@@ -279,10 +280,10 @@ def test_no_command_prints_a_proof_that_a_small_model_refutes(
         "find": [*proving, "--find"],
         "gate": ["gate", spec, "--fresh", "--workers", "1"],
     }
-    assert run(calls[command]) == 255
+    assert run(calls[command]) == (ExitCode.UNREACHED if command == "gate" else ExitCode.SAFETY)
     output = capsys.readouterr()
-    assert "`bounded` was proved for every size, but is violated" in output.err
-    assert "proved" not in output.out
+    assert "plain CPython violates `bounded`" in " ".join((output.out + output.err).split())
+    assert not any(line.startswith("proved") for line in output.out.splitlines())
 
 
 def test_contradictory_side_axioms_of_a_step_are_an_internal_error(

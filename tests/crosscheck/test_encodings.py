@@ -1,0 +1,254 @@
+"""A fault in an encoder withdraws the proofs and bounded checks that rest on it."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Final
+
+import pytest
+
+from modelcheck.cli.main import run
+from modelcheck.commands.bmc import check_bounded
+from modelcheck.commands.common.check_request import CheckRequest
+from modelcheck.commands.common.engine_options import EngineOptions
+from modelcheck.commands.proofs.prove import prove_all
+from modelcheck.commands.proofs.request import ProveRequest
+from modelcheck.crosscheck.instance import LiveInstance
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.semantics.results.cross_check import CrossCheck
+from modelcheck.semantics.results.verdict import Holds, Limits, Reason, Violated
+from modelcheck.source.exit_codes import ExitCode
+from modelcheck.symbolic.encoding import concrete_steps
+from modelcheck.symbolic.encoding.encoder import _Encoder
+from modelcheck.symbolic.first_order.transition_system import FirstOrderSystem
+from modelcheck.symbolic.smt.integers import BitVectorEncoding, UnboundedIntEncoding
+from modelcheck.symbolic.smt.terms import conj, z3
+
+HEAD: Final = """\
+from typing import Annotated
+from annotated_types import Interval
+from modelcheck import Spec, Symmetric, action, assume, final, invariant, oneof, require, subsets
+"""
+COUNTER: Final = """
+N = 3
+class Counter(Spec):
+    count: Annotated[int, Interval(ge=0, le=N)] = 0
+    @action
+    def add(self) -> None:
+        require(self.count < N)
+        self.count += 1
+    @assume
+    def allowed(self) -> bool:
+        return 1 <= N <= {most}
+    @invariant
+    def small(self) -> bool:
+        return self.count <= {bound}
+    @final
+    def done(self) -> bool:
+        return True
+"""
+TRUE_COUNTER: Final = COUNTER.format(most=99, bound="N")
+ROOM: Final = """
+class Process(Symmetric, size=3): ...
+class Room(Spec):
+    joined: set[Process] = set()
+    met: set[Process] = set()
+    @action
+    def join(self, p: Process) -> None:
+        self.joined.add(p)
+    @action
+    def meet(self) -> None:
+        require(len(self.joined) >= 5)
+        self.met = set(oneof(subsets(self.joined, min=1)))
+    @invariant
+    def claim(self) -> bool:
+        return {claim}
+"""
+TRUE_ROOM: Final = ROOM.format(claim="self.met <= self.joined")
+LATE: Final = """
+class Late(Spec):
+    count: Annotated[int, Interval(ge=0, le=3)] = 0
+    rings: Annotated[int, Interval(ge=0, le=3)] = 0
+    @action
+    def add(self) -> None:
+        self.count += 1
+        require(self.count <= 3)
+    @action(timeout=True)
+    def ring(self) -> None:
+        self.rings = self.count
+    @invariant
+    def only_at_the_end(self) -> bool:
+        return self.rings in (0, 3)
+"""
+
+
+def write(folder: Path, text: str) -> str:
+    (folder / "spec.py").write_text(HEAD + text, encoding="utf-8")
+    return str(folder / "spec.py")
+
+
+def prove(folder: Path, text: str, **options: Any) -> Outcome:
+    (outcome,) = prove_all(ProveRequest(write(folder, text), **options))
+    assert isinstance(outcome, Outcome), outcome
+    return outcome
+
+
+def bmc(folder: Path, text: str, depth: int = 20, steps: int | None = None) -> Outcome:
+    options = EngineOptions(cross_check=steps)
+    request = CheckRequest(write(folder, text), limits=Limits(depth=depth), engine_options=options)
+    (outcome,) = check_bounded(request)
+    assert isinstance(outcome, Outcome), outcome
+    return outcome
+
+
+def summary(outcome: Outcome) -> CrossCheck:
+    assert outcome.result.cross_check is not None
+    return outcome.result.cross_check
+
+
+def lose_sums(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Encode `a + b` as `a`."""
+    for encoding in (BitVectorEncoding, UnboundedIntEncoding):
+        monkeypatch.setattr(encoding, "plus", lambda _self, left, _right: left)
+
+
+def change_step(monkeypatch: pytest.MonkeyPatch, action: str, **changes: Any) -> None:
+    encode = FirstOrderSystem._encode_transition  # noqa: SLF001  # the seam for a fault
+
+    def changed(system: FirstOrderSystem, name: str | None, *rest: Any) -> Any:
+        transition = encode(system, name, *rest)
+        return replace(transition, **changes) if name == action else transition
+
+    monkeypatch.setattr(FirstOrderSystem, "_encode_transition", changed)
+
+
+@pytest.mark.parametrize(
+    ("text", "for_all"),
+    [(TRUE_COUNTER, ()), (TRUE_COUNTER, ("N",)), (TRUE_ROOM, ("Process",)), (LATE, ())],
+    ids=["fixed", "parameter", "sort with subsets", "timeout and late guard"],
+)
+def test_a_right_encoding_agrees(tmp_path: Path, text: str, for_all: tuple[str, ...]) -> None:
+    outcome = prove(tmp_path, text, for_all=for_all)
+    assert outcome.exit_code == ExitCode.HOLDS
+    assert summary(outcome).steps >= 20
+
+
+@pytest.mark.parametrize(
+    "options",
+    [{"wants_certificate": True}, {"for_all": ("N",)}, {"find": True}],
+    ids=["fixed", "parameter", "find"],
+)
+def test_a_wrong_update_leaves_a_true_claim_unproved(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, options: dict[str, Any]
+) -> None:
+    lose_sums(monkeypatch)
+    outcome = prove(tmp_path, TRUE_COUNTER, **options)
+    found = summary(outcome).disagreement
+    assert (outcome.exit_code, outcome.result.stopped) == (20, Reason.CROSS_CHECK)
+    assert not any(isinstance(each.verdict, Holds) for each in outcome.result.properties)
+    assert outcome.result.certificate is None
+    assert found is not None
+    assert (found.steps, found.checker, found.python) == (("start", "add()"), "0", "1")
+    assert (HEAD + TRUE_COUNTER).splitlines()[found.span.line - 1].endswith("add(self) -> None:")
+
+
+def test_a_proof_from_lemmas_is_cross_checked_with_find(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(_Encoder, "encode_action", lambda *_: [])
+    assert prove(tmp_path, TRUE_ROOM, find=True).result.stopped is Reason.CROSS_CHECK
+
+
+def test_bmc_reports_the_violation_that_its_encoding_lost(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    lose_sums(monkeypatch)
+    text = COUNTER.format(most=99, bound=1)
+    (claim,) = bmc(tmp_path, text, depth=3).result.properties
+    assert isinstance(claim.verdict, Violated)
+    assert [step.state for step in claim.verdict.trace.steps] == [(0,), (1,), (2,)]
+    assert bmc(tmp_path, text, depth=3, steps=0).result.stopped is Reason.DEPTH
+
+
+def test_bmc_walks_no_deeper_than_it_searched(tmp_path: Path) -> None:
+    outcome = bmc(tmp_path, COUNTER.format(most=99, bound=2), depth=2)
+    assert outcome.result.stopped is Reason.DEPTH
+    assert summary(outcome).steps > 0
+
+
+@pytest.mark.parametrize(("most", "size"), [(99, 16), (9, 9)])
+def test_a_step_lost_beyond_a_threshold_is_found_at_the_nearest_large_size(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, most: int, size: int
+) -> None:
+    encode = _Encoder.encode_action
+
+    def capped(encoder: _Encoder, step: Any) -> list[Any]:
+        below = z3.Int("count") < 5
+        return [replace(each, enabled=conj(each.enabled, below)) for each in encode(encoder, step)]
+
+    monkeypatch.setattr(_Encoder, "encode_action", capped)
+    outcome = prove(tmp_path, COUNTER.format(most=most, bound=5), for_all=("N",))
+    assert outcome.exit_code == ExitCode.SAFETY
+    assert outcome.result.proofs[0].values == (("N", size),)
+
+
+def test_an_action_that_needs_five_processes_is_compared(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    change_step(monkeypatch, "meet", enabled=False)
+    found = summary(prove(tmp_path, TRUE_ROOM, for_all=("Process",))).disagreement
+    assert found is not None
+    assert (found.subject, found.checker) == ("the last step with Process = 16", "no such step")
+
+
+def test_a_lost_exception_violates_evaluation(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    change_step(monkeypatch, "meet", raises=False)
+    text = TRUE_ROOM.replace("require(len(self.joined) >= 5)", "assert len(self.joined) < 5")
+    assert prove(tmp_path, text, for_all=("Process",)).exit_code == ExitCode.EVALUATION
+    found = summary(prove(tmp_path, text, for_all=("Process",), properties=("claim",))).disagreement
+    assert found is not None
+    assert found.checker == "no error"
+
+
+def test_a_type_invariant_that_excludes_a_reachable_state_is_found(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(_Encoder, "_encode_domain_constraint", lambda self: self.now[0] != 2)
+    found = summary(prove(tmp_path, TRUE_COUNTER)).disagreement
+    assert found is not None
+    assert (found.checker, found.state) == ("no such state", ("count = 2",))
+
+
+def test_a_step_that_z3_cannot_decide_is_not_counted(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(concrete_steps, "is_satisfiable", lambda *_: None)
+    assert summary(prove(tmp_path, TRUE_COUNTER)) == CrossCheck()
+
+
+def test_a_counterexample_in_another_model_is_replayed_there(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    text = COUNTER.format(most=99, bound=3)
+    outcome = prove(tmp_path, text, for_all=("N",), properties=("small",), k=5)
+    assert (outcome.exit_code, summary(outcome)) == (ExitCode.SAFETY, CrossCheck(traces=1))
+    monkeypatch.setattr(LiveInstance, "evaluate", lambda *_: True)
+    outcome = prove(tmp_path, text, for_all=("N",), properties=("small",), k=5)
+    assert (outcome.exit_code, outcome.result.stopped) == (20, Reason.CROSS_CHECK)
+
+
+@pytest.mark.parametrize("command", ["prove", "bmc"])
+def test_the_option_sets_the_steps_that_the_reports_count(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], command: str
+) -> None:
+    call = [command, write(tmp_path, TRUE_COUNTER), "--cross-check"]
+    assert run([*call, "7"]) == 0
+    assert "cross-check with plain CPython: 7 steps" in capsys.readouterr().out
+    assert run([*call, "7", "--json"]) == 0
+    assert json.loads(capsys.readouterr().out)["cross_check"]["steps"] == 7
+    assert run([*call, "off"]) == 0
+    assert "sampled" not in capsys.readouterr().out
