@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import partial
 
 from modelcheck.commands.common.iteration_limits import limited_loops
 from modelcheck.commands.common.loader import PreparedSpec
-from modelcheck.commands.proofs.cross_check import walk_encodings
+from modelcheck.commands.proofs.cross_check import Formulas, walk_encodings
 from modelcheck.commands.proofs.errors import ContradictedProofError
 from modelcheck.commands.proofs.induction import InductionProver
 from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
@@ -31,36 +30,31 @@ def reprove_claims(
 
     Raises: `ConfigError` and `SpecError` as encoding does; `ContradictedProofError`.
     """
-    prove = partial(_prove_claims, spec, timeout_s, for_all, cross_check)
-    if not limited_loops(spec.loaded.module):
-        return prove(names)
-    proved = prove([*dict.fromkeys((*names, EVALUATION))])
-    return proved & {*names} if EVALUATION in proved else frozenset()
+    has_limits = bool(limited_loops(spec.loaded.module))
+    goals = [*dict.fromkeys((*names, EVALUATION))] if has_limits else names
+    try:
+        with translate_z3_errors():
+            proved, formulas = _prove_claims(spec, goals, Deadline.after(timeout_s), for_all)
+            if has_limits and EVALUATION not in proved:
+                return frozenset()
+            if proved and cross_check != 0:
+                check = walk_encodings(spec, [formulas], proved, proved, cross_check).summary
+                if note := cross_check_note(check):
+                    raise ContradictedProofError(note)
+    except CancelledError:
+        return frozenset()
+    return proved & {*names}
 
 
 def _prove_claims(
-    spec: PreparedSpec,
-    timeout_s: float,
-    for_all: tuple[str, ...],
-    cross_check: int | None,
-    names: Sequence[str],
-) -> frozenset[str]:
-    file, deadline = spec.loaded.file, Deadline.after(timeout_s)
-    try:
-        with translate_z3_errors():
-            if sorts_among(spec.loaded.module, for_all):
-                prover = ParameterizedProver(spec, file, for_all, deadline, for_certificate=False)
-                proved, formulas = prover.proved_names() & {*names}, prover.conditions
-            else:
-                lemmas = [each.name for each in spec.loaded.module.claims if each.lemma]
-                induction = InductionProver(spec, file, deadline, for_all)
-                proofs = induction.prove_claims(names, lemmas, None, None)
-                proved = frozenset(goal.name for goal, each in proofs if isinstance(each, Proved))
-                formulas = induction.context.system
-    except CancelledError:
-        return frozenset()
-    if proved and cross_check != 0:
-        check = walk_encodings(spec, [formulas], proved, proved, cross_check).summary
-        if note := cross_check_note(check):
-            raise ContradictedProofError(note)
-    return proved
+    spec: PreparedSpec, names: Sequence[str], deadline: Deadline, for_all: tuple[str, ...]
+) -> tuple[frozenset[str], Formulas]:
+    file = spec.loaded.file
+    if sorts_among(spec.loaded.module, for_all):
+        prover = ParameterizedProver(spec, file, for_all, deadline, for_certificate=False)
+        return prover.proved_names() & {*names}, prover.conditions
+    declared_lemmas = [each.name for each in spec.loaded.module.claims if each.lemma]
+    induction = InductionProver(spec, file, deadline, for_all)
+    proofs = induction.prove_claims(names, declared_lemmas, None, None)
+    proved = frozenset(goal.name for goal, proof in proofs if isinstance(proof, Proved))
+    return proved, induction.context.system
