@@ -58,12 +58,15 @@ class LiveWalk:
         self._values = cache(enumerate_type)
         self._to_plain = lru_cache(None, typed=True)(partial(to_plain, classes=self._live.classes))
         self._taken = Counter[str]()
+        self._postponed: set[str] = set()
+        """Actions that this walk avoids, since one such as an abort can preclude all others."""
         self._recent: dict[Type, Value] = {}
 
     def walk(self, moves: Sequence[Move] | None = None) -> Iterator[Step]:
         """Start again, and yield random steps, or those of `moves` while they are enabled."""
         live, self._scout = LiveInstance(self._live), LiveInstance(self._live)
         self.steps, self.moves, pending = list[Step](), list[Move](), iter(moves or ())
+        self._postponed = {name for name in self._taken if self.random.getrandbits(1)}
         with suppress(Undecidable):
             while move := self._find_move() if moves is None else next(pending, None):
                 step = self._observe(live, move)
@@ -114,7 +117,7 @@ class LiveWalk:
             return None
         state, scout, stutter = self._state, self._scout, None
         before, random = scout.fields, self.random.random
-        for action in sorted(self.module.actions, key=lambda a: random() * self._rarity(a)):
+        for action in sorted(self.module.actions, key=lambda a: random() * self._delay(a)):
             for arguments, is_declared in self._guesses(action, state):
                 self.meter.start_call()
                 move = Move(action.name, tuple(map(self._to_plain, arguments)))
@@ -133,8 +136,9 @@ class LiveWalk:
         scout.moves.append(stutter)
         return stutter
 
-    def _rarity(self, action: Action) -> float:
-        return (1 + self._taken[action.name]) ** 0.5 * (4 if action.fault else 1)
+    def _delay(self, action: Action) -> float:
+        is_avoided = action.fault or action.name in self._postponed
+        return (1 + self._taken[action.name]) ** 0.5 * (20 if is_avoided else 1)
 
     def _guesses(self, action: Action, state: State) -> Iterator[tuple[tuple[Value, ...], bool]]:
         """Yield distinct arguments, and whether the guards that declare parameters admit them."""
