@@ -50,6 +50,8 @@ class SimulateRequest:
     lists_lemmas: bool = True
     traces: int = 0
     """How many of the random traces to include in the result."""
+    replays: bool = True
+    """Whether a live instance replays the counterexamples."""
 
 
 def simulate(
@@ -70,7 +72,8 @@ def _simulate_spec(request: SimulateRequest, context: SpecContext) -> Iterator[O
             request.runs, request.length, request.seed, limits, names, request.traces
         )
         result = run_simulation(spec, options, context.on_progress)
-        return cross_check(spec, result, limits.remaining_after(time.perf_counter() - start))
+        remaining = limits.remaining_after(time.perf_counter() - start)
+        return cross_check(spec, result, remaining) if request.replays else result
 
     lemmas = None if request.properties else relevant_lemmas(context.spec)
     yield compute_outcome(

@@ -17,7 +17,15 @@ from types import NoneType, UnionType
 from typing import Annotated, Final, Literal, NamedTuple
 
 from modelcheck.crosscheck.instance import LiveInstance, Move
-from modelcheck.crosscheck.values import OPAQUE, Plain, PyObject, Reader, Record, format_plain
+from modelcheck.crosscheck.values import (
+    OPAQUE,
+    NamedItems,
+    Plain,
+    PyObject,
+    Reader,
+    Record,
+    format_plain,
+)
 from modelcheck.lang import Monotonic
 from modelcheck.lang.order import is_a
 from modelcheck.lang.sorts import Sort
@@ -92,8 +100,12 @@ class ArgumentGuesser:
             found |= {number + offset for number in numbers for offset in (-1, 0, 1)}
         pool = [*domain.values, *seen, *sorted(found, key=format_plain)]
         # A copy of an object of the state may pass a guard that the object itself fails.
-        has_identity = live.module.spec.has_object_arguments
-        return [v for v in pool if v != OPAQUE and not (has_identity and isinstance(v, Record))]
+        has_identity = live.module.spec.is_python_tier
+        pool = [v for v in pool if v != OPAQUE and not (has_identity and isinstance(v, Record))]
+        # A named tuple equals one of another class, but a guard offers only those of the type.
+        named = {(v, v.type_name) for v, _ in live.parts if isinstance(v, NamedItems)}
+        rivals = {v for v, type_name in named if type_name not in classes}
+        return [v for v in pool if v not in rivals]
 
 
 def _class_name(value: Plain) -> str:

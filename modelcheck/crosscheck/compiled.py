@@ -27,11 +27,9 @@ class CodeChecker:
     def __init__(self, engine: Engine, code: CompiledCode, fields: Sequence[str]) -> None:
         self._engine, self._code, self._fields = engine, code, fields
 
-    def compare_steps(
-        self, state: State, steps: Sequence[Step]
-    ) -> tuple[list[Step], Difference | None]:
-        """Return the `steps` of a state that compiled code lacks, and any difference."""
-        code = self._code
+    def compare_steps(self, state: State) -> tuple[list[Step], Difference | None]:
+        """Return the steps of a state that compiled code lacks, and any difference."""
+        code, (steps, partial) = self._code, self._engine.steps(state)
         packed = code.pack(None, state, {})
         actual = None if packed is None else code.successors(packed)
         if actual is None:
@@ -41,7 +39,7 @@ class CodeChecker:
             for step in steps
         ]
         lost = [step for step, key in zip(steps, keys, strict=True) if key not in actual]
-        invented = sorted(actual - {*keys}, key=str)
+        invented = sorted((key for key in actual - {*keys} if key[0] not in partial), key=str)
         if not lost and not invented:
             return [], None
         action = lost[0].move.action if lost else invented[0][0]
@@ -55,9 +53,8 @@ class CodeChecker:
         """Compare the steps of a stored state, and the claims and symmetry of one successor."""
         engine, code = self._engine, self._code
         state = code.unpack(packed)
-        steps = engine.steps(state)
-        _, difference = self.compare_steps(state, steps)
-        completed = [step for step in steps if step.error is None]
+        _, difference = self.compare_steps(state)
+        completed = [step for step in engine.steps(state)[0] if step.error is None]
         if difference is not None or not completed:
             return difference
         step = random.choice(completed)
@@ -80,10 +77,10 @@ class CodeChecker:
         subject = f"the representative of the state after {step.move}"
         if kept != other:
             first, second = (self._changes(step.target, code.unpack(p)) for p in (kept, other))
-            return Difference(action, subject, first, f"for a permutation of it, {second}")
+            return Difference(action, subject, f"{first}; for a permutation, {second}", "one per orbit")
         if self._signature(code.unpack(kept)) != self._signature(code.unpack(target)):
             changes = self._changes(step.target, code.unpack(kept))
-            return Difference(action, subject, changes, "that is not a permutation")
+            return Difference(action, subject, changes, "not a permutation")
         actual = code.successors(code.pack(None, state, renaming))
         some = random.sample(steps, min(len(steps), _MAX_RENAMED_STEPS))
         expected = ((s.move.action, code.pack(state, s.target, renaming)) for s in some)
@@ -114,11 +111,11 @@ def describe_hits(*, engine: bool) -> tuple[str, str]:
 
 
 def _shuffled(classes: Sequence[Sequence[int]], random: Random) -> tuple[int, ...]:
-    images = {
-        index: image
-        for members in classes
-        for index, image in zip(members, random.sample(members, len(members)), strict=True)
-    }
+    """Return a random permutation that moves some member of each class with several."""
+    images: dict[int, int] = {}
+    for members in classes:
+        shuffled = random.sample(members, len(members))
+        images |= zip(members, shuffled[::-1] if shuffled == [*members] else shuffled, strict=True)
     return tuple(images[index] for index in sorted(images))
 
 

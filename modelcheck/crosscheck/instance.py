@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -11,7 +12,6 @@ from typing import Final, NamedTuple, NoReturn
 
 from modelcheck.crosscheck import rules
 from modelcheck.crosscheck.values import (
-    OPAQUE,
     Element,
     Plain,
     PyObject,
@@ -37,13 +37,13 @@ class Undecidable(BaseException):
 class SpecFile:
     """The class `name` of the file that `execute` runs, and the dotted names of its fields.
 
-    With `has_object_arguments`, an argument may be an object of the state, not only a value.
+    On the Python tier, an argument may be an object of the state, not only a value.
     """
 
     execute: rules.Executor
     name: str
     fields: tuple[str, ...]
-    has_object_arguments: bool = False
+    is_python_tier: bool = False
 
 
 class Pick(NamedTuple):
@@ -82,20 +82,26 @@ class Call:
     arguments: list[object] = field(default_factory=list[object])
     chosen: list[object] = field(default_factory=list[object])
 
+    @property
+    def may_have_wrong_object(self) -> bool:
+        """Whether it may be disabled, or have raised, only because of a wrong guess."""
+        return self.is_guess and (self.error is not None or not self.is_enabled)
+
 
 class LiveModule:
     """A fresh execution of the spec's file."""
 
     def __init__(self, spec: SpecFile) -> None:
-        self.spec, self.hooks = spec, rules.Hooks()
+        self.spec, self.hooks = spec, rules.Hooks(is_active=spec.is_python_tier)
         namespaces = spec.execute(rules.rewrite, {rules.Hooks.NAME: self.hooks})
+        self.hooks.is_active = True
         self.cls: type[PyObject] = namespaces[0][spec.name]
         objects = [obj for space in namespaces for name, obj in space.items() if name[:2] != "__"]
         self.constants = [obj for obj in objects if not callable(obj)]
         classes = [obj for obj in objects if isinstance(obj, type)]
         nested = [obj for cls in classes for obj in vars(cls).values() if isinstance(obj, type)]
-        self.classes = {cls.__name__: cls for cls in reversed(classes + nested)}
-        sorts = (cls for cls in classes if issubclass(cls, Sort))
+        self.classes = _by_unique_name({*classes, *nested})
+        sorts = (cls for cls in self.classes.values() if issubclass(cls, Sort))
         self.elements = {Reader().read(obj): obj for sort in sorts for obj in sort}
         self._marks: dict[type, dict[str, Mark]] = {}
 
@@ -144,6 +150,14 @@ class LiveModule:
                     if other != picks[position]
                 ]
         raise Undecidable
+
+
+def _by_unique_name(classes: set[type]) -> dict[str, type]:
+    """Index classes by name, except ambiguous ones.  The user's classes hide the bundled ones."""
+    own = {cls for cls in classes if not cls.__module__.startswith("modelcheck.")}
+    counts = Counter(cls.__name__ for cls in own)
+    bundled = {cls.__name__: cls for cls in classes - own if cls.__name__ not in counts}
+    return bundled | {cls.__name__: cls for cls in own if counts[cls.__name__] == 1}
 
 
 class LiveInstance:
@@ -225,30 +239,24 @@ class LiveInstance:
         finally:
             current_run.reset(token)
 
+    def build(self, value: Plain) -> object:
+        """Return a new object with this value.  Raises: `Undecidable`."""
+        try:
+            return self.module.elements.get(value) or build(value, self.module.classes)
+        except (LookupError, TypeError, ValueError):
+            raise Undecidable from None
+
     def argument(self, value: Plain) -> object:
         """Return the object to pass for a value.  Raises: `Undecidable`."""
-        module = self.module
-        if (element := module.elements.get(value)) is not None:
-            return element
-        if value == OPAQUE:
-            raise Undecidable
-        is_scalar = not is_a(value, (tuple, frozenset)) or (
-            isinstance(value, Element) and value.type_name in module.classes
-        )
-        is_guess = module.spec.has_object_arguments and not is_scalar
-        parts = (*self.parts, *module.constant_parts) if is_guess else ()
-        objects = [*{id(obj): obj for part, obj in parts if part == value}.values()]
-        try:
-            objects.append(build(value, module.classes))
-        except (LookupError, TypeError, ValueError):
-            if not objects:
-                raise Undecidable from None
-        if not is_guess:
-            return objects[0]
+        is_scalar = isinstance(value, Element) or not is_a(value, (tuple, frozenset))
+        if is_scalar or not self.module.spec.is_python_tier:
+            return self.build(value)
         if self._call is None:
             raise Undecidable
+        parts = (*self.parts, *self.module.constant_parts)
+        objects = {id(obj): obj for part, obj in parts if part == value}
         self._call.is_guess = True
-        return self.choose(objects)
+        return self.choose([*objects.values(), self.build(value)])
 
     # The intrinsics
 

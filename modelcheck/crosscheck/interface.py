@@ -34,11 +34,11 @@ class Step(NamedTuple):
 class Engine(Protocol):
     """A transition system whose steps are labelled with their arguments and choices."""
 
-    has_all_initial_steps: bool
-    """False if there are too many initial states to list."""
+    def steps(self, state: State | None, /) -> tuple[Sequence[Step], Collection[str | None]]:
+        """Return the steps from a state, or those of `@init` for `None`.
 
-    def steps(self, state: State | None, /) -> Sequence[Step]:
-        """Return the steps from a state, or those of `@init` for `None`."""
+        The second result names the actions with too many steps, of which only some are listed.
+        """
         ...
 
     def fields(self, state: State, /) -> tuple[Plain, ...]:
@@ -49,8 +49,8 @@ class Engine(Protocol):
         """Evaluate the claims on a state, and on the step that leads to it."""
         ...
 
-    def bindings(self, claim: str, /) -> Sequence[tuple[Plain, ...]] | None:
-        """Return all bindings of a claim's parameters, or `None` if they depend on the state."""
+    def domains(self, claim: str, /) -> Sequence[Sequence[Plain]] | None:
+        """Return the values of each parameter of a claim, or `None` if they depend on the state."""
         ...
 
 

@@ -7,9 +7,11 @@ finding counts only if it recurs in a fresh module, where nothing but its own mo
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from itertools import product
+from math import prod
 from random import Random
 from typing import Final, NamedTuple
 
@@ -20,6 +22,7 @@ from modelcheck.crosscheck.instance import (
     LiveInstance,
     LiveModule,
     Move,
+    Pick,
     Undecidable,
 )
 from modelcheck.crosscheck.interface import (
@@ -49,11 +52,14 @@ _GOALS: Final = (Role.COVER, Role.FINAL)
 _Fields = Callable[[State], tuple[Plain, ...]]
 
 
-class _Position(NamedTuple):
-    """The live instance and the engine's state, which agree.  A walk may end without a state."""
+class _Offer(NamedTuple):
+    """The `steps` that the search took from a state, and those that compiled code has `lost`."""
 
-    live: LiveInstance
     state: State | None
+    steps: Sequence[Step]
+    partial: Collection[str | None]
+    lost: Sequence[Step] = ()
+    difference: Difference | None = None
 
 
 class _Found(Exception):
@@ -74,6 +80,8 @@ class CrossChecker:
         self._taken = Counter[object]()
         self.steps = self.stored_states = 0
         """How much has been compared."""
+        self.is_confirming = False
+        """Whether a finding is being confirmed, so that a limit must not end in a green result."""
 
     def run(self, max_steps: int, max_length: int) -> Finding | None:
         """Walk for `max_steps` steps in all, then compare the stored states; return any finding."""
@@ -86,8 +94,10 @@ class CrossChecker:
             except Undecidable:
                 pass
             except _Found as found:
+                self.is_confirming = True
                 if finding := self._confirm(found.finding.moves):
                     return finding
+                self.is_confirming = False
             tries += max(1, self.steps - start)
         if self._code is None or self._checker is None:
             return None
@@ -99,23 +109,23 @@ class CrossChecker:
 
     def _walk(self, length: int) -> None:
         """Make up to `length` moves on a new instance.  Raises: `_Found`; `Undecidable`."""
-        live, state = LiveInstance(self._module), None
-        visits = Counter[State]()
+        live, state, visits = LiveInstance(self._module), None, Counter[State]()
         for _ in range(length):
-            moves, (steps, lost, difference) = tuple(live.moves), self._steps(state)
-            move = lost[0].move if lost else self._probe(live, state, steps)
-            if move is None and (difference or not steps):
-                self._check_dead_end(live, difference)
+            moves, offer = tuple(live.moves), self._offer(state)
+            move = offer.lost[0].move if offer.lost else self._probe(live, offer)
+            if move is None and (offer.difference or not offer.steps):
+                self._check_dead_end(live, offer)
                 return
             try:
-                move = move or self._select(state, steps)
-                live, state = self._advance(live, state, move, steps, is_clean=False)
+                live, step = self._follow(live, offer, move or self._select(offer), is_clean=False)
+                state = self._arrive(live, offer, step, judges=True)
             except _Found as found:
                 live, move = self._module.replay(moves), found.finding.moves[-1]
-                live, state = self._advance(live, state, move, steps, is_clean=True)
+                live, step = self._follow(live, offer, move, is_clean=True)
+                state = self._arrive(live, offer, step, judges=True)
             self.steps += 1
-            if difference:
-                raise _Found(replace(difference, moves=moves))
+            if offer.difference:
+                raise _Found(replace(offer.difference, moves=moves))
             visits[state] += 1
             if state is None or visits[state] > _MAX_VISITS:
                 return
@@ -134,14 +144,11 @@ class CrossChecker:
         live, state = LiveInstance(self._module), None
         try:
             for count, move in enumerate(moves, 1):
-                steps, _, _ = self._steps(state)
-                is_last = count == len(moves)
-                live, state = self._advance(live, state, move, steps, is_clean=True, judges=is_last)
-                if state is None:
+                offer = self._offer(state)
+                live, step = self._follow(live, offer, move, is_clean=True)
+                if (state := self._arrive(live, offer, step, judges=count == len(moves))) is None:
                     return None
-            steps, _, difference = self._steps(state)
-            if difference or not steps:
-                self._check_dead_end(live, difference)
+            self._check_dead_end(live, self._offer(state))
         except Undecidable:
             return None
         except _Found as found:
@@ -150,17 +157,16 @@ class CrossChecker:
 
     # Selecting a move
 
-    def _steps(self, state: State | None) -> tuple[Sequence[Step], list[Step], Difference | None]:
-        """Return the steps that the search took, those that compiled code lost, and why."""
-        steps = self._engine.steps(state)
+    def _offer(self, state: State | None) -> _Offer:
+        steps, partial = self._engine.steps(state)
         if state is None or self._checker is None:
-            return steps, [], None
-        lost, difference = self._checker.compare_steps(state, steps)
-        return [step for step in steps if step not in lost], lost, difference
+            return _Offer(state, steps, partial)
+        lost, difference = self._checker.compare_steps(state)
+        return _Offer(state, [s for s in steps if s not in lost], partial, lost, difference)
 
-    def _select(self, state: State | None, steps: Sequence[Step]) -> Move:
+    def _select(self, offer: _Offer) -> Move:
         """Prefer the actions, and then the arguments, not yet taken: at all, or in this state."""
-        taken = self._taken
+        taken, state, steps = self._taken, offer.state, offer.steps
         for size in (1, 2):
             keys = [*dict.fromkeys(step.move[:size] for step in steps)]
             weights = [(1 if taken[k] else 10) / (1 + taken[state, k]) for k in keys]
@@ -169,21 +175,19 @@ class CrossChecker:
             steps = [step for step in steps if step.move[:size] == chosen]
         move = self._random.choice(steps).move
         # Its own choices show the options that the engine lacks, and the engine's the reverse.
-        is_listed = state is not None or self._engine.has_all_initial_steps
-        return move._replace(picks=()) if is_listed and self._random.getrandbits(1) else move
+        chooses = move.action not in offer.partial and self._random.getrandbits(1)
+        return move._replace(picks=()) if chooses else move
 
-    def _probe(self, live: LiveInstance, state: State | None, steps: Sequence[Step]) -> Move | None:
+    def _probe(self, live: LiveInstance, offer: _Offer) -> Move | None:
         """Try moves that the engine does not offer; return one that CPython does not disable."""
-        if state is None:
-            return None
-        offered = {step.move[:2] for step in steps}
-        for step in steps:
+        offered = {step.move[:2] for step in offer.steps}
+        for step in offer.steps:
             self._guesser.remember(step.move)
-        marks = live.marks()
-        is_idle = all(step.target == state for step in self._ordinary(live, steps))
-        failing = {step.move.action for step in steps if step.error}
-        for name, mark in marks.items():
-            if mark.role is Role.ACTION and name not in failing and (is_idle or not mark.timeout):
+        ordinary = self._ordinary(live, offer.steps)
+        is_idle = not offer.partial and all(step.target == offer.state for step in ordinary)
+        skipped = {*offer.partial, *(step.move.action for step in offer.steps if step.error)}
+        for name, mark in live.marks().items() if offer.state is not None else ():
+            if mark.role is Role.ACTION and name not in skipped and (is_idle or not mark.timeout):
                 for arguments in self._guesser.guess(live, name, _GUESSES):
                     if (name, arguments) not in offered:
                         with suppress(Undecidable):
@@ -205,51 +209,60 @@ class CrossChecker:
 
     # Comparing a move
 
-    def _advance(
-        self,
-        live: LiveInstance,
-        state: State | None,
-        move: Move,
-        steps: Sequence[Step],
-        *,
-        is_clean: bool,
-        judges: bool = True,
-    ) -> _Position:
-        """Make a move on both sides.  Only if `is_clean` are other choices tried.
+    def _follow(
+        self, live: LiveInstance, offer: _Offer, move: Move, *, is_clean: bool
+    ) -> tuple[LiveInstance, Step]:
+        """Make a move, and return the instance with the engine's step that matches it.
 
-        Raises: `_Found` if they differ; `Undecidable`.
+        If nothing else has run on `live`, it `is_clean`; only then are other choices tried.
+        Raises: `_Found` if there is no such step, or the move raises; `Undecidable`.
         """
-        engine, moves, before = self._engine, [*live.moves], live.fields
-        expected = [step for step in steps if step.move[:2] == move[:2]]
-        if any(len(s.move.arguments) < len(move.arguments) for s in steps if s.error):
+        fields, moves, action = self._engine.fields, [*live.moves], move.action
+        expected = [step for step in offer.steps if step.move[:2] == move[:2]]
+        if action and len(move.arguments) < len(self._guesser.domains(live, action)):
             raise Undecidable  # the domain of a parameter raises
-        if move.action and expected and live.marks()[move.action].timeout:
-            for step in self._ordinary(live, steps):
-                if step.error or not are_same(engine.fields(step.target), before):
+        if action and expected and live.marks()[action].timeout:
+            for step in self._ordinary(live, offer.steps):
+                if step.error or not are_same(fields(step.target), live.fields):
                     python = f"disabled, since {step.move} can happen"
                     raise _Found(_difference(moves, move, "the timeout", "enabled", python))
-        calls = [(live, live.call(move, self._random))]
-        is_exact = move.action is not None or engine.has_all_initial_steps
-        if is_clean and (not is_exact or calls[0][1].is_guess or not calls[0][1].is_enabled):
+        call, is_exact = live.call(move, self._random), action not in offer.partial
+        calls = [(live, call)]
+        if is_clean and (call.is_guess or not (is_exact and call.is_enabled)):
             calls = self._module.attempts(moves, move)
-        live, call, step = _match(calls, expected, engine.fields, is_exact=is_exact)
-        if step is None and call.is_guess and (call.error or not call.is_enabled):
-            raise Undecidable  # it may have been given the wrong object
-        if step is None and not (expected or self._is_step(live, call)):
-            if is_clean:
-                raise Undecidable
-        elif call.error is not None and "evaluation" not in self._verdicts.violated:
+        live, call, step = _match(calls, expected, fields, is_exact=is_exact)
+        if step is None and is_clean and not self._is_evidence(live, call, offer):
+            raise Undecidable
+        if call.error is not None and "evaluation" not in self._verdicts.violated:
             raise _Found(Violation((*moves, call.move), None, error=call.error))
-        if step is None:
-            if call.is_enabled and call.error is None and is_clean:
-                self._judge(live, {})
-            raise _Found(_mismatch(moves, live, call, expected, engine.fields))
+        if step is not None:
+            return live, step
+        if is_clean and call.is_enabled and call.error is None:
+            self._judge(live, {})
+        raise _Found(_mismatch(moves, live, call, expected, fields))
+
+    def _is_evidence(self, live: LiveInstance, call: Call, offer: _Offer) -> bool:
+        """Return whether a call that is none of the engine's steps shows the engine to be wrong."""
+        if call.may_have_wrong_object:
+            return False
+        own = [s.move for s in (*offer.steps, *offer.lost) if s.move.action == call.move.action]
+        if any(move.arguments == call.move.arguments for move in own):
+            return True
+        # A guess may equal an offered argument without being it, as `"b"` equals a `StrEnum`.
+        offered = ([*map(live.build, move.arguments)] for move in own)
+        is_new = call.move.action not in offer.partial and call.arguments not in offered
+        return is_new and self._is_step(live, call)
+
+    def _arrive(
+        self, live: LiveInstance, offer: _Offer, step: Step, *, judges: bool
+    ) -> State | None:
+        """Return the target of a step, unless an error or a constraint ends the walk there."""
         if step.error is not None:
-            return _Position(live, None)
-        hits, marks = self._hits(state, step.target), live.marks()
+            return None
+        hits, marks = self._hits(offer.state, step.target), live.marks()
         is_excluded = any(hits.get(name) for name in marks if marks[name].role is Role.CONSTRAINT)
         is_excluded |= judges and self._judge(live, hits)
-        return _Position(live, None if is_excluded else step.target)
+        return None if is_excluded else step.target
 
     def _hits(self, before: State | None, state: State) -> Hits:
         if self._code is not None and (packed := self._code.pack(before, state, {})) is not None:
@@ -282,11 +295,11 @@ class CrossChecker:
         self, live: LiveInstance, name: str, *, sought: bool
     ) -> tuple[bool | None, Violation | None]:
         """Return whether a claim is hit, or `None` if that is unknown; and the binding or error."""
-        declared = self._engine.bindings(name)
-        is_complete = declared is not None and len(declared) <= MAX_BINDINGS
-        bindings = [*(declared or ())] if is_complete else []
-        if declared and not is_complete:
-            bindings = self._random.sample(declared, MAX_BINDINGS)
+        domains = self._engine.domains(name)
+        is_complete = domains is not None and prod(map(len, domains)) <= MAX_BINDINGS
+        bindings = [*product(*domains or ())] if is_complete else []
+        if domains is not None and not is_complete:
+            bindings = [tuple(map(self._random.choice, domains)) for _ in range(MAX_BINDINGS)]
         is_listed = is_complete and self._guesser.is_unguarded(live, name)
         guesses = [] if is_listed else self._guesser.guess(live, name, _GUESSES)
         for arguments in (*bindings, *guesses):
@@ -304,11 +317,13 @@ class CrossChecker:
                     return None, Violation(tuple(live.moves), name, arguments, error)
         return (False if is_complete else None), None
 
-    def _check_dead_end(self, live: LiveInstance, difference: Difference | None) -> None:
+    def _check_dead_end(self, live: LiveInstance, offer: _Offer) -> None:
         """Raise `_Found` for a difference in the steps, or a deadlock that the search missed."""
         moves, verdicts = tuple(live.moves), self._verdicts
-        if difference is not None:
-            raise _Found(replace(difference, moves=moves))
+        if offer.difference is not None:
+            raise _Found(replace(offer.difference, moves=moves))
+        if offer.steps or offer.partial:
+            return
         finals = (name for name, mark in live.marks().items() if mark.role is Role.FINAL)
         is_stuck = all(self._evaluate(live, name, sought=True)[0] is False for name in finals)
         if is_stuck and "deadlock" in verdicts.selected and "deadlock" not in verdicts.violated:
@@ -322,18 +337,27 @@ def replay(
 
     A claim with a failure, such as `evaluation`, is given as `None`.  Raises: `Undecidable`.
     """
-    live = LiveInstance(module)
+    live, is_certain = LiveInstance(module), True
     for expected in trace:
         moves, move = [*live.moves], expected.move
         live, call, step = _match([(live, live.call(move))], [expected], tuple, is_exact=True)
         if step is None:
             attempts = module.attempts(moves, move)
             live, call, step = _match(attempts, [expected], tuple, is_exact=False)
-        if step is None and call.is_guess and (call.error or not call.is_enabled):
-            raise Undecidable
         if step is None:
-            return _mismatch(moves, live, call, [expected], tuple)
-    return None if claim is None else _compare_end(live, claim, arguments)
+            difference = _mismatch(moves, live, call, [expected], tuple)
+            is_certain &= not call.may_have_wrong_object
+            break
+        # Options that look alike may differ in what values do not show, and matter only later.
+        values = [pick.value for pick in call.move.picks]
+        offers = zip(values, call.options, strict=True)
+        is_certain &= all(Pick(value, 1) not in options for value, options in offers)
+        is_certain &= call.is_guess or Counter(values) == Counter(p.value for p in move.picks)
+    else:
+        difference = None if claim is None else _compare_end(live, claim, arguments)
+    if difference is not None and not is_certain:
+        raise Undecidable
+    return difference
 
 
 def _compare_end(live: LiveInstance, claim: str, arguments: tuple[Plain, ...]) -> Difference | None:

@@ -10,14 +10,27 @@
 from __future__ import annotations
 
 import ast
-from collections import Counter
+from collections import Counter, OrderedDict, deque
 from collections.abc import Callable, ItemsView, Iterable, KeysView, Mapping, Sequence, ValuesView
 from copy import deepcopy
 from dataclasses import MISSING, Field
+from functools import cached_property, reduce
+from heapq import nlargest, nsmallest
+from itertools import (
+    accumulate,
+    chain,
+    combinations,
+    groupby,
+    islice,
+    pairwise,
+    permutations,
+    product,
+)
+from types import BuiltinMethodType
 from typing import Final, TypeAlias
 
 from modelcheck.crosscheck.values import PyObject, Reader, format_plain
-from modelcheck.lang import Map
+from modelcheck.lang import Map, oneof
 from modelcheck.lang.order import class_of, in_order, is_a
 
 Namespace: TypeAlias = Mapping[str, PyObject]
@@ -29,15 +42,18 @@ Returns the globals of the file, followed by those of the user's modules that it
 
 MAX_ITERATIONS: Final = 1_000_000
 
-_CONSUMERS: Final = frozenset(
-    {
-        *("list", "tuple", "iter", "enumerate", "zip", "map", "filter", "sorted", "min", "max"),
-        *("sum", "dict", "deque", "Counter", "OrderedDict", "fromkeys", "extend", "extendleft"),
-        *("join", "reduce", "chain", "product", "combinations", "permutations", "islice"),
-        *("pairwise", "accumulate", "groupby", "nsmallest", "nlargest", "oneof"),
-    }
-)
-"""The functions and methods whose result depends on the order in which they iterate."""
+_ALL, _FIRST, _SECOND, _REST = slice(None), slice(1), slice(1, 2), slice(1, None)
+_CONSUMERS: Final[Mapping[PyObject, slice]] = {
+    **dict.fromkeys((list, tuple, iter, enumerate, sorted, min, max, sum, dict, oneof), _FIRST),
+    **dict.fromkeys((deque, Counter, OrderedDict, accumulate, groupby, islice, pairwise), _FIRST),
+    **dict.fromkeys((combinations, permutations), _FIRST),
+    **dict.fromkeys((filter, reduce, nsmallest, nlargest), _SECOND),
+    **dict.fromkeys((zip, chain, product), _ALL),
+    map: _REST,
+}
+"""The functions whose result depends on the order in which they iterate over these arguments."""
+_METHODS: Final = ("extend", "extendleft", "fromkeys", "join", "pop")
+_NAMES: Final = frozenset((*_METHODS, *(function.__name__ for function in _CONSUMERS)))
 
 
 def assign_defaults(instance: object, fields: Iterable[str], constants: Iterable[object]) -> None:
@@ -48,7 +64,8 @@ def assign_defaults(instance: object, fields: Iterable[str], constants: Iterable
         if is_a(default, Field):
             factory = default.default_factory
             default = default.default if factory is MISSING else factory()
-        if default is not MISSING and not hasattr(default, "__get__"):
+        is_computed = hasattr(default, "__set__") or is_a(default, cached_property)
+        if default is not MISSING and not is_computed:
             object.__setattr__(instance, name, deepcopy(default, sentinels.copy()))
 
 
@@ -67,12 +84,10 @@ def rewrite(tree: ast.Module) -> ast.Module:
             case ast.For() | ast.comprehension():
                 node.iter = _hook("ordered", node.iter)
             case ast.Starred(ctx=ast.Load()) | ast.YieldFrom():
-                node.value = _hook("ordered", node.value)
+                node.value = _hook("unpacked", node.value)
             case ast.Assign(targets=[ast.Tuple() | ast.List()]):
-                node.value = _hook("ordered", node.value)
-            case ast.Call(func=ast.Attribute(attr="pop") as method, args=[]):
-                node.func = _hook("pop", method)
-            case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr=name)) if name in _CONSUMERS:
+                node.value = _hook("unpacked", node.value)
+            case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr=name)) if name in _NAMES:
                 node.func = _hook("consumer", node.func)
             case ast.While():
                 node.test = _hook("iterate", node.test)
@@ -92,8 +107,10 @@ class Hooks:
 
     NAME: Final = "__live__"
 
-    def __init__(self) -> None:
+    def __init__(self, *, is_active: bool) -> None:
         self.iterations_left = float("inf")
+        self.is_active = is_active
+        """False while a compiled spec is imported: then only loops, `list` and `tuple` sort."""
 
     def iterate(self, condition: object) -> object:
         """Count an iteration of a `while` loop."""
@@ -103,8 +120,7 @@ class Hooks:
             raise RuntimeError(message)
         return condition
 
-    @staticmethod
-    def ordered(iterable: PyObject) -> PyObject:
+    def ordered(self, iterable: PyObject) -> PyObject:
         """Return the members of a set or `Map` in canonical order, and anything else as it is."""
         cls = class_of(iterable)
         if cls is set or cls is frozenset:
@@ -113,39 +129,35 @@ class Hooks:
             return sorted(members, key=_fallback_key) if is_unsorted else members
         is_view = cls in (KeysView, ValuesView, ItemsView)
         is_map = cls is Map or (is_view and is_a(iterable._mapping, Map))  # noqa: SLF001  # ABC views
-        return in_order(iterable) if is_map else iterable
+        return in_order(iterable) if is_map and self.is_active else iterable
 
-    def consumer(self, function: PyObject) -> Callable[..., object]:
-        """Return `function`, with the sets among its arguments ordered if it is a library's."""
-        home = getattr(function, "__module__", None) or "builtins"
-        if home.lstrip("_").partition(".")[0] not in _LIBRARIES:
+    def unpacked(self, iterable: PyObject) -> PyObject:
+        """Order what `*` or an assignment unpacks."""
+        return self.ordered(iterable) if self.is_active else iterable
+
+    def consumer(self, function: PyObject) -> PyObject:
+        """Return `function`; one that iterates over sets gets them in order."""
+        positions = next((at for known, at in _CONSUMERS.items() if known is function), None)
+        if class_of(function) is BuiltinMethodType and function.__name__ in _METHODS:
+            positions = _FIRST
+        if positions is None or not (self.is_active or function is list or function is tuple):
             return function
+        if function.__name__ == "pop":
+            members = function.__self__
+            if class_of(members) is not set or not members:
+                return function
+            first = next(iter(self.ordered(members)))
+            return lambda: members.remove(first) or first
 
         def call(*arguments: PyObject, **keywords: object) -> object:
-            if len(arguments) > 1 and function in (min, max):  # it compares them
-                return function(*arguments, **keywords)
-            is_copy = is_a(function, type) and issubclass(function, dict)
-            positions = _ITERATED.get(function.__name__, range(len(arguments)))
-            ordered = (
-                self.ordered(obj) if n in positions and not (is_copy and is_a(obj, Map)) else obj
-                for n, obj in enumerate(arguments)
-            )
+            ordered = [*arguments]
+            compares = function in (min, max) and len(arguments) > 1
+            copies = function in (dict, Counter, OrderedDict) and Map in map(class_of, arguments)
+            if not compares and not copies:
+                ordered[positions] = map(self.ordered, arguments[positions])
             return function(*ordered, **keywords)
 
         return call
-
-    def pop(self, method: PyObject) -> Callable[[], object]:
-        """Return `method`; the `pop` of a set takes the first member in canonical order."""
-        members = getattr(method, "__self__", None)
-        if class_of(members) is not set or not members:
-            return method
-        first = next(iter(self.ordered(members)))
-        return lambda: members.remove(first) or first
-
-
-_LIBRARIES: Final = ("builtins", "collections", "functools", "heapq", "itertools", "modelcheck")
-_ITERATED: Final = {"fromkeys": (0,), "reduce": (1,), "sum": (0,), "accumulate": (0,)}
-"""The positions of the iterables, for the functions that may take a set for another purpose."""
 
 
 def _fallback_key(obj: object) -> str:

@@ -55,7 +55,7 @@ class NamedItems(tuple[Plain, ...]):  # noqa: SLOT001  # a tuple cannot have slo
 OPAQUE: Final = Element("", "...")
 """An object that has no plain value, such as a function.  A field with one is not compared."""
 
-_SCALARS: Final = frozenset({type(None), bool, int, str})
+_SCALARS: Final = frozenset({type(None), bool, int, str, bytes})
 _SEQUENCES: Final = frozenset[type]({tuple, list, deque})
 _MAPPINGS: Final = frozenset[type]({dict, defaultdict, Map})
 

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import ctypes
+from ast import literal_eval
 from enum import Enum
-from functools import cache, cached_property
+from functools import cache, cached_property, lru_cache
 from itertools import islice
+from math import prod
+from random import Random
 from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
 from modelcheck.crosscheck import values as plain
@@ -13,8 +16,8 @@ from modelcheck.crosscheck.instance import Move, Pick
 from modelcheck.crosscheck.interface import Step
 from modelcheck.explicit.abi.packing import CapacityOverflow
 from modelcheck.explicit.capacities.widening import LayoutOverflow
-from modelcheck.explicit.cpython.claims import bound_claims
-from modelcheck.explicit.cpython.parameter_domains import all_bindings
+from modelcheck.explicit.cpython.claims import BoundClaim, bound_claims
+from modelcheck.explicit.cpython.parameter_domains import enumerate_objects
 from modelcheck.explicit.cpython.refinement import RefinementChecker
 from modelcheck.explicit.cpython.value_conversion import to_declared_value, to_value
 from modelcheck.explicit.model import INIT_ACTION, StepError
@@ -26,7 +29,7 @@ from modelcheck.passes.shift_normalisation import shift_fields
 from modelcheck.semantics.shifts import shift_value
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Mapping, Sequence
+    from collections.abc import Collection, Hashable, Mapping, Sequence
 
     from modelcheck.crosscheck.interface import Hits, Packed, Renaming
     from modelcheck.explicit.abi.claim_bits import CheckedItem
@@ -37,7 +40,11 @@ if TYPE_CHECKING:
     from modelcheck.ir.values import Value
     from modelcheck.semantics.trace import State
 
-MAX_INITIAL_STEPS: Final = 256
+MAX_STEPS: Final = 256
+"""About this many steps of one action, or of `@init`, are listed in each state."""
+_MAX_CLAIM_BINDINGS: Final = 4096
+"""The Python engine does not evaluate a claim with more."""
+_CACHED_STATES: Final = 256
 
 _EVALUATED: Final = (
     *(ClaimKind.INVARIANT, ClaimKind.STEP_INVARIANT, ClaimKind.COVER),
@@ -58,6 +65,8 @@ def to_plain(value: Value, classes: Mapping[str, type]) -> plain.Plain:
         match value:
             case values.Atom("float", text) if text != "nan":
                 return float(text)
+            case values.Atom("bytes", text):
+                return literal_eval(text)
             case values.Atom(name, member) if issubclass(classes.get(name, object), Sort | Enum):
                 return plain.Element(name, member)
             case values.Record(name, _, parts) if values.is_tuple(name):
@@ -116,37 +125,33 @@ class EngineView:
         indexes = {field.name: index for index, field in enumerate(self._module.fields)}
         self._shifts = [indexes[shift_fields(sort)[0].name] for sort in self._module.normalised]
         self.zero_base = (0,) * len(self._shifts)
-        # The Python tier rejects a spec for what a cover does even after it has been reached.
-        kinds = [k for k in _EVALUATED if self._module.has_bodies or k is not ClaimKind.COVER]
-        self._claims = [
-            claim
-            for kind in kinds
-            for claim in bound_claims(self._program, kind, names if kind.is_selectable else None)
-        ]
-        native = searched.native
-        transitions = (
-            system.initial_transitions()
-            if native is None
-            else native.initial_states.transitions_at(
-                range(native.initial_count(MAX_INITIAL_STEPS))
-            )
-        )
-        initial = [*islice(transitions, MAX_INITIAL_STEPS)]
-        self.has_all_initial_steps = len(initial) < MAX_INITIAL_STEPS
+        self._native = searched.native
         self._field = cache(self._plain_field)
         self._arguments = cache(self._plain_argument)
-        self._bindings = cache(self._list_bindings)
-        self._steps: dict[_State | None, list[Step]] = {
-            None: [self._to_step(None, transition) for transition in initial]
-        }
+        self._domains = cache(self._list_domains)
+        self._steps = lru_cache(_CACHED_STATES)(self._list_steps)
 
-    def steps(self, state: _State | None, /) -> Sequence[Step]:
-        if state is None or state in self._steps:
-            return self._steps[state]
-        steps = [self._to_step(state, step) for step in [*self.system.successors(state.interned)]]
-        if len(self._steps) < MAX_INITIAL_STEPS:  # all walks start alike
-            self._steps[state] = steps
-        return steps
+    def steps(self, state: _State | None, /) -> tuple[Sequence[Step], Collection[str | None]]:
+        return self._steps(state)
+
+    def _list_steps(self, state: _State | None) -> tuple[Sequence[Step], Collection[str | None]]:
+        system, native = self.system, self._native
+        partial: list[str | None] = []
+        if state is None:
+            initial = (
+                system.initial_transitions()
+                if native is None
+                else native.initial_states.transitions_at(range(native.initial_count(MAX_STEPS)))
+            )
+            transitions = [*islice(initial, MAX_STEPS)]
+            partial += [None] if len(transitions) == MAX_STEPS else []
+        elif native is None:  # the search has listed them all in Python too
+            transitions = [*system.successors(state.interned)]
+        else:
+            random = Random(0)  # noqa: S311  # for a reproducible sample
+            transitions, indexes = system.sample_successors(state.interned, MAX_STEPS, random)
+            partial += (self._module.actions[index].name for index in indexes)
+        return [self._to_step(state, transition) for transition in transitions], partial
 
     def _to_step(self, before: _State | None, transition: Transition) -> Step:
         index, arguments, choices, outcome = transition
@@ -206,6 +211,18 @@ class EngineView:
         return hits
 
     @cached_property
+    def _claims(self) -> list[BoundClaim]:
+        # The Python tier rejects a spec for what a cover does even after it has been reached.
+        kinds = [k for k in _EVALUATED if self._module.has_bodies or k is not ClaimKind.COVER]
+        names = frozenset(
+            claim.name
+            for claim in self._module.claims
+            if (claim.name in self._names or not claim.kind.is_selectable)
+            and prod(map(len, self.domains(claim.name) or ())) <= _MAX_CLAIM_BINDINGS
+        )
+        return [claim for kind in kinds for claim in bound_claims(self._program, kind, names)]
+
+    @cached_property
     def _refinements(self) -> list[RefinementChecker]:
         return [
             RefinementChecker(refinement, self._program, self.system.instances)
@@ -213,16 +230,21 @@ class EngineView:
             if refinement.name in self._names and self._module.has_bodies
         ]
 
-    def bindings(self, claim: str, /) -> Sequence[tuple[plain.Plain, ...]] | None:
-        return self._bindings(claim)
+    def domains(self, claim: str, /) -> Sequence[Sequence[plain.Plain]] | None:
+        return self._domains(claim)
 
-    def _list_bindings(self, name: str) -> Sequence[tuple[plain.Plain, ...]] | None:
-        function = next(claim.function for claim in self._module.claims if claim.name == name)
-        runtime = self._program.runtime
-        rows = runtime.bindings(name) if runtime else all_bindings(function, self._program.classes)
-        if rows is None:
+    def _list_domains(self, name: str) -> Sequence[Sequence[plain.Plain]] | None:
+        program = self._program
+        if program.runtime is None:
+            function = next(claim.function for claim in self._module.claims if claim.name == name)
+            columns = [enumerate_objects(p.type, program.classes) for p in function.parameters]
+        elif rows := program.runtime.bindings(name):
+            columns = [[*dict.fromkeys(column)] for column in zip(*rows, strict=True)]
+            if prod(map(len, columns)) != len(rows):  # a guard relates the parameters
+                return None
+        else:
             return None
-        return [tuple(to_plain(to_value(obj), self._classes) for obj in row) for row in rows]
+        return [[to_plain(to_value(obj), self._classes) for obj in column] for column in columns]
 
 
 def _applies(claim: CheckedItem, before: Hashable, after: Hashable) -> bool:

@@ -25,7 +25,7 @@ def cross_check_rows(check: CrossCheck | None) -> Iterator[tuple[str, str]]:
     elif check.refuted is not None:
         yield "sampled", _missed_text(check.refuted)
         yield "help", _REPORT_IT
-    elif check.steps:
+    elif check.steps or check.is_sampled:
         states = f" and {_count(check.stored_states, 'state')}" if check.stored_states else ""
         yield "sampled", f"cross-check with plain CPython: {_count(check.steps, 'step')}{states}"
 

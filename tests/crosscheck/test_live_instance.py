@@ -14,9 +14,12 @@ import pytest
 from modelcheck.commands.check import check
 from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
+from modelcheck.crosscheck.lockstep import CrossChecker
 from modelcheck.explicit.cross_check_views import CodeView
+from modelcheck.explicit.limits import TimeLimitExceeded
 from modelcheck.semantics.results.verdict import Holds, Reason, Violated
 
+SPECS = Path(__file__).parent / "specs"
 HEADER = """
 from collections import Counter
 from dataclasses import dataclass
@@ -265,7 +268,7 @@ def test_a_step_that_compiled_code_lacks_is_found(run, monkeypatch):
 
 @pytest.mark.parametrize(
     ("representative", "python"),
-    [(lambda _, packed: packed, "for a permutation"), (lambda *_: 0, "not a permutation")],
+    [(lambda _, packed: packed, "one per orbit"), (lambda *_: 0, "not a permutation")],
     ids=["splits an orbit", "merges orbits"],
 )
 def test_a_wrong_representative_is_found(run, monkeypatch, representative, python):
@@ -278,3 +281,22 @@ def test_a_wrong_representative_is_found(run, monkeypatch, representative, pytho
 def test_off_compares_nothing(run):
     outcome = run(counter(claim="not DIFFERS"), budget=0)
     assert (outcome.exit_code, outcome.result.cross_check) == (0, None)
+
+
+def test_a_time_limit_does_not_turn_a_finding_into_holds(run, monkeypatch):
+    def time_out(*_):
+        raise TimeLimitExceeded
+
+    monkeypatch.setattr(CrossChecker, "_repeat", time_out)
+    outcome = run(counter("self.n += 2 if DIFFERS and self.n == 25 else 1"), parameters=(("LIMIT", "30"),))
+    assert outcome.result.cross_check.steps > 20
+    assert (outcome.exit_code, outcome.reason) == (20, "time")
+
+
+@pytest.mark.parametrize("path", sorted(SPECS.glob("*.py")), ids=lambda path: path.stem)
+def test_unusual_python_raises_no_alarm(path):
+    def result(budget):
+        options = EngineOptions(workers=1, cross_check=budget)
+        return next(check(CheckRequest(str(path), engine_options=options))).result
+
+    assert result(None) == result(0)

@@ -10,6 +10,7 @@ import click
 from modelcheck.cli.options import (
     CHECK_FORMATS,
     color_option,
+    cross_check_option,
     full_option,
     parameter_option,
     report_options,
@@ -58,6 +59,7 @@ If no violation is found, the verdict is inconclusive and the exit code is 20.
 )
 @click.option("--property", "properties", multiple=True, metavar="NAME")
 @click.option("--time", "seconds", type=DurationType())
+@cross_check_option
 @report_options(*CHECK_FORMATS)
 @full_option
 @color_option
@@ -71,6 +73,7 @@ def command(
     traces: int | None,
     properties: tuple[str, ...],
     seconds: float | None,
+    cross_check: int | None,
     writer: ReportWriter,
 ) -> int:
     """Run random simulations of SPEC. The same seed gives the same traces."""
@@ -91,6 +94,7 @@ def command(
         print_note,
         writer.has_json,
         traces,
+        replays=cross_check != 0,
     )
     reporter = Reporter(
         writer,

@@ -7,6 +7,7 @@ import logging
 from contextlib import contextmanager, redirect_stderr, redirect_stdout, suppress
 from dataclasses import replace
 from functools import cached_property
+from math import prod
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final
 
@@ -24,7 +25,7 @@ from modelcheck.crosscheck.values import format_plain
 from modelcheck.explicit.cpython.choice_enumeration import use_context
 from modelcheck.explicit.cpython.error_messages import describe_exception
 from modelcheck.explicit.cpython.value_conversion import to_declared_value
-from modelcheck.explicit.cross_check_views import CodeView, EngineView, to_plain
+from modelcheck.explicit.cross_check_views import MAX_STEPS, CodeView, EngineView, to_plain
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, stop_reason
 from modelcheck.frontend.syntax.canonical_iteration import Instrumentation
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
@@ -53,14 +54,15 @@ if TYPE_CHECKING:
     from modelcheck.ir.values import Value
     from modelcheck.semantics.results.verdict import Limits, Result
 
-MIN_STEPS: Final = 20
-"""The least default budget.  A time limit that ends the cross-check sooner leaves no verdict."""
+_MIN_STEPS: Final = 20
+"""A time limit that ends the cross-check sooner leaves no verdict."""
 _BASE_WORK: Final = 6000
 """The work of the default budget, in method calls; it takes about a tenth of a second."""
 _STEPS_PER_EXTRA_CALL: Final = {"native": 4000, "python": 100}
 """A long search earns one more call for this many generated states, by engine."""
 _STEPS_PER_STORED_STATE: Final = 12
 _MAX_WALK_LENGTH: Final = 400
+_EVALUATED_LIVE: Final = (ClaimKind.INVARIANT, ClaimKind.STEP_INVARIANT, ClaimKind.DEADLOCK)
 
 
 def cross_check(
@@ -90,10 +92,11 @@ def cross_check(
         LimitMonitor(limits, None).run_with_grace_period(work)
     except STOP_EXCEPTIONS as error:
         reason = stop_reason(error)
-        if is_green and (reason is not Reason.TIME or check.summary.steps < MIN_STEPS):
+        if is_green and not (reason is Reason.TIME and check.may_end_early):
             check.result = withdraw(check.result, reason)
-    is_empty = check.summary == CrossCheck()
-    return result if is_empty and check.result is result else check.with_summary()
+    return replace(
+        check.result, cross_check=None if check.summary == CrossCheck() else check.summary
+    )
 
 
 def withdraw(result: Result, reason: Reason) -> Result:
@@ -143,30 +146,26 @@ class _CrossCheck:
     def __init__(self, spec: PreparedSpec, result: Result) -> None:
         self._spec, self._module = spec, spec.loaded.module
         self.result, self.summary = result, CrossCheck()
+        self.may_end_early = False
+        """Whether enough has been compared, and nothing has been found."""
 
     @cached_property
     def _live(self) -> LiveModule:
         return LiveModule(spec_file(self._spec))
 
-    def with_summary(self) -> Result:
-        return replace(self.result, cross_check=self.summary)
-
     def replay_traces(self) -> None:
         """Replay each counterexample and witness, and withdraw those that CPython does not take."""
-        failed: list[str] = []
-        for claim in self.result.properties:
-            if isinstance(verdict := claim.verdict, Violated):
-                is_evaluated = claim.kind.is_safety and claim.kind is not ClaimKind.EVALUATION
-                is_evaluated &= claim.kind is not ClaimKind.REFINEMENT
-                name = claim.name if is_evaluated else None
-                failed += (
-                    [] if self._replays(verdict.trace, name, verdict.binding) else [claim.name]
-                )
-        for cover in self.result.covers:
-            if cover.witness is not None and not self._replays(
-                cover.witness, cover.name, cover.binding
-            ):
-                failed.append(cover.name)
+        ends = [
+            (claim.name, claim.kind in _EVALUATED_LIVE, verdict.trace, verdict.binding)
+            for claim in self.result.properties
+            if isinstance(verdict := claim.verdict, Violated)
+        ]
+        ends += [(c.name, True, c.witness, c.binding) for c in self.result.covers if c.witness]
+        failed = [
+            name
+            for name, is_evaluated, trace, binding in ends
+            if not self._replays(trace, name if is_evaluated else None, binding)
+        ]
         if failed:
             unknown = Inconclusive(Reason.CROSS_CHECK)
             result = withdraw(self.result, Reason.CROSS_CHECK)
@@ -230,9 +229,14 @@ class _CrossCheck:
                 finding = checker.run(steps, length)
             finally:
                 self.summary = replace(
-                    self.summary, steps=checker.steps, stored_states=checker.stored_states
+                    self.summary,
+                    steps=checker.steps,
+                    stored_states=checker.stored_states,
+                    is_sampled=True,
                 )
+                self.may_end_early = checker.steps >= _MIN_STEPS and not checker.is_confirming
         if finding is not None:
+            self.may_end_early = False
             self.result = withdraw(result, Reason.CROSS_CHECK)
             if isinstance(finding, Violation):
                 self._refute(finding)
@@ -242,14 +246,15 @@ class _CrossCheck:
     def _default_budget(self, engine: EngineView) -> int:
         """Return the steps that a fixed amount of work buys, and more after a long search."""
         counts, module = self.result.statistics, self._module
-        bindings = (engine.bindings(claim.name) or () for claim in module.claims)
+        bindings = (prod(map(len, engine.domains(claim.name) or ())) for claim in module.claims)
         calls_per_step = (
             4 * (len(module.actions) + len(module.fields))
-            + 8 * counts.generated // max(1, counts.distinct)
-            + sum(min(len(rows) + 1, lockstep.MAX_BINDINGS) for rows in bindings)
+            + 8 * min(counts.generated // max(1, counts.distinct), MAX_STEPS)
+            + sum(min(count + 1, lockstep.MAX_BINDINGS) for count in bindings)
         )
         work = _BASE_WORK + counts.generated // _STEPS_PER_EXTRA_CALL[self.result.engine]
-        return MIN_STEPS + min(work // calls_per_step, 30 * counts.generated)
+        steps = min(work // calls_per_step, 30 * counts.generated)
+        return steps + min(_MIN_STEPS, 2 * steps + 4)
 
     def _record(self, difference: Difference) -> None:
         module = self._module

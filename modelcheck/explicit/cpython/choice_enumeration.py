@@ -255,6 +255,11 @@ class ChoiceEnumerator:
         """The choices of the last execution."""
         return tuple([offered[chosen] for offered, chosen in self._script]) if self._script else ()
 
+    @property
+    def option_count(self) -> int:
+        """The number of options that the last execution was offered."""
+        return sum(len(offered) for offered, _ in self._script)
+
     def advance(self) -> bool:
         """Backtrack to the next sequence of choices; return whether there is one."""
         script = self._script

@@ -29,6 +29,8 @@ from modelcheck.lang import Disabled
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Binding, State, Step
 
 if TYPE_CHECKING:
+    from random import Random
+
     from modelcheck.explicit.cpython.argument_binding import ArgumentBinder
 
 Outcome: TypeAlias = InternedState | StepError
@@ -42,6 +44,9 @@ NO_INITIAL_TRANSITION: Final[Transition] = (
     (),
     StepError(str(NO_INITIAL_STATE.error), None),
 )
+
+_OPTIONS_PER_RUN: Final = 8
+"""Offering this many options takes about as long as running a method."""
 
 
 class TransitionSystem:
@@ -113,6 +118,35 @@ class TransitionSystem:
         for action in self._actions:
             if action[0] not in disabled:
                 yield from self._run_all_bindings(action, view, state)
+
+    def sample_successors(
+        self, state: InternedState, limit: int, random: Random
+    ) -> tuple[list[Transition], set[int]]:
+        """Like `successors`, but run each action at most `limit` times, or less with wide choices.
+
+        Also returns the indexes of the actions whose transitions are therefore incomplete.
+        Requires: the spec is compiled.
+        """
+        context, view = self.context, self.instances.instance_over(state)
+        disabled = self._timeouts if self._timeouts and self._has_ordinary_step(state) else ()
+        found, partial = list[Transition | None](), set[int]()
+        for index, body, enumerate_bindings in self._actions:
+            bindings = () if index in disabled else enumerate_bindings(view)
+            pending = random.sample(bindings, min(len(bindings), limit + 1))
+            context.reset()
+            runs = 0
+            while pending and runs < limit:
+                if isinstance(arguments := pending[-1], DomainError):
+                    raised = StepError(describe_exception(arguments.error, arguments.domain), None)
+                    found.append((index, arguments.arguments, (), raised))
+                else:
+                    found.append(self._run_once(index, body, arguments, state))
+                runs += 1 + context.option_count // _OPTIONS_PER_RUN
+                if not context.advance():
+                    pending.pop()
+            partial |= {index} if pending else set[int]()
+        context.reset()
+        return [*filter(None, found)], partial
 
     def action_successors(self, index: int, state: InternedState) -> Iterator[Transition]:
         """Yield the transitions of the action with this index."""

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from modelcheck.report.results.outcome import OverallVerdict
 from modelcheck.report.terminal.style import Style
 from modelcheck.report.terminal.table import table_lines
-from modelcheck.semantics.results.verdict import Violated
+from modelcheck.semantics.results.verdict import Reason, Violated
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -112,6 +112,8 @@ def _violation_depth_text(violated: Violated) -> str:
 def _status_cell(outcome: Outcome, options: RenderOptions) -> str:
     if outcome.exit_code == 0:
         return options.paint("as declared", Style.GOOD)
+    if outcome.result.stopped is Reason.CROSS_CHECK:
+        return options.paint(f"inconclusive: {Reason.CROSS_CHECK.value}", Style.OPEN)
     if outcome.verdict is OverallVerdict.INCONCLUSIVE:
         return options.paint(f"inconclusive: {outcome.reason}", Style.OPEN)
     if (

@@ -29,6 +29,7 @@ class CrossCheck:
     """How many steps, stored states and traces were compared, and the first difference.
 
     `refuted` names the claim that the live instance violates although the search missed that.
+    `is_sampled` means that walks were attempted, even if none could be followed.
     """
 
     steps: int = 0
@@ -36,3 +37,4 @@ class CrossCheck:
     traces: int = 0
     disagreement: Disagreement | None = None
     refuted: str | None = None
+    is_sampled: bool = False
