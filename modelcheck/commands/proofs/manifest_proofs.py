@@ -5,53 +5,56 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from modelcheck.commands.common.loader import PreparedSpec
-from modelcheck.commands.proofs.cross_check import NO_MODELS, search_small_counter_systems
 from modelcheck.commands.proofs.encoding_limits import EncodingLimits
+from modelcheck.commands.proofs.cross_check import Formulas, walk_encodings
+from modelcheck.commands.proofs.errors import ContradictedProofError
 from modelcheck.commands.proofs.induction import InductionProver
 from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
-from modelcheck.commands.proofs.smt_encoding import encode_spec
 from modelcheck.frontend.parametric.unbounded_sorts import sorts_among
+from modelcheck.report.cross_check import cross_check_note
 from modelcheck.symbolic.induction.k_induction import EVALUATION, Proved
 from modelcheck.symbolic.smt.cancellation import CancelledError, translate_z3_errors
 from modelcheck.symbolic.smt.solver import Deadline
 
 
 def reprove_claims(
-    spec: PreparedSpec, names: Sequence[str], timeout_s: float, for_all: tuple[str, ...] = ()
+    spec: PreparedSpec,
+    names: Sequence[str],
+    timeout_s: float,
+    for_all: tuple[str, ...] = (),
+    cross_check: int | None = None,
 ) -> frozenset[str]:
     """Return those of the named claims that are inductive with the spec's lemmas.
 
     The constants and sorts in `for_all` take every value that the assumptions allow.
 
-    Raises: `ConfigError` and `SpecError` as encoding does; `InternalError` if a claim that is
-    proved for every size is violated at a small one.
+    Raises: `ConfigError` and `SpecError` as encoding does; `ContradictedProofError`.
     """
-    if not EncodingLimits(spec, for_all, Deadline.after(timeout_s)).may_be_reached:
-        return _prove_claims(spec, names, timeout_s, for_all)
-    proved = _prove_claims(spec, [*dict.fromkeys((*names, EVALUATION))], timeout_s, for_all)
-    return proved & {*names} if EVALUATION in proved else frozenset()
+    has_limits = EncodingLimits(spec, for_all, Deadline.after(timeout_s)).may_be_reached
+    goals = [*dict.fromkeys((*names, EVALUATION))] if has_limits else names
+    try:
+        with translate_z3_errors():
+            proved, formulas = _prove_claims(spec, goals, Deadline.after(timeout_s), for_all)
+            if has_limits and EVALUATION not in proved:
+                return frozenset()
+            if proved and cross_check != 0:
+                check = walk_encodings(spec, [formulas], proved, proved, cross_check).summary
+                if note := cross_check_note(check):
+                    raise ContradictedProofError(note)
+    except CancelledError:
+        return frozenset()
+    return proved & {*names}
 
 
 def _prove_claims(
-    spec: PreparedSpec, names: Sequence[str], timeout_s: float, for_all: tuple[str, ...]
-) -> frozenset[str]:
-    file, deadline = spec.loaded.file, Deadline.after(timeout_s)
-    try:
-        with translate_z3_errors():
-            if sorts_among(spec.loaded.module, for_all):
-                prover = ParameterizedProver(spec, file, for_all, deadline, for_certificate=False)
-                return prover.proved_names() & {*names}
-            models = NO_MODELS
-            if for_all:
-                models = search_small_counter_systems(
-                    spec, encode_spec(spec, file, for_all, deadline)
-                )
-            declared_lemmas = [each.name for each in spec.loaded.module.claims if each.lemma]
-            proofs = InductionProver(spec, file, deadline, for_all).prove_claims(
-                names, declared_lemmas, None, None
-            )
-    except CancelledError:
-        return frozenset()
+    spec: PreparedSpec, names: Sequence[str], deadline: Deadline, for_all: tuple[str, ...]
+) -> tuple[frozenset[str], Formulas]:
+    file = spec.loaded.file
+    if sorts_among(spec.loaded.module, for_all):
+        prover = ParameterizedProver(spec, file, for_all, deadline, for_certificate=False)
+        return prover.proved_names() & {*names}, prover.conditions
+    declared_lemmas = [each.name for each in spec.loaded.module.claims if each.lemma]
+    induction = InductionProver(spec, file, deadline, for_all)
+    proofs = induction.prove_claims(names, declared_lemmas, None, None)
     proved = frozenset(goal.name for goal, proof in proofs if isinstance(proof, Proved))
-    models.check_not_violated(proved)
-    return proved
+    return proved, induction.context.system

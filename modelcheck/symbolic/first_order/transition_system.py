@@ -102,6 +102,8 @@ class Transition:
     """
     table_misses: tuple[Formula, ...]
     """The conditions under which a table lacks an entry."""
+    arguments: tuple[tuple[str, Type], ...] = ()
+    """The symbol name and the type of each parameter."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -238,8 +240,10 @@ class FirstOrderSystem:
     ) -> Transition:
         side_conditions = SideConditions()
         env = FirstOrderEnv(self.signature, self.constants, fields, side_conditions)
+        arguments: list[tuple[str, Type]] = []
         for each in step.parameters:
-            argument = self.signature.declare_value(each.type, self.signature.fresh_name(each.name))
+            arguments.append((self.signature.fresh_name(each.name), each.type))
+            argument = self.signature.declare_value(each.type, arguments[-1][0])
             env = replace(env, free=(*env.free, *_leaf_constants(argument)))
             if each.domain is None:
                 side_conditions.guards.append(bounds_invariant(each.type, argument, self.signature))
@@ -274,6 +278,7 @@ class FirstOrderSystem:
             conj_all(side_conditions.possible) if is_unguarded else False,
             defined,
             tuple(side_conditions.table_misses),
+            tuple(arguments),
         )
 
     def within_string_bounds(self, step: Transition) -> Formula:
