@@ -1,0 +1,369 @@
+"""Measure the cross-check by fault seeding: `python tests/seeded_faults.py [NAME ...]`.
+
+Each fault changes one line in a copy of the package. With `--cross-check off` it must change the
+result of a check, without ending in an internal error or a rejection. It is caught if the same
+check with the default budget reports a disagreement or a refutation, and the correct package
+reports neither. The output is a Markdown table, followed by a tally. The exit code is 1 if a fault
+cannot be judged, or if fewer than nine in ten are caught.
+
+A fault stays in the table when it is missed. If its line is rewritten, seed the same mistake in the
+new line.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import shlex
+import shutil
+import subprocess
+import sys
+from collections import Counter
+from dataclasses import dataclass
+from fractions import Fraction
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any, Final
+
+ROOT: Final = Path(__file__).parents[1]
+PACKAGE: Final = ROOT / "modelcheck"
+FIRST_TRY: Final = "tests/catalogue/specs/first_try"
+README_ONLY: Final = f"{FIRST_TRY}/readme_only"
+
+REQUIRED_SHARE: Final = Fraction(27, 30)
+TIMEOUT_S: Final = 600
+NO_VERDICT: Final = frozenset({2, 150, 255})
+"""The exit codes of a usage error, a rejected spec and an internal error."""
+COUNTS: Final = ("distinct", "generated", "depth")
+CAUGHT: Final = "caught"
+MISSED: Final = "missed"
+
+
+@dataclass(frozen=True)
+class Fault:
+    """The replacement of `old`, a part of one line of `file`, by `new`.
+
+    `file` is relative to the package. `command` has the arguments of `mc`, with the spec relative
+    to the repository. `effect` says how the fault changes the states or steps, and is only for one
+    that leaves the verdicts and the counts as they are.
+    """
+
+    name: str
+    area: str
+    file: str
+    old: str
+    new: str
+    command: str
+    effect: str = ""
+
+
+FAULTS: Final[tuple[Fault, ...]] = (
+    Fault(
+        "pop-takes-first",
+        "lowering",
+        "frontend/lowering/primitives/lists.py",
+        "Literal(-1, IntType(-1, -1),",
+        "Literal(0, IntType(0, 0),",
+        f"check {README_ONLY}/saga_orders.py",
+    ),
+    Fault(
+        "deque-drops-newest",
+        "lowering",
+        "frontend/lowering/primitives/deques.py",
+        "return keep_last(extended, type_)",
+        "return keep_first(extended, type_)",
+        f"check {FIRST_TRY}/alternating_bit.py",
+    ),
+    Fault(
+        "at-least-is-strict",
+        "lowering",
+        "frontend/lowering/expressions/operators.py",
+        "ast.GtE: Relation.GE,",
+        "ast.GtE: Relation.GT,",
+        f"check {README_ONLY}/paxos_tuples.py",
+    ),
+    Fault(
+        "update-keeps-old-values",
+        "lowering",
+        "frontend/lowering/primitives/dicts.py",
+        "Merge(receiver, other,",
+        "Merge(other, receiver,",
+        f"check {README_ONLY}/consumer_group.py",
+    ),
+    Fault(
+        "while-runs-once",
+        "lowering",
+        "frontend/lowering/statements/while_loops.py",
+        "[exit_test, *node.body]",
+        "[exit_test, *node.body, ast.Break()]",
+        f"check {FIRST_TRY}/sequencer.py --property total_order",
+    ),
+    Fault(
+        "match-guard-dropped",
+        "lowering",
+        "frontend/lowering/statements/pattern_matching.py",
+        "for each in (condition, guard) if",
+        "for each in (condition,) if",
+        f"check {README_ONLY}/raft_votes.py --property deadlock",
+    ),
+    Fault(
+        "shift-ignores-period",
+        "lowering",
+        "passes/shift_normalisation.py",
+        "_store(shift, multiple)",
+        "_store(shift, least)",
+        "check specs/tendermint.py --property agreement",
+    ),
+    Fault(
+        "last-option-skipped",
+        "code generation",
+        "explicit/codegen/binding_loops.py",
+        '("<", digit, radix)',
+        '("<", builder.add(digit, one), radix)',
+        "check specs/broadcast_layers.py",
+    ),
+    Fault(
+        "last-argument-skipped",
+        "code generation",
+        "explicit/codegen/binding_loops.py",
+        "checked_cardinality(first.type))",
+        "checked_cardinality(first.type) - 1)",
+        "check specs/g_counter.py",
+    ),
+    Fault(
+        "subsets-of-least-size",
+        "code generation",
+        "explicit/codegen/lowering/loops.py",
+        "restrict_size(min_size, max_size)",
+        "restrict_size(min_size, min_size)",
+        "check specs/virtual_synchrony.py",
+    ),
+    Fault(
+        "symmetric-difference-is-union",
+        "code generation",
+        "explicit/codegen/lowering/collection_ops.py",
+        "builder.xor(first, second)",
+        "builder.or_(first, second)",
+        f"check {README_ONLY}/consumer_group.py",
+    ),
+    Fault(
+        "tuple-order-ignores-prefix",
+        "code generation",
+        "explicit/codegen/lowering/comparisons.py",
+        "builder.or_(less, builder.and_(same, less_here))",
+        "builder.or_(less, less_here)",
+        f"check {README_ONLY}/timer_scheduler.py",
+    ),
+    Fault(
+        "subset-is-proper",
+        "code generation",
+        "explicit/codegen/lowering/comparisons.py",
+        "return inside",
+        'return builder.and_(inside, builder.icmp_unsigned("!=", a, b))',
+        f"check {FIRST_TRY}/quorum_register.py --property deadlock",
+    ),
+    Fault(
+        "bag-sum-is-maximum",
+        "code generation",
+        "explicit/codegen/lowering/collection_ops.py",
+        "count = builder.add(a, b)",
+        "count = builder.select(less, b, a)",
+        f"check {README_ONLY}/payment_retries.py --property nothing_from_nowhere",
+    ),
+    Fault(
+        "ordered-sort-permuted",
+        "symmetry",
+        "explicit/symmetry/group.py",
+        "(*declared, *used)) if each.symmetric)",
+        "(*declared, *used)))",
+        "check specs/isis.py --property deadlock",
+    ),
+    Fault(
+        "exchange-copies-column",
+        "symmetry",
+        "explicit/symmetry/column_sort.py",
+        "self.builder.select(ordered, b, a)",
+        "self.builder.select(ordered, b, b)",
+        "check specs/two_phase_commit.py --property tc_consistent",
+    ),
+    Fault(
+        "stored-element-not-renamed",
+        "symmetry",
+        "explicit/symmetry/state_permutation.py",
+        "target, self._load_image(rank, type_), bit_width",
+        "target, rank, bit_width",
+        "check specs/leases.py --property deadlock",
+    ),
+    Fault(
+        "sorting-network-too-short",
+        "symmetry",
+        "explicit/symmetry/column_sort.py",
+        "while part < size:",
+        "while 2 * part < size:",
+        "check specs/two_phase_commit.py",
+    ),
+    Fault(
+        "memo-misses-last-read",
+        "Python tier",
+        "explicit/python_tier/read_cache.py",
+        "dict.fromkeys(reads)",
+        "dict.fromkeys([*reads][:-1])",
+        f"check {README_ONLY}/distance_vector.py --property deadlock",
+    ),
+    Fault(
+        "offer-key-is-size",
+        "Python tier",
+        "explicit/python_tier/choices.py",
+        "key = (hint, *nodes)",
+        "key = (hint, len(nodes))",
+        f"check {README_ONLY}/distance_vector.py --property deadlock",
+    ),
+    Fault(
+        "list-thawed-in-node-order",
+        "Python tier",
+        "explicit/python_tier/heap.py",
+        "cls(map(self.immutable.__getitem__, children)).copy",
+        "cls(map(self.immutable.__getitem__, sorted(children))).copy",
+        f"check {README_ONLY}/tcp_handshake.py --property no_half_open",
+    ),
+    Fault(
+        "last-action-skipped",
+        "Python tier",
+        "explicit/python_tier/steps.py",
+        "yield from self._untimed",
+        "yield from self._untimed[:-1]",
+        f"check {README_ONLY}/mesi_cache.py",
+    ),
+    Fault(
+        "node-key-misses-first-child",
+        "Python tier",
+        "explicit/python_tier/heap.py",
+        "key = (shape, mask & 1, *nodes)",
+        "key = (shape, mask & 1, *nodes[1:])",
+        f"check {FIRST_TRY}/rough/swim.py --property deadlock",
+    ),
+    Fault(
+        "first-argument-skipped",
+        "Python tier",
+        "explicit/python_tier/bindings.py",
+        "map(id, offer.objects))]",
+        "map(id, offer.objects[1:]))]",
+        f"check {FIRST_TRY}/rough/swim.py --property deadlock",
+    ),
+)
+
+
+@dataclass(frozen=True)
+class Run:
+    """The exit code and the JSON report of `mc`; the report is empty if there is none."""
+
+    exit_code: int
+    report: dict[str, Any]
+
+    @property
+    def has_verdict(self) -> bool:
+        return bool(self.report) and self.exit_code not in NO_VERDICT
+
+    @property
+    def alarm(self) -> str | None:
+        """The key under which the cross-check reports a difference, if it does."""
+        cross_check = self.report.get("cross_check") or {}
+        return next((key for key in ("disagreement", "refuted") if cross_check.get(key)), None)
+
+    @property
+    def result(self) -> tuple[object, ...]:
+        """The exit code, the counts and the verdict of each claim."""
+        verdicts = [each.get("verdict") for each in self.report.get("properties", ())]
+        return self.exit_code, *map(self.report.get, COUNTS), *verdicts
+
+    def __str__(self) -> str:
+        counts = "/".join(str(self.report[key]) for key in COUNTS if self.report.get(key))
+        return ", ".join(filter(None, (f"exit {self.exit_code}", counts)))
+
+
+def run_mc(folder: Path, command: str, *options: str) -> Run:
+    """Run `mc` from the copy of the package in `folder`, which has its own compilation cache."""
+    environment = os.environ | {"PYTHONPATH": str(folder), "MODELCHECK_CACHE": str(folder / "jit")}
+    environment.pop("PYTHONDONTWRITEBYTECODE", None)
+    # Without -P, the checkout in the working directory would shadow the copy.
+    process = subprocess.run(  # noqa: S603  # our own code
+        [sys.executable, "-P", "-m", "modelcheck", *shlex.split(command), "--json", *options],
+        cwd=ROOT,
+        env=environment,
+        stdout=subprocess.PIPE,
+        timeout=TIMEOUT_S,
+        check=False,
+    )
+    return Run(process.returncode, json.loads(process.stdout or "{}"))
+
+
+def seed(fault: Fault, correct: Path, folder: Path) -> None:
+    """Put a faulty package in `folder`, linking to the other files and bytecode in `correct`.
+
+    Raises: `ValueError` unless the old text occurs exactly once.
+    """
+    shutil.copytree(correct / PACKAGE.name, folder / PACKAGE.name, copy_function=os.link)
+    path = folder / PACKAGE.name / fault.file
+    before, after = path.read_text(encoding="utf-8").split(fault.old)
+    for link in (path, *path.parent.glob(f"__pycache__/{path.stem}.*")):
+        link.unlink()
+    path.write_text(before + fault.new + after, encoding="utf-8")
+
+
+def judge(fault: Fault, expected: Run, unchecked: Run, checked: Run) -> str:
+    """Return `CAUGHT`, `MISSED`, or the reason why the fault cannot be judged."""
+    if expected.alarm:
+        return "false alarm"
+    if not (expected.has_verdict and unchecked.has_verdict):
+        return "without a verdict"
+    if unchecked.result == expected.result and not fault.effect:
+        return "without effect"
+    return CAUGHT if checked.alarm else MISSED
+
+
+def write_row(*cells: object) -> None:
+    sys.stdout.write(f"| {' | '.join(map(str, cells))} |\n")
+    sys.stdout.flush()
+
+
+def measure(faults: list[Fault], scratch: Path) -> Counter[str]:
+    """Print a row for each fault, and return the tally of the outcomes."""
+    header = ("fault", "area", "spec", "correct", "faulty", "with the cross-check", "outcome")
+    write_row(*header)
+    write_row(*("---" for _ in header))
+    correct = scratch / "correct"
+    shutil.copytree(PACKAGE, correct / PACKAGE.name)
+    tally: Counter[str] = Counter()
+    for fault in faults:
+        expected = run_mc(correct, fault.command)
+        folder = scratch / fault.name
+        seed(fault, correct, folder)
+        unchecked = run_mc(folder, fault.command, "--cross-check", "off")
+        checked = run_mc(folder, fault.command)
+        outcome = judge(fault, expected, unchecked, checked)
+        tally[outcome] += 1
+        spec = shlex.split(fault.command)[1].removeprefix(f"{FIRST_TRY}/")
+        faulty = f"{unchecked}; {fault.effect}" if fault.effect else unchecked
+        found = f"exit {checked.exit_code}, {checked.alarm or 'no alarm'}"
+        write_row(fault.name, fault.area, f"`{spec}`", expected, faulty, found, outcome)
+    return tally
+
+
+def main(arguments: list[str]) -> int:
+    parser = argparse.ArgumentParser(description="Count the seeded faults that are caught.")
+    parser.add_argument("names", nargs="*", metavar="NAME", help="faults to seed (default: all)")
+    names = parser.parse_args(arguments).names
+    if unknown := sorted(set(names) - {each.name for each in FAULTS}):
+        parser.error(f"no such fault: {', '.join(unknown)}")
+    faults = [each for each in FAULTS if not names or each.name in names]
+    with TemporaryDirectory() as scratch:
+        tally = measure(faults, Path(scratch))
+    summary = ", ".join(f"{count} {what}" for what, count in sorted(tally.items()))
+    sys.stdout.write(f"\nCounts are {'/'.join(COUNTS)}. Of {len(faults)} faults: {summary}.\n")
+    is_judged = tally.keys() <= {CAUGHT, MISSED}
+    return 0 if is_judged and tally[CAUGHT] >= REQUIRED_SHARE * len(faults) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
