@@ -287,7 +287,7 @@ def run_mc(folder: Path, command: str, *options: str) -> Run:
     environment = os.environ | {"PYTHONPATH": str(folder), "MODELCHECK_CACHE": str(folder / "jit")}
     environment.pop("PYTHONDONTWRITEBYTECODE", None)
     # Without -P, the checkout in the working directory would shadow the copy.
-    process = subprocess.run(  # noqa: S603  # our own code
+    process = subprocess.run(
         [sys.executable, "-P", "-m", "modelcheck", *shlex.split(command), "--json", *options],
         cwd=ROOT,
         env=environment,
