@@ -288,7 +288,9 @@ def test_a_time_limit_does_not_turn_a_finding_into_holds(run, monkeypatch):
         raise TimeLimitExceeded
 
     monkeypatch.setattr(CrossChecker, "_repeat", time_out)
-    outcome = run(counter("self.n += 2 if DIFFERS and self.n == 25 else 1"), parameters=(("LIMIT", "30"),))
+    outcome = run(
+        counter("self.n += 2 if DIFFERS and self.n == 25 else 1"), parameters=(("LIMIT", "30"),)
+    )
     assert outcome.result.cross_check.steps > 20
     assert (outcome.exit_code, outcome.reason) == (20, "time")
 

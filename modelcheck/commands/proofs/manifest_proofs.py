@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from modelcheck.commands.common.loader import PreparedSpec
-from modelcheck.commands.proofs.encoding_limits import EncodingLimits
 from modelcheck.commands.proofs.cross_check import Formulas, walk_encodings
+from modelcheck.commands.proofs.encoding_limits import EncodingLimits
 from modelcheck.commands.proofs.errors import ContradictedProofError
 from modelcheck.commands.proofs.induction import InductionProver
 from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
