@@ -47,7 +47,7 @@ _SEARCH_BUDGETS: Final = (
     "commands.classification.classify.MIN_SEQUENTIAL_S",
     "commands.conformance.conform._EXPLANATION_S",
     "commands.exploration.marks._LIVENESS_S",
-    "commands.proofs.cross_check._TIMEOUT_S",
+    "commands.proofs.cross_check._SIZING_TIMEOUT_S",
     "commands.proofs.parameterized_proofs._REFUTATION_TIMEOUT_S",
     "commands.proofs.parameterized_proofs._TIMEOUT_PER_SIZE_S",
     "commands.proofs.prove._INFERENCE_TIMEOUT_PER_CLAIM_S",

@@ -26,6 +26,8 @@ _CONSOLE = re.compile(r"^```console\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 _MASKS = (
     (r"\d+\.\d+ s\b", "0.00 s"),
     (r'"(compile|explore|total)": [\d.e-]+', r'"\1": 0'),
+    (r"plain CPython: \d.*", "plain CPython: .."),
+    (r'"(steps|stored_states)": \d+(?=,\s+"(stored_states|traces)")', r'"\1": 0'),
     (r"sha256:[0-9a-f]+", "sha256:.."),
     (r"Python 3\.\d+\.\d+", "Python 3"),
     ("integer division or modulo by zero", "division by zero"),  # Python 3.14's wording
@@ -70,7 +72,7 @@ def command_output(words: tuple[str, ...]) -> str:
 
 
 def mask_volatile(text: str) -> str:
-    """Mask timings, hashes and versions, and strip trailing whitespace."""
+    """Mask timings, sample sizes, hashes and versions, and strip trailing whitespace."""
     for pattern, form in _MASKS:
         text = re.sub(pattern, form, text)
     return "\n".join(line.rstrip() for line in text.splitlines()).strip("\n")

@@ -85,7 +85,8 @@ def cross_check(
     def work() -> None:
         with silenced():
             check.replay_traces()
-            if is_green and searched is not None and check.summary.disagreement is None:
+            is_agreed = check.summary.disagreement is None
+            if is_green and is_agreed and searched is not None and result.statistics.distinct:
                 check.sample(searched, names, budget)
 
     try:

@@ -1,0 +1,74 @@
+"""Each spec in `cases/` gets the answer in its docstring, with and without the cross-check."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from modelcheck.cli.main import run
+
+CASES = Path(__file__).parent / "cases"
+CHECK = "check --keep-going"
+PYTHON = f"{CHECK} --engine python"
+FOR_SORT, FOR_N = "prove --for-all Process", "prove --for-all N"
+
+# The case, the command, and the codes of the rejection or the claims that do not hold.
+ANSWERS = [
+    ("dict_order_hides_error", CHECK, "MC409"),
+    ("dict_order_hides_error", PYTHON, "MC409"),
+    ("dict_order_invents_error", CHECK, "MC409"),
+    ("dict_order_invents_error", PYTHON, "MC409"),
+    ("displayed_object", CHECK, "evaluation violated"),
+    ("false_proof_decorator_constant", FOR_N, "MC343"),
+    ("false_proof_literal_integers", FOR_SORT, "undecided inconclusive"),
+    ("false_proof_literal_parameter", FOR_SORT, "balanced violated"),
+    ("false_proof_sort_alias", FOR_SORT, "MC343"),
+    ("false_proof_string_bound", FOR_SORT, "evaluation inconclusive"),
+    ("false_proof_table_of_one_size", FOR_N, "evaluation inconclusive, one_shard violated"),
+    ("false_proof_table_within_a_step", "prove", "evaluation inconclusive, never_late violated"),
+    ("false_proof_table_within_a_step", "bmc", "never_late violated"),
+    ("ghost_early_return", CHECK, "MC192"),
+    ("global_library_object", CHECK, "MC402"),
+    ("global_set_and_reset", CHECK, "MC402"),
+    ("guard_drops_equal_number", CHECK, "not_early violated"),
+    ("guard_with_contains", CHECK, "MC161"),
+    ("identity_outside_folder/specs/wheel", CHECK, "fires_once violated"),
+    ("list_deletions_break_symmetry", CHECK, "keeps_6 violated, keeps_7 violated"),
+    (
+        "list_deletions_break_symmetry",
+        f"{CHECK} --symmetry off",
+        "keeps_6 violated, keeps_7 violated",
+    ),
+    ("list_deletions_commute", CHECK, "tail_survives violated"),
+    ("map_of_colliding_pairs", CHECK, "owner_is_2 violated"),
+    ("min_of_equal_objects", CHECK, "spare_is_last violated"),
+    ("mutated_key", CHECK, "MC407"),
+    ("negative_index_alias", CHECK, "MC401"),
+    ("stale_cached_property", CHECK, "routes_to_member violated"),
+    ("stale_lru_cache", CHECK, "MC407"),
+]
+
+
+@pytest.mark.parametrize("flags", [(), ("--cross-check", "off")], ids=["default", "off"])
+@pytest.mark.parametrize(("name", "command", "answer"), ANSWERS)
+def test_a_case_gets_its_answer(name, command, answer, flags, capsys):
+    code = run([*command.split(), str(CASES / f"{name}.py"), *flags, "--json"])
+    report = json.loads(capsys.readouterr().out)
+    if "properties" in report:
+        found = {f"{each['name']} {each['verdict']}" for each in report["properties"]}
+        found = {each for each in found if not each.endswith(" holds")}
+    else:
+        found = {each["code"] for each in report["findings"]}
+    if name == "false_proof_literal_integers" and not flags:
+        answer = "undecided violated"  # a walk at a large size decides what the proof leaves open
+    assert (", ".join(sorted(found)), code != 0) == (answer, True)
+    # The answer is the checker's own, and no correction by the cross-check.
+    sampled = report.get("cross_check", {})
+    assert (sampled.get("refuted"), sampled.get("disagreement")) == (None, None)
+
+
+def test_every_case_has_an_answer():
+    listed = {name.partition("/")[0] for name, _, _ in ANSWERS}
+    assert listed == {each.stem for each in CASES.glob("[a-z]*")}
