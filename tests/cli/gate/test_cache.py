@@ -46,6 +46,7 @@ def cache_hits(
     return [each["known"] for each in json.loads(capsys.readouterr().out)["runs"]]
 
 
+@pytest.mark.thorough
 def test_an_unchanged_spec_is_not_checked_again(
     room: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -125,6 +125,7 @@ def test_a_syntax_error_is_reported_before_a_missing_manifest(
     assert "error[MC104]: syntax error" in captured_output(capsys, tmp_path)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("form", ["json", "junit", "sarif", "github", "markdown", "text"])
 def test_a_killed_gate_leaves_a_report_of_the_finished_jobs(
     form: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -155,6 +156,7 @@ def test_a_killed_gate_leaves_a_report_of_the_finished_jobs(
 _CLAIM = SPEC[SPEC.index("    @invariant") : SPEC.index("    @cover")]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("before", "after", "code", "place", "sentence"),
     [
@@ -262,6 +264,7 @@ def test_a_change_of_the_spec_is_detected(
     assert exit_code == code
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("before", "after", "code", "place", "sentence"),
     [
@@ -400,6 +403,7 @@ def test_a_renamed_spec_leaves_an_orphan_manifest(
     assert "pyproject" not in text
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("declared", "slow", "code", "expected"),
     [
@@ -609,6 +613,7 @@ def test_an_interrupted_gate_keeps_the_finished_rows(
     assert [each["reason"] for each in runs] == [None, "interrupted", "interrupted"]
 
 
+@pytest.mark.thorough
 def test_ctrl_c_terminates_the_worker_processes(tmp_path: Path) -> None:
     free = replace_once(SPEC, "        require(len(self.on) == 0)\n", "").replace(
         "size=2", "size=40"

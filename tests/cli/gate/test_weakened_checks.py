@@ -437,6 +437,7 @@ def specs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return Path()
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", CHANGES)
 def test_a_change_that_weakens_a_check_is_reported(
     name: str, specs: Path, capsys: pytest.CaptureFixture[str]

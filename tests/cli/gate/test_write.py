@@ -90,6 +90,7 @@ DEADLOCKING_ACTIONS = """        require(lamp not in self.on)
 """
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("manifest", [None, MANIFEST, 'holds = ["one_lamp"]'])
 def test_no_manifest_is_written_for_a_variant_with_an_undeclared_violation(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], manifest: str | None
@@ -257,6 +258,7 @@ def test_a_correct_manifest_is_left_alone_in_any_toml_notation(tmp_path: Path, t
     assert path.with_suffix(".toml").read_text(encoding="utf-8").rstrip() == text.rstrip()
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "text",
     [
