@@ -20,6 +20,7 @@ from modelcheck.commands.proofs.live_walks import LiveWalk
 from modelcheck.crosscheck.instance import Undecidable
 from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, stop_reason
+from modelcheck.host.interrupts import InterruptLatch, latch_interrupts
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim
 from modelcheck.ir.values import format_value
@@ -100,8 +101,9 @@ def cross_check_result(
         unrefuted |= {EVALUATION} - {each.name for each in result.properties}
         asserted = unrefuted
     try:
-        with translate_z3_errors():
-            result = _replay_counterexamples(spec, result)
+        with translate_z3_errors(), latch_interrupts() as interrupts:
+            with interrupts.critical_section():
+                result = _replay_counterexamples(spec, result)
             if not (asserted and formulas) or result.stopped is Reason.CROSS_CHECK:
                 return result
             summary, violations = walk_encodings(spec, formulas, unrefuted, asserted, budget, depth)
@@ -160,8 +162,9 @@ def walk_encodings(
 
     The formulas have shown that those in `asserted` hold, in traces of up to `depth` steps.
     """
-    check = _Comparison(selected, asserted)
-    with silenced():
+    # A `KeyboardInterrupt` raised in a z3 destructor is lost, so latch it and poll.
+    with latch_interrupts() as interrupts, interrupts.critical_section(), silenced():
+        check = _Comparison(selected, asserted, interrupts)
         for model in _models(spec, formulas[0]):
             encodings = [
                 ConcreteSteps(each, model.sizes)
@@ -208,8 +211,11 @@ def _models(spec: PreparedSpec, formulas: Formulas) -> Iterator[_Model]:
 class _Comparison:
     """The findings so far.  After a disagreement the walks go on, in search of a violation."""
 
-    def __init__(self, selected: Collection[str], asserted: Collection[str]) -> None:
+    def __init__(
+        self, selected: Collection[str], asserted: Collection[str], interrupts: InterruptLatch
+    ) -> None:
         self._selected, self._asserted = selected, asserted
+        self._interrupts, self._earlier_interrupts = interrupts, interrupts.count
         self.summary = CrossCheck()
         self.violations: dict[str, tuple[Violated, ClaimProof]] = {}
         self._failed: set[tuple[str, bool]] = set()
@@ -233,6 +239,8 @@ class _Comparison:
         taken, claim_work, compared = 0, 0, set[tuple[str | None, bool]]()
         while taken < max_steps:
             for step in islice(walk.walk(), 1 + (length if depth is None else depth)):
+                if self._interrupts.count > self._earlier_interrupts:
+                    raise KeyboardInterrupt
                 taken, start = taken + 1, walk.meter.work
                 spent = (start - claim_work) / max_work
                 is_spent = budget is None and spent > 1 and taken > min_steps

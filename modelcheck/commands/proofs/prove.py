@@ -116,7 +116,10 @@ def _prove_spec(request: ProveRequest, spec: PreparedSpec, file: LoadedFile) -> 
         latch_interrupts() as interrupts,
         memory_watchdog(request.memory_bytes) as is_out_of_memory,
     ):
-        return _ProofSession(spec, file, request, interrupts, is_out_of_memory).run()
+        session = _ProofSession(spec, file, request, interrupts, is_out_of_memory)
+        result = session.run()
+    # Once the watchdog has fired, it interrupts every call of z3.
+    return cross_check_result(spec, result, session.formulas, request.cross_check)
 
 
 @dataclass(eq=False)
@@ -153,10 +156,6 @@ class _ProofSession:
         self.proofs: dict[str, ProofResult] = {}
         self.inductions: list[InductionProof] = []
         self.formulas: list[Formulas] = []
-        result = self._run_until_cancelled()
-        return cross_check_result(self.spec, result, self.formulas, self.request.cross_check)
-
-    def _run_until_cancelled(self) -> Result:
         try:
             with translate_z3_errors(self.is_out_of_memory):
                 return self._run_proofs()

@@ -70,7 +70,7 @@ def is_satisfiable(solver: Term, formula: Formula) -> bool | None:
     """Decide a small formula with a raw z3 solver; return `None` if z3 gives up."""
     if isinstance(formula, bool):
         return formula
-    solver.set(rlimit=_RESOURCE_LIMIT)
+    solver.set(ctrl_c=False, rlimit=_RESOURCE_LIMIT)
     solver.push()
     solver.add(formula)
     answer = solver.check()
