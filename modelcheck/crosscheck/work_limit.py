@@ -22,6 +22,7 @@ NO_VALUE: Final = (Undecidable, Disabled)
 
 _MAX_LISTED_ELEMENTS: Final = 6
 """The subsets of a larger set are sampled."""
+_MAX_LISTED_NUMBERS: Final = 64
 _MAX_CALL_WORK: Final = 200_000
 """The loop iterations after which a call is abandoned."""
 
@@ -43,7 +44,11 @@ class WorkMeter:
         def execute(
             rewrite: Callable[[ast.Module], ast.Module], hooks: Namespace
         ) -> Sequence[Namespace]:
-            own = {"__count__": self._count, "__subsets__": _limit_subsets}
+            own = {
+                "__count__": self._count,
+                "__subsets__": _limit_subsets,
+                "__options__": _limit_range,
+            }
             return file.execute(lambda tree: rewrite(_limit_work(tree)), {**hooks, **own})
 
         return replace(file, execute=execute)
@@ -56,7 +61,7 @@ class WorkMeter:
 
 
 def _limit_work(tree: ast.Module) -> ast.Module:
-    """Count the iterations of loops, and keep `subsets` from listing those of a large set."""
+    """Count the iterations of loops, and keep choices from listing very many options."""
     chosen: set[ast.expr] = set()
     for node in [*ast.walk(tree)]:  # parents come first
         match node:
@@ -64,6 +69,7 @@ def _limit_work(tree: ast.Module) -> ast.Module:
                 node.iter = _call("__count__", node.iter)
             case ast.Call(func=ast.Name(id="oneof") | ast.Attribute(attr="oneof"), args=[options]):
                 chosen.add(options)
+                node.args = [_call("__options__", options)]
             case ast.Call(func=ast.Name(id="subsets") | ast.Attribute(attr="subsets")):
                 node.func = _call("__subsets__", node.func, ast.Constant(node in chosen))
             case _:
@@ -73,6 +79,15 @@ def _limit_work(tree: ast.Module) -> ast.Module:
 
 def _call(name: str, *arguments: ast.expr) -> ast.expr:
     return ast.copy_location(ast.Call(ast.Name(name, ast.Load()), [*arguments], []), arguments[0])
+
+
+def _limit_range(options: PyObject) -> PyObject:
+    """Return the options of a choice; of a long range, only its ends and a sample."""
+    if not isinstance(options, range) or not options[_MAX_LISTED_NUMBERS:]:
+        return options
+    random = Random(0)  # noqa: S311  # a replay must be offered the same options
+    bounds = options.start, options.stop, options.step
+    return [options[0], options[-1], *(random.randrange(*bounds) for _ in range(6))]
 
 
 def _limit_subsets(function: PyObject, is_chosen: bool) -> PyObject:

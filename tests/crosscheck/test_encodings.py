@@ -252,3 +252,25 @@ def test_the_option_sets_the_steps_that_the_reports_count(
     assert json.loads(capsys.readouterr().out)["cross_check"]["steps"] == 7
     assert run([*call, "off"]) == 0
     assert "sampled" not in capsys.readouterr().out
+
+
+BANK: Final = """
+class Bank(Spec):
+    balance: int = 0
+    @action
+    def withdraw(self, amount: int) -> None:
+        require(0 <= amount <= self.balance)
+        self.balance -= amount
+    @action
+    def reset(self) -> None:
+        self.balance = oneof(range(self.balance, 10**12))
+    @invariant
+    def natural(self) -> bool:
+        return self.balance >= 0
+"""
+
+
+def test_a_walk_does_not_list_a_huge_range(tmp_path: Path) -> None:
+    outcome = prove(tmp_path, BANK)
+    assert outcome.exit_code == ExitCode.HOLDS
+    assert summary(outcome).steps >= 20

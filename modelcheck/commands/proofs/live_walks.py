@@ -6,6 +6,7 @@ guesses are therefore tried on a scout, and only enabled moves on the instance t
 
 from __future__ import annotations
 
+import sys
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
@@ -15,7 +16,7 @@ from itertools import product
 from math import prod
 from operator import attrgetter
 from random import Random
-from typing import Final
+from typing import Final, cast
 
 from modelcheck.commands.common.cross_check import spec_file
 from modelcheck.commands.common.loader import PreparedSpec
@@ -26,11 +27,14 @@ from modelcheck.explicit.cpython.error_messages import describe_exception
 from modelcheck.explicit.cpython.value_conversion import to_declared_value, to_value
 from modelcheck.explicit.cross_check_views import to_plain
 from modelcheck.ir.bit_width import cardinality
+from modelcheck.ir.expr import Range
 from modelcheck.ir.module import Action, Claim
-from modelcheck.ir.types import RecordType, SetType, Type, UnionType
+from modelcheck.ir.stmt import Parameter
+from modelcheck.ir.types import IntType, RecordType, SetType, Type, UnionType
 from modelcheck.ir.values import Record, Value
 from modelcheck.semantics.interpreter.domains import bounds_violation, enumerate_type
-from modelcheck.semantics.interpreter.environment import Env
+from modelcheck.semantics.interpreter.environment import Env, EvaluationError
+from modelcheck.semantics.interpreter.expressions import evaluate
 from modelcheck.semantics.interpreter.transition_system import (
     DomainError,
     enumerate_bindings,
@@ -147,10 +151,8 @@ class LiveWalk:
             return
 
         @cache
-        def domain(prefix: Binding) -> list[Value]:
-            rows = [*enumerate_bindings((parameters[len(prefix)],), Env(fields, dict(prefix)))]
-            self.meter.work += 10 + 4 * len(rows)
-            return [row[0][1] for row in rows if not isinstance(row, DomainError)]
+        def domain(prefix: Binding) -> Sequence[Value]:
+            return self._domain(parameters[len(prefix)], Env(fields, dict(prefix)))
 
         seen: set[Binding] = set()
         for _ in range(_GUESSES):
@@ -174,11 +176,23 @@ class LiveWalk:
                 seen.add(tuple(row))
                 yield tuple(value for _, value in row), is_declared
 
+    def _domain(self, parameter: Parameter, env: Env) -> Sequence[Value]:
+        if isinstance(domain := parameter.domain, Range):  # it may be too long to list
+            with suppress(EvaluationError, ValueError):
+                bounds = [evaluate(each, env) for each in (domain.start, domain.stop, domain.step)]
+                return range(*cast("list[int]", bounds))[: sys.maxsize]
+            return ()
+        rows = [*enumerate_bindings((parameter,), env)]
+        self.meter.work += 10 + 4 * len(rows)
+        return [row[0][1] for row in rows if not isinstance(row, DomainError)]
+
     def _random_value(self, type_: Type) -> Value:
         match type_:
             case RecordType(name, fields):
                 parts = tuple(self._random_value(part) for _, part in fields)
                 return Record(name, tuple(key for key, _ in fields), parts)
+            case IntType(int(low), int(high)):
+                return self.random.randint(low, high)
             case UnionType(options):
                 return self._random_value(self.random.choice(options))
             case SetType(element):
