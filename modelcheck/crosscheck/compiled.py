@@ -77,9 +77,7 @@ class CodeChecker:
         subject = f"the representative of the state after {step.move}"
         if kept != other:
             first, second = (self._changes(step.target, code.unpack(p)) for p in (kept, other))
-            return Difference(
-                action, subject, f"{first}; for a permutation, {second}", "one per orbit"
-            )
+            return Difference(action, subject, f"{first}; for a permutation, {second}", "one per orbit")
         if self._signature(code.unpack(kept)) != self._signature(code.unpack(target)):
             changes = self._changes(step.target, code.unpack(kept))
             return Difference(action, subject, changes, "not a permutation")
