@@ -376,3 +376,9 @@ class TestGhosts:
         self, check: Check, body: str, tier: str
     ) -> None:
         assert outcome(check(ghost_spec(body, tier), *PYTHON_ENGINE)) == "holds"
+
+
+@pytest.mark.parametrize("power", ["pow(10, -1)", "10**-1"])
+def test_a_negative_exponent_gives_a_float(check: Check, power: str) -> None:
+    report = check(spec_with("self.x = 0", f"self.x = {power}"), *PYTHON_ENGINE)
+    assert (outcome(report), uncompiled_codes(report)) == ("holds", {"MC136"})

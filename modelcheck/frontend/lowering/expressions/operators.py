@@ -16,7 +16,7 @@ from modelcheck.frontend.errors.typing import (
     TypeMismatch,
 )
 from modelcheck.frontend.lowering.core import dispatch
-from modelcheck.frontend.lowering.core.builders import arith, as_int, integer
+from modelcheck.frontend.lowering.core.builders import arith, as_int, integer, literal_int
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.effects import is_nondeterministic
 from modelcheck.frontend.lowering.core.scope import Scope
@@ -185,6 +185,9 @@ def build_binary_op(
         case IntType() | BoolType(), IntType() | BoolType():
             if kind in _ARITH_OPS:
                 return Arith(_ARITH_OPS[kind], as_int(left), as_int(right), span=span)
+            if kind is ast.Pow and (literal_int(right) or 0) < 0:
+                hint = "a negative exponent gives a float; scale the numbers to integers"
+                raise LoweringError(UnsupportedOperator("**", hint, span=span))
             if (number := build_integer_op(left, op, right, span)) is not None:
                 return number
         case SetType(), SetType() if kind in _SET_OPS:
