@@ -13,6 +13,8 @@ from modelcheck.runtime.control import StepControl
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.span import SourceFile, Span
 
+OUTPUT_PACKAGES: Final = ("logging", "loguru", "structlog", "prometheus_client", "opentelemetry")
+"""The packages whose objects only receive output."""
 _COLLECTIONS: Final[tuple[object, ...]] = (set, frozenset, list, tuple)
 _INERT_MODULES: Final = ("builtins.", "abc.", "typing.", "types.", "modelcheck.lang.")
 """The classes of these modules have no method that iterates over an attribute."""

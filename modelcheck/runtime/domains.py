@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import ast
+import linecache
+import re
 from collections import UserDict
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, KeysView, Mapping
+from functools import cache, partial
 from itertools import combinations
 from math import ceil, floor
-from types import MappingProxyType
-from typing import Final, TypeVar
+from types import CodeType, MappingProxyType
+from typing import Final, TypeAlias, TypeVar
 
 from modelcheck.lang import Map
 from modelcheck.lang.order import class_of, is_a
@@ -20,6 +24,7 @@ _KNOWN_MODULES: Final = frozenset(
     {"builtins", "array", "collections", "collections.abc", "enum", "modelcheck.lang.values"}
 )
 """The `__contains__` of their classes agrees with iteration, except for the cases below."""
+_Delegate: TypeAlias = Callable[[CodeType | None], str | None]
 
 
 class UnknownMembers(BaseException):
@@ -32,7 +37,7 @@ def substrings(text: _Text) -> list[_Text]:
     return sorted({text[:0], *parts})
 
 
-def _members(container: PyObject) -> Iterable[object]:
+def _members(delegate: _Delegate, container: PyObject) -> Iterable[object]:
     """Return the values that are `in` a container.  Raises: `UnknownMembers`."""
     cls = class_of(container)
     if cls in _PLAIN:
@@ -47,26 +52,30 @@ def _members(container: PyObject) -> Iterable[object]:
     if owner.__module__ == "builtins":  # A subclass may iterate in its own way.
         return [*vars(owner)["__iter__"](container)]
     method = cls.__getitem__ if owner is Mapping else vars(owner)["__contains__"]
-    code = getattr(method, "__code__", None)
-    if code and code.co_code == (_item_of if owner is Mapping else _is_in).__code__.co_code:
-        inner = getattr(container, code.co_names[0])
-        if owner is not Mapping or not hasattr(inner, "__missing__"):
-            return _members(inner)
+    if name := "_mapping" if owner is KeysView else delegate(getattr(method, "__code__", None)):
+        inner = getattr(container, name)
+        if owner is not Mapping or (is_a(inner, Mapping) and not hasattr(inner, "__missing__")):
+            return _members(delegate, inner)
     elif owner.__module__ in _KNOWN_MODULES and owner is not Mapping and not hasattr(cls, "encode"):
         return container
     raise UnknownMembers(cls.__name__)
 
 
-# A method with the bytecode of one of these delegates to an attribute.
-def _is_in(self: PyObject, item: object) -> bool:
-    return item in self.attribute
+def _delegate(texts: Mapping[str, str], code: CodeType | None) -> str | None:
+    """Return the attribute `a` if a method's source is `return x in self.a` or `self.a[x]`."""
+    if code is None:
+        return None
+    text = texts.get(code.co_filename) or "".join(linecache.getlines(code.co_filename))
+    for node in ast.walk(ast.parse(text)):
+        if isinstance(node, ast.FunctionDef) and node.lineno == code.co_firstlineno:
+            body = "".join(map(ast.unparse, node.body[ast.get_docstring(node) is not None :]))
+            form = r"{0}\.\w+\[{1}]" if node.name == "__getitem__" else r"{1} in {0}\.\w+"
+            if re.fullmatch("return " + form.format(*code.co_varnames, "", ""), body):
+                return code.co_names[0]  # A private name is mangled there.
+    return None
 
 
-def _item_of(self: PyObject, key: object) -> object:
-    return self.attribute[key]
-
-
-def _keys(table: PyObject) -> Iterable[object]:
+def _keys(delegate: _Delegate, table: PyObject) -> Iterable[object]:
     """Return the keys that `table.get` finds.  Raises: `UnknownMembers`."""
     cls = class_of(table)
     if not hasattr(cls, "get") or is_a(table, (Map, MappingProxyType)):
@@ -74,7 +83,7 @@ def _keys(table: PyObject) -> Iterable[object]:
     if cls.get is dict.get:
         return [*dict.keys(table)]
     if cls.get in (Mapping.get, UserDict.get) and not hasattr(cls, "__missing__"):
-        return _members(table)
+        return _members(delegate, table)
     raise UnknownMembers(cls.__name__)
 
 
@@ -93,10 +102,9 @@ KEYS: Final = "__keys__"
 INTEGERS: Final = "__integers__"
 CHECK: Final = "__check__"
 
-DOMAIN_FUNCTIONS: Final[Mapping[str, object]] = {
-    MEMBERS: _members,
-    KEYS: _keys,
-    INTEGERS: _integers,
-    CHECK: _check,
-}
-"""By the names under which a domain calls them."""
+
+def domain_functions(texts: Mapping[str, str]) -> dict[str, object]:
+    """Return the globals of a domain.  `texts` has source that may not be on disk, by file name."""
+    delegate = cache(partial(_delegate, texts))
+    members, keys = partial(_members, delegate), partial(_keys, delegate)
+    return {MEMBERS: members, KEYS: keys, INTEGERS: _integers, CHECK: _check}

@@ -21,6 +21,7 @@ from types import (
     MethodType,
     ModuleType,
     SimpleNamespace,
+    WrapperDescriptorType,
 )
 from typing import Any, Final, TypeAlias
 
@@ -146,7 +147,8 @@ def is_immutable(obj: PyObject, constants: Container[int] = ()) -> bool:
         shape, children = _decompose(obj, keeps_order=False)
     except UnsupportedObject:
         return False
-    is_frozen = shape.is_frozen or _is_frozen_dataclass(shape.cls)
+    is_value = shape.base in (tuple, frozenset, *_PRIMITIVES) and not shape.names
+    is_frozen = is_value or shape.is_frozen or _is_frozen_dataclass(shape.cls)
     return is_frozen and all(is_immutable(each, constants) for each in children)
 
 
@@ -355,6 +357,9 @@ def _class_layout(cls: type[PyObject]) -> tuple[type[PyObject] | None, tuple[str
             object.__new__(cls)  # refuses a class that is implemented in C
     except TypeError:
         return None, ()
+    constructors = (vars(each).get("__init__") for each in cls.__mro__[:-1])
+    if base is object and any(is_a(each, WrapperDescriptorType) for each in constructors):
+        return None, ()  # It is implemented in C too, like `sqlite3.Connection`.
     slots = [
         name
         for each in cls.__mro__[: cls.__mro__.index(base)]

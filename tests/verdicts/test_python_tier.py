@@ -9,6 +9,7 @@ from typing import Final, TypeAlias
 
 import pytest
 from support.python_tier import PRELUDE, depths, spec_with
+from support.python_tier import check as check_text
 
 from modelcheck.commands.common.loader import build_program
 from modelcheck.explicit.engines.python_engine import explore
@@ -19,12 +20,12 @@ from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.diagnostic import SpecError
 
 
-def outcome(path: Path) -> str:
+def outcome(path: Path, states: int = 5000) -> str:
     """Return "holds", the violated claims, or the code of the diagnostic."""
     try:
         file = load_spec_file(path, {})
         program = build_program(declare(file, file.main_spec().name))
-        result = explore(program, Options(Limits(states=5000)))
+        result = explore(program, Options(Limits(states=states)))
     except SpecError as error:
         return " ".join(each.code for each in error.diagnostics)
     return " ".join(depths(result)) or ("holds" if result.complete else "inconclusive")
@@ -34,6 +35,7 @@ CASES: Final = Path(__file__).parent / "cases"
 IMPORTS: Final = """\
 import array, collections, contextvars, enum, io, logging, operator, os, queue, random, re, sys
 import threading
+from collections.abc import Mapping
 from fractions import Fraction
 from functools import cache, cached_property, lru_cache
 """
@@ -45,7 +47,9 @@ Check: TypeAlias = Callable[..., str]
 def check(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Check:
     """Return `outcome` for the arguments of `spec_with`.  `library` is a module in `folder`."""
 
-    def run(*parts: str, top: str = "", library: str = "", folder: str = "src") -> str:
+    def run(
+        *parts: str, top: str = "", library: str = "", folder: str = "src", states: int = 5000
+    ) -> str:
         for each in ("specs", folder):
             (tmp_path / each).mkdir(exist_ok=True)
         if library:
@@ -56,7 +60,7 @@ def check(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Check:
         path = tmp_path / "specs" / "spec.py"
         path.write_text(PRELUDE + IMPORTS + spec_with(*parts, top=top))
         try:
-            return outcome(path)
+            return outcome(path, states)
         finally:
             sys.modules.pop("tier_library", None)
 
@@ -117,6 +121,7 @@ SLOTS: Final = "class Box:;;     __slots__ = ('n',);;G = Box();;G.n = 0"
         ("G = collections.ChainMap()", "G[1] = 1", "G.clear()"),
         ("G = contextvars.ContextVar('G')", "G.set(1)", "G.set(None)"),
         ("G = random.Random(1)", "G.random()", "G.seed(1)"),
+        ("import hashlib;;G = hashlib.sha256()", "G.update(b'a')", "pass"),
         ("G = itertools.count()", "next(G)", "pass"),
         ("G = iter([1, 2])", "next(G)", "pass"),
         ("put = [].append", "put(1)", "put.__self__.clear()"),
@@ -155,6 +160,7 @@ def test_changing_a_global_is_rejected_although_the_next_choice_undoes_it(check:
     "value",
     [
         "queue.SimpleQueue()",
+        "__import__('sqlite3').connect(':memory:')",
         "type('Q', (queue.SimpleQueue,), {})()",
         "(n for n in range(9));;next(G)",
     ],
@@ -172,6 +178,10 @@ def test_a_global_that_cannot_be_watched_is_rejected_only_if_the_spec_may_use_it
         ("G = logging.getLogger('tier')", "G.debug('%s', self.x)"),
         ("G = logging.getLogger('tier').debug", "G('a')"),
         ("G = re.compile('a').match", "G('a')"),
+        ("import json;;G = json.JSONDecoder()", "G.decode('1')"),
+        ("G = functools.cmp_to_key(operator.sub)", "sorted([2, 1], key=G)"),
+        ("with open(__file__, 'rb') as x: pass", "pass"),
+        ("import hashlib;;G = hashlib.sha256()", "G.copy().update(b'a')"),
         ("from sys import stderr", "stderr.write('')"),
         ("G = enum.Flag('G', 'A B')", "~G.A | G.B"),
         ("G = threading.Lock()", "with G: pass"),
@@ -246,6 +256,13 @@ FROZEN: Final = "@dataclass(frozen=True);;class R:;;     n: object;;     @cached
             "holds",
         ),
         ("def f(c): return cache(lambda c: [])(c).append(1)", "f(object())", "holds"),
+        ("@lru_cache(1);;def f(n): return object()", "f(1), f(2)", "MC407"),
+        ("@cache;;def f(): return (object(),)", "f();; f.cache_clear()", "MC407"),
+        ("@cache;;def f(): return []", "f.cache_clear();; self.x = f() is f()", "MC407"),
+        ("@lru_cache(2);;def f(n): return object()", "f(1), f(2)", "holds"),
+        ("@lru_cache(1);;def f(n): return [n]", "f(1), f(2)", "holds"),
+        ("@cache;;def f(n): return n and f(n - 1)", "f(300)", "holds"),
+        ("class Id(str): pass;;@cache;;def f(n): return 1", "f(Id('a'))", "holds"),
     ],
 )
 def test_a_cache_is_accepted_only_if_it_cannot_be_stale(
@@ -278,7 +295,34 @@ def test_a_cached_property_of_a_frozen_dataclass_keeps_its_value(
     assert check(f"self.x, self.r = 0, {init}", step, holds, top=top) == expected
 
 
+def test_a_claim_may_fill_a_cached_property_beside_a_field_that_is_none(check: Check) -> None:
+    top = f"{FROZEN} def v(s): return len(s.n)"
+    assert check("self.r, self.x = R([1]), None", "pass", claim("self.r.v"), top=top) == "holds"
+
+
 # Code outside the spec's folder
+
+
+@pytest.mark.parametrize(
+    ("library", "expected"),
+    [
+        ("NONE = object();;def f(x=NONE): return x is NONE", False),
+        ("class C:;;     def f(self, x): return x.__class__ is C", False),
+        ("from typing import TYPE_CHECKING;;if TYPE_CHECKING: import absent", False),
+        ("def f(): import attrs, structlog", False),
+        ("def f(): import absent", True),
+        ("NONE = object();;def f(x, NONE): return x is NONE", True),
+        ("ZERO = (0,);;def f(x): return x is ZERO", True),
+    ],
+)
+def test_sharing_is_part_of_the_state_only_if_code_elsewhere_may_see_it(
+    check: Check, library: str, expected: bool
+) -> None:
+    """If it is, the step leads to a second state."""
+    top = "class T(NamedTuple):;;     n: int"
+    parts = "self.a, self.b = T(0), T(0)", "self.a = self.b"
+    verdict = check(*parts, top=top, library=library, states=1)
+    assert verdict == ("inconclusive" if expected else "holds")
 
 
 @pytest.mark.parametrize("folder", ["src", "site-packages"])
@@ -374,6 +418,12 @@ def test_a_step_that_keeps_one_of_equal_values_is_rejected(
     assert check(f"self.d, self.t, self.x = {values}, 0, 0", late, top=top) == "MC410"
 
 
+@pytest.mark.parametrize("step", ["self.x = len(self.d)", "self.d[self.ns[0]] ^= 1"])
+def test_a_dict_may_have_keys_that_differ_only_in_identity(check: Check, step: str) -> None:
+    init = "self.ns, self.x = [N(), N()], 0;; self.d = {self.ns[0]: 0, self.ns[1]: 0}"
+    assert check(init, step, claim("not self.d[self.ns[1]]"), top="class N: pass") == "holds"
+
+
 def test_equal_objects_in_a_dict_may_be_arguments(check: Check) -> None:
     work = "@action;;def work(self, w: W): require(w in self.d.values()); w.n = 1"
     assert check("self.d = {2: new(), 1: new()}", "pass", work, top=WORKER) == "holds"
@@ -407,6 +457,9 @@ def container(base: str, *methods: str) -> str:
 
 EVEN: Final = "__contains__(self, n): return n % 2 == 0"
 EMPTY: Final = "__iter__(self): return iter(())"
+SIZE: Final = "__len__(self): return 0"
+PRIVATE: Final = ";;     __held = held"
+TABLE: Final = ";;     held = {2: 0}"
 
 
 @PLACES
@@ -420,6 +473,33 @@ EMPTY: Final = "__iter__(self): return iter(())"
         (container("", EVEN, EMPTY), "n in C() and n in range(3)", "c"),
         (container("", EVEN, EMPTY), "0 <= n < 3 and n in C()", "c"),
         (container("", "__contains__(self, n): return n in self.held", EMPTY), "n in C()", "c"),
+        (
+            container("", "__contains__(self, n): return n in self.__held", EMPTY) + PRIVATE,
+            "n in C()",
+            "c",
+        ),
+        (
+            container("", "__contains__(self, n): return n - 1 in self.held", EMPTY),
+            "n in C()",
+            "MC161",
+        ),
+        (
+            container("Mapping", "__getitem__(s, n): return s.held[n]", EMPTY, SIZE) + TABLE,
+            "n in C()",
+            "c",
+        ),
+        (
+            container("Mapping", "__getitem__(s, n): return n", EMPTY, SIZE),
+            "n in C().keys()",
+            "MC161",
+        ),
+        (
+            container("Mapping", "__getitem__(s, n): return s.held[n]", EMPTY, SIZE)
+            + ";;     held = [0, 0, 0]",
+            "n in C()",
+            "MC161",
+        ),
+        (container("collections.UserDict", EMPTY), "n in C({2: 1})", "c"),
         (container("", "__iter__(self): yield 2"), "n in C()", "c"),
         (container("set", EMPTY), "n in C({2})", "c"),
         (container("collections.UserDict"), "n in C({2: 1})", "c"),
@@ -441,6 +521,18 @@ def test_a_parameter_takes_every_value_that_passes_its_guard(
 ) -> None:
     take = f"@action;;def take(self, n: int): require({guard}); self.x = n;;{claim('self.x != 2')}"
     assert check("self.x = 0", "pass", take, **{place: code}) == expected
+
+
+def test_a_finite_type_gives_the_values_if_the_container_cannot(check: Check) -> None:
+    take = "@action;;def take(self, n: Literal[1, 2]): require(n in C()); self.x = n"
+    parts = "self.x = 0", "pass", f"{take};;{claim('self.x != 2')}"
+    assert check(*parts, top=container("", EVEN, EMPTY)) == "c"
+
+
+def test_a_container_may_delegate_in_a_spec_that_has_no_file() -> None:
+    top = container("", "__contains__(self, n):;;         'Doc.';;         return n in self.held")
+    take = f"@action;;def take(self, n: int): require(n in C()); self.x = n;;{claim('self.x != 2')}"
+    assert depths(check_text(spec_with("self.x = 0", "pass", take, top=top))) == {"c": 1}
 
 
 # Keys

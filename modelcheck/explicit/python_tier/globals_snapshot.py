@@ -12,11 +12,11 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from datetime import tzinfo
 from enum import Enum
-from functools import cached_property, partialmethod, singledispatchmethod
-from io import TextIOWrapper
+from functools import cached_property, cmp_to_key, partialmethod, singledispatchmethod
+from io import BufferedReader, TextIOWrapper
 from operator import methodcaller
 from types import CellType, CodeType, FunctionType, MappingProxyType, SimpleNamespace
-from typing import Final, TypeAlias
+from typing import Final, NoReturn, TypeAlias
 
 from modelcheck.explicit.python_tier.errors import UnsupportedValue
 from modelcheck.explicit.python_tier.shallow_copies import ShallowCopies, is_special
@@ -25,7 +25,7 @@ from modelcheck.lang import Map
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.lang.sorts import Sort
 from modelcheck.runtime.caches import CacheEntry
-from modelcheck.runtime.description import SpecDescription
+from modelcheck.runtime.description import OUTPUT_PACKAGES, SpecDescription
 from modelcheck.runtime.structure import (
     PyObject,
     UnsupportedObject,
@@ -43,11 +43,11 @@ _Named: TypeAlias = tuple[PyObject, str]
 _INERT_CLASSES: Final = (
     *(types.GenericAlias, types.UnionType, types.EllipsisType, types.NotImplementedType, CodeType),
     *(types.MemberDescriptorType, types.GetSetDescriptorType, types.WrapperDescriptorType),
-    *(slice, struct.Struct, tzinfo, methodcaller, Sort),
+    *(slice, struct.Struct, tzinfo, methodcaller, type(cmp_to_key(max)), Sort),
 )
 _INERT_PACKAGES: Final = frozenset(
     {"modelcheck", "typing", "typing_extensions", "__future__", "_abc", "dataclasses", "ipaddress"}
-    | {"logging", "loguru", "structlog", "prometheus_client", "opentelemetry"}
+    | {"_json", *OUTPUT_PACKAGES}
 )
 """Their objects are declarations or values, or only receive output."""
 _WRAPPERS: Final = (staticmethod, classmethod, property, cached_property, partialmethod)
@@ -73,8 +73,7 @@ class GlobalsSnapshot:
         self._children: dict[int, list[_Named]] = {}
         """What each visited object refers to."""
         self._globals = ShallowCopies()
-        self._results: dict[CacheEntry, ShallowCopies] = {}
-        """The copies of each cached value."""
+        self._results: dict[CacheEntry, tuple[ShallowCopies, bool]] = {}
         self._active = {self._globals: None}
         """The groups that the running code has had access to."""
         pending: deque[_Named] = deque()
@@ -139,25 +138,31 @@ class GlobalsSnapshot:
     def _watch_result(self, entry: CacheEntry) -> None:
         """Watch a cached value until the run ends.  Raises: `Unfreezable` if it may be stale."""
         if entry.is_ambiguous:
-            problem = f"the cached `{entry.name}` has different results for equal arguments"
-            raise Unfreezable(problem, "remove the decorator that caches it")
+            _refuse(f"the cached `{entry.name}` has different results for equal arguments")
         if entry not in self._results:
-            for each in entry.arguments:
-                if not is_immutable(each, self.constants):
-                    kind = class_of(each).__name__
-                    problem = f"`{entry.name}` is cached, but its `{kind}` argument is mutable"
-                    raise Unfreezable(problem, "remove the decorator that caches it")
+            for each in (e for e in entry.arguments if not is_immutable(e, self.constants)):
+                kind = class_of(each).__name__
+                _refuse(f"`{entry.name}` is cached, but its `{kind}` argument is mutable")
             self._results[entry] = self._copies_of(entry)
-        self._active[self._results[entry]] = None
+        copies, has_identity = self._results[entry]
+        if has_identity and entry.may_be_evicted:
+            _refuse(f"the cache of `{entry.name}` may drop an object that its identity tells apart")
+        self._active[copies] = None
 
-    def _copies_of(self, entry: CacheEntry) -> ShallowCopies:
-        copies, seen = ShallowCopies(), set[int]()
+    def _copies_of(self, entry: CacheEntry) -> tuple[ShallowCopies, bool]:
+        """Watch a cached value; also return whether the spec could tell it from a new one."""
+        copies, seen = ShallowCopies(), dict[int, PyObject]()
         pending: list[_Named] = [(entry.result, f"{entry.name}(...)")]
         for obj, name in pending:
             if id(obj) not in seen and id(obj) not in self._children:
-                seen.add(id(obj))
+                seen[id(obj)] = obj
                 pending += self._visit(obj, name, copies)
-        return copies
+        uses_is = self._description.observations.compares_identities
+        return copies, any(
+            class_of(each).__eq__ is object.__eq__ or (uses_is and not is_immutable(each))
+            for each in seen.values()
+            if leaf_key(each) is None
+        )
 
     def _visit(self, obj: PyObject, name: str, copies: ShallowCopies) -> Iterator[_Named]:
         """Watch an object, and yield those that it refers to.  Raises: `Unfreezable`."""
@@ -192,7 +197,7 @@ class GlobalsSnapshot:
         return (
             is_a(obj, _INERT_CLASSES)
             or (module.partition(".")[0] in _INERT_PACKAGES and module not in self._modules)
-            or (is_a(obj, TextIOWrapper) and (obj.closed or not obj.readable()))
+            or (is_a(obj, (TextIOWrapper, BufferedReader)) and (obj.closed or not obj.readable()))
             or any(obj is each for each in (sys.stdout, sys.stderr))
             or class_of(obj).__name__ == "_tuplegetter"
         )
@@ -234,16 +239,12 @@ class GlobalsSnapshot:
             yield from self._visit_opaque(obj, name, copies)
             return
         self.constants.setdefault(id(obj), (obj, name))
-        if shape.is_frozen and not self._description.observations.writes_frozen_objects:
-            pass
-        elif (
-            shape.base is object
-            and shape.cls.__dictoffset__
-            and len(attributes_of(obj)) == len(children)
-        ):
-            copies.watch(obj, name, attributes_of(obj))
-        else:
-            copies.probe(name, lambda: decompose(obj, keeps_caches=True))
+        if not shape.is_frozen or self._description.observations.writes_frozen_objects:
+            is_plain = shape.base is object and shape.cls.__dictoffset__
+            if is_plain and len(attributes_of(obj)) == len(children):
+                copies.watch(obj, name, attributes_of(obj))
+            else:
+                copies.probe(name, lambda: decompose(obj, keeps_caches=True))
         is_users = shape.cls.__module__ in self._modules
         names = [name if e[0] == "_" and not is_users else f"{name}.{e}" for e in shape.names]
         yield from zip(children, [name] * (len(children) - len(names)) + names, strict=True)
@@ -274,16 +275,18 @@ class GlobalsSnapshot:
 
     def end_run(self) -> str | None:
         """Return `changed()`.  If nothing has, stop watching the cached values that were used."""
-        if len(self._active) == 1:
-            return self._globals.changed()
         name = self.changed()
-        if name is None:
+        if name is None and len(self._active) > 1:
             self._active = {self._globals: None}
         return name
 
     def restore(self) -> bool:
         """Undo the changes as far as possible; return whether the code can now run again."""
         return all([each.restore() for each in self._active])  # noqa: C419  # each must run
+
+
+def _refuse(problem: str) -> NoReturn:
+    raise Unfreezable(problem, "remove the decorator that caches it")
 
 
 def _visit_attributes(obj: PyObject, prefix: str, copies: ShallowCopies) -> Iterator[_Named]:

@@ -66,6 +66,8 @@ class Heap:
         """Whether the order of some dict has been dropped."""
         self.has_tied_values = False
         """Whether such a dict has had distinct values of which a set would keep only the first."""
+        self.has_tied_keys = False
+        """Whether such a dict has had keys that differ only in identity."""
         self.reverses_dicts = False
         """Whether the fields that are thawed have such dicts in reverse order."""
         self._with_mutable_keys: set[Node] = set()
@@ -220,6 +222,7 @@ class Heap:
         order = sorted(range(size), key=ranks.__getitem__)
         if shape.is_mapping and size > 1:
             self.has_unordered_dicts = True
+            self.has_tied_keys |= len({*nodes[:size]}) < size
             self.has_tied_values |= self._has_ties(values)
         values = [n + size for n in order] if shape.is_mapping else []
         return [*order, *values, *range(count, len(nodes))]

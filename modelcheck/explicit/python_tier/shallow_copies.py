@@ -56,6 +56,8 @@ class ShallowCopies:
         if is_a(obj, _SHOWN_BY_REPR):
             observe = partial(repr, obj)
             self._locks += [obj] if is_a(obj, _LOCK) else []
+        elif hasattr(obj, "hexdigest"):
+            observe = obj.hexdigest
         elif is_a(obj, ContextVar):
             observe = lambda: pickle.dumps(obj.get(None))  # noqa: E731
         elif is_a(obj, threading.local):

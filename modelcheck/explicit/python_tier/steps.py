@@ -190,7 +190,8 @@ class StepRunner:
     ) -> None:
         """Check that methods have the same targets if the dicts without an order are reversed.
 
-        Arguments may differ: equal objects are numbered in the order in which they are found.
+        Equal objects are numbered in the order in which they are found, so arguments may differ,
+        and so may the description of sharing if those objects are keys.
         """
         heap, control = self.instances.heap, self.control
         for callee in callees if heap.has_unordered_dicts and state is not None else ():
@@ -200,7 +201,8 @@ class StepRunner:
                 self._run_choices(callee, binding, state, others)
             heap.reverses_dicts = control.saw_ties = False
             own = [each for each in transitions if each[0] == callee.index]
-            if differing := _differing(own, others, lambda each: _comparable(each)[2]):
+            end = self.instances.size if heap.has_tied_keys else None
+            if differing := _differing(own, others, lambda e, end=end: _comparable(e)[2][:end]):
                 self._reject_dict_order(callee, differing[0][1], state or ())
 
     def _check_shadow(self, shadow: InternedState) -> None:
@@ -543,7 +545,7 @@ class StepRunner:
         raise SpecError(SetOrderDependence(step, span=span or callee.method.span))
 
 
-def _comparable(transition: Transition) -> tuple[object, ...]:
+def _comparable(transition: Transition) -> tuple[PyObject, ...]:
     """Drop the choices, whose order may vary with addresses, and the text of an error."""
     outcome = transition[3]
     return transition[0], transition[1], () if type(outcome) is StepError else outcome

@@ -39,8 +39,7 @@ from modelcheck.frontend.lowering.resolution.constants import (
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
 from modelcheck.frontend.lowering.statement_visitor import lower_block
 from modelcheck.frontend.pipeline import LoadedSpec
-from modelcheck.frontend.python_tier.cache_hooks import instrumentation_with_caches
-from modelcheck.frontend.python_tier.instrumentation import instrument
+from modelcheck.frontend.python_tier.instrumentation import instrument, instrumentation
 from modelcheck.frontend.python_tier.members import MemberCollector, Method
 from modelcheck.frontend.python_tier.observations import find_observations
 from modelcheck.frontend.python_tier.type_hints import HintAnalyser, finite_values, is_compound
@@ -71,7 +70,7 @@ from modelcheck.runtime.description import (
     SpecDescription,
     TypeHint,
 )
-from modelcheck.runtime.domains import DOMAIN_FUNCTIONS, UnknownMembers
+from modelcheck.runtime.domains import UnknownMembers, domain_functions
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import Diagnostic, NotCompilable, SpecError
 from modelcheck.source.spelling import did_you_mean
@@ -90,9 +89,8 @@ def declare(loaded: LoadedFile, name: str, reasons: tuple[Diagnostic, ...] = ())
     The file is executed again, instrumented, so the result has its own classes.  No method runs.
     Raises: `SpecError` with all diagnostics; `ConfigError` if there is no such class.
     """
-    control = StepControl()
-    caches = CacheMonitor(control)
-    executed = loaded.executed.run_instrumented(instrumentation_with_caches(control, caches))
+    caches = CacheMonitor(StepControl())
+    executed = loaded.executed.run_instrumented(instrumentation(caches))
     file = replace(
         loaded,
         namespace=executed.namespace,
@@ -358,26 +356,24 @@ def _compile_domain(method: Method, argument: ast.arg, collection: ast.expr) -> 
     body = without_hashing(collection)
     function = ast.Lambda(ast.arguments([], earlier, None, [], [], None, []), body)
     tree = ast.fix_missing_locations(ast.Expression(ast.copy_location(function, argument)))
-    namespace = {**method.module.namespace, **DOMAIN_FUNCTIONS}
+    file = str(method.module.namespace.get("__file__"))
+    namespace = {**method.module.namespace, **domain_functions({file: method.module.source.text})}
     if "__control__" in namespace:
         instrument(tree)
-    code = compile(tree, str(namespace.get("__file__")), "eval")
-    return eval(code, namespace)  # noqa: S307  # the user's own expression
+    return eval(compile(tree, file, "eval"), namespace)  # noqa: S307  # the user's own expression
 
 
 def _with_fallbacks(
     first: Callable[..., PyObject], method: Method, argument: ast.arg, hint: TypeHint
 ) -> Callable[..., PyObject]:
     """Return a domain that tries the other guards, then the type, if members cannot be listed."""
-    role = method.mark.role
+    role, listed = method.mark.role, cache(partial(finite_values, hint))
 
     @cache
     def fallbacks() -> list[Callable[..., PyObject]]:
         others = other_domains(method.definition, method.site, role, argument.arg)
         usable = (each for each in others if each.is_constant or role not in _STATE_INDEPENDENT)
-        domains = [_compile_domain(method, argument, each.guarded) for each in usable]
-        values = finite_values(hint)
-        return domains if values is None else [*domains, partial(_copies, values)]
+        return [_compile_domain(method, argument, each.guarded) for each in usable]
 
     def domain(*earlier: PyObject) -> PyObject:
         try:
@@ -387,6 +383,8 @@ def _with_fallbacks(
         for each in fallbacks():
             with suppress(UnknownMembers):
                 return each(*earlier)
+        if (values := listed()) is not None:
+            return deepcopy(values)
         name, text = argument.arg, ast.unparse(argument.annotation or ast.Name("object"))
         help_ = (
             f"add `require({name} in ...)` with a range, list or set: "
@@ -396,10 +394,6 @@ def _with_fallbacks(
         raise SpecError(UnboundedParameter(name, text, help_, span=span, is_mistake=True))
 
     return domain
-
-
-def _copies(values: PyObject, *_: object) -> PyObject:
-    return deepcopy(values)
 
 
 def _reads_step(function: object, cls: type, seen: set[object]) -> bool:

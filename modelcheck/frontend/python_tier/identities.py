@@ -3,18 +3,21 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Mapping, Sequence
+from collections import Counter
+from collections.abc import Sequence
 from enum import Enum
 from typing import Final
 
+from modelcheck.frontend.loader.execution import UserModule
 from modelcheck.frontend.python_tier.effects import last_name
+from modelcheck.lang.order import is_a
 from modelcheck.lang.sorts import Sort
 
 _ENUMERATIONS: Final = frozenset({"Symmetric", "Ordered", "Enum", "IntEnum", "StrEnum"})
 
 
 def compares_identities(
-    nodes: Sequence[ast.AST], namespaces: Sequence[Mapping[str, object]]
+    nodes: Sequence[ast.AST], local: Sequence[UserModule], external: Sequence[UserModule]
 ) -> bool:
     """Return whether `id` is used, or `is` compares operands that may be compound objects."""
     enums = {
@@ -24,8 +27,8 @@ def compares_identities(
     }
     enums.update(
         name
-        for namespace in namespaces
-        for name, each in namespace.items()
+        for module in (*local, *external)
+        for name, each in module.namespace.items()
         if isinstance(each, type) and issubclass(each, Sort | Enum)
     )
     # A name holds a singleton if each of its bindings is a parameter or a loop over such a class.
@@ -34,26 +37,28 @@ def compares_identities(
         for each in nodes
         if isinstance(each, ast.For | ast.comprehension) and getattr(each.iter, "id", "") in enums
     }
-    singletons: set[str] = set()
-    others: set[str] = set()
+    singletons, others = Counter[str](), Counter[str]()
     for node in nodes:
         if isinstance(node, ast.arg):
-            (singletons if getattr(node.annotation, "id", "") in enums else others).add(node.arg)
+            (singletons if getattr(node.annotation, "id", "") in enums else others)[node.arg] += 1
         elif isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store):
-            (singletons if node in loops else others).add(node.id)
-    singletons -= others
+            (singletons if node in loops else others)[node.id] += 1
+    # So does a sentinel or a class.  Local ones are left out, to keep recorded state counts valid.
+    for name, each in (item for module in external for item in module.namespace.items()):
+        if (type(each) is object and others[name] == 1) or (is_a(each, type) and not others[name]):
+            singletons[name], others[name] = 1, 0
 
     def is_singleton(node: ast.AST) -> bool:
         match node:
             case ast.Attribute(value=ast.Name(id=owner)):
                 return owner in enums
             case ast.Name(id=name):
-                return name in singletons
+                return name in singletons and not others[name]
             case _:
                 return isinstance(node, ast.Constant) or last_name(node) == "type"
 
     return any(
-        _uses_identity_function(each, has_id_variable="id" in others) for each in nodes
+        _uses_identity_function(each, has_id_variable=others["id"] > 0) for each in nodes
     ) or any(
         isinstance(operator, ast.Is | ast.IsNot) and not (is_singleton(a) or is_singleton(b))
         for each in nodes

@@ -1,10 +1,11 @@
-"""An AST rewrite that routes set iteration and loops through a `StepControl`.
+"""An AST rewrite that routes set iteration, loops and `functools` caches through the checker.
 
+    @lru_cache(8)                     @__caches__.decorator(lru_cache)(8)
     for p in self.up:                 for p in __control__.loop(self.up):
         first = min(xs, key=f)            __control__.tick()
                                           first = __control__.callee(min)(xs, key=f)
 
-The hooks leave every object other than a set unchanged, so the rewrite needs no types.
+The hooks leave every other object unchanged, so the rewrite needs no types.
 """
 
 from __future__ import annotations
@@ -17,12 +18,14 @@ from modelcheck.frontend.python_tier.effects import EffectAnalysis, last_name
 from modelcheck.frontend.python_tier.searches import find_searches
 from modelcheck.frontend.syntax.canonical_iteration import INJECTED_GLOBALS, Instrumentation
 from modelcheck.frontend.syntax.searches import own_loops, rewrite_search
-from modelcheck.runtime.control import CONSUMER_NAMES, StepControl, Unpacking
+from modelcheck.runtime.caches import CACHE_NAMES, CacheMonitor
+from modelcheck.runtime.control import CONSUMER_NAMES, Unpacking
 from modelcheck.runtime.structure import PyObject
 
 _N = TypeVar("_N", bound=ast.AST)
 
 _CONTROL: Final = "__control__"
+_CACHES: Final = "__caches__"
 _ORDER_INDEPENDENT: Final = frozenset({"all", "any", "set", "frozenset", "oneof", "the"})
 _COMPARING: Final = frozenset({"sorted", "min", "max", "sum"})
 _NEVER_SETS: Final = (ast.Constant, ast.List, ast.Tuple, ast.ListComp, ast.GeneratorExp)
@@ -31,9 +34,36 @@ _TUPLE_YIELDERS: Final = frozenset({"items", "enumerate", "zip", "product", "com
 _VALUE: Final = "__value__"
 
 
-def instrumentation(control: StepControl) -> Instrumentation:
-    """Return the rewrite, with the globals that bind it to `control`."""
-    return Instrumentation(instrument, {**INJECTED_GLOBALS, _CONTROL: control})
+def instrumentation(caches: CacheMonitor) -> Instrumentation:
+    """Return the rewrite and its globals.  Outside the spec's folder, it changes only caches."""
+    hooks = {**INJECTED_GLOBALS, _CONTROL: caches.control, _CACHES: caches}
+    external = Instrumentation(_hook_caches, {_CACHES: caches})
+    return Instrumentation(_instrument_all, hooks, external)
+
+
+def _instrument_all(tree: ast.Module) -> ast.Module:
+    return _hook_caches(instrument(tree))
+
+
+def _hook_caches(tree: ast.Module) -> ast.Module:
+    nodes = list(ast.walk(tree))
+    aliases = (e.asname for e in nodes if isinstance(e, ast.alias) and e.name in CACHE_NAMES)
+    names = CACHE_NAMES.union(aliases)
+
+    def hooked(node: ast.expr) -> ast.expr:
+        if isinstance(node, ast.Call) or last_name(node) not in names:
+            return node
+        hook = ast.Attribute(ast.Name(_CACHES, ast.Load()), "decorator", ast.Load())
+        return ast.fix_missing_locations(ast.copy_location(ast.Call(hook, [node], []), node))
+
+    for node in nodes:
+        if isinstance(node, ast.Call):
+            node.func = hooked(node.func)
+        elif isinstance(node, ast.Assign):
+            node.value = hooked(node.value)
+        elif isinstance(node, ast.FunctionDef):
+            node.decorator_list = [*map(hooked, node.decorator_list)]
+    return tree
 
 
 def instrument(tree: _N) -> _N:

@@ -29,7 +29,7 @@ from modelcheck.frontend.python_tier.lookup_tables import find_constant_tables, 
 from modelcheck.frontend.python_tier.reflection import inspecting_classes, writes_frozen_objects
 from modelcheck.frontend.python_tier.searches import find_searches, has_default_dicts
 from modelcheck.frontend.syntax.guards.leading_guards import MUTATING_METHODS
-from modelcheck.runtime.description import Observations
+from modelcheck.runtime.description import OUTPUT_PACKAGES, Observations
 
 _ALL: Final = -1
 _MAX_DEPTH: Final = 6
@@ -43,7 +43,10 @@ _LOOKUPS: Final = frozenset({"get", "pop", "setdefault", "popleft"})
 _QUERIES: Final = frozenset({"discard", "remove", "clear", "count", "index", "total"})
 _STORES: Final = frozenset({"add", "append", "appendleft", "insert", "extend", "update"})
 _DICT_METHODS: Final = frozenset({*dir(Counter), *dir(OrderedDict)})
-_KNOWN_PACKAGES: Final = ("modelcheck", "annotated_types", "typing_extensions", "pytest")
+_KNOWN_PACKAGES: Final = (
+    *("modelcheck", "annotated_types", "typing_extensions", "pytest", "hypothesis"),
+    *("attr", "attrs", "sortedcontainers", *OUTPUT_PACKAGES),
+)
 """Like the standard library, they neither compare identities nor change frozen objects."""
 
 
@@ -65,8 +68,7 @@ def find_observations(local: Sequence[UserModule], external: Sequence[UserModule
     return Observations(
         masks,
         is_reflective="" in inspecting or analysis.is_reflective(),
-        compares_identities=is_partial
-        or compares_identities(nodes, [e.namespace for e in modules]),
+        compares_identities=is_partial or compares_identities(nodes, local, external),
         inspecting_classes=inspecting,
         writes_frozen_objects=is_partial or bool(inspecting) or writes_frozen_objects(nodes),
         has_default_dicts=analysis.has_default_dicts,
@@ -77,6 +79,8 @@ def find_observations(local: Sequence[UserModule], external: Sequence[UserModule
 
 def _imports_unknown_code(nodes: Sequence[ast.AST], modules: Sequence[UserModule]) -> bool:
     """Return whether an installed package is imported, whose source is not analysed."""
+    blocks = (e for e in nodes if isinstance(e, ast.If) and last_name(e.test) == "TYPE_CHECKING")
+    nodes = [*{*nodes}.difference(*(each.body for each in blocks))]
     names = [e.module or "" for e in nodes if isinstance(e, ast.ImportFrom) and not e.level]
     names += [alias.name for each in nodes if isinstance(each, ast.Import) for alias in each.names]
     known = {*sys.stdlib_module_names, *_KNOWN_PACKAGES}

@@ -78,7 +78,7 @@ def find_domains(
 ) -> dict[str, GuardDomain]:
     """Return the domain of each parameter that the method's leading guards bound.
 
-    With `is_untyped`, they call `DOMAIN_FUNCTIONS`, so any container may be a string and any bound
+    With `is_untyped`, they call `domain_functions`, so any container may be a string and any bound
     a float.
     """
     if len(definition.args.args) < 2:  # noqa: PLR2004  # `self` and a parameter
