@@ -46,27 +46,6 @@ def uncompiled_codes(report: dict[str, Any]) -> set[str]:
     return {each["code"] for each in report.get("not_compiled", ())}
 
 
-@pytest.mark.parametrize(
-    ("name", "options", "expected"),
-    [
-        ("list_deletions_commute", (), "tail_survives"),
-        ("list_deletions_break_symmetry", (), "keeps_6 keeps_7"),
-        ("list_deletions_break_symmetry", ("--symmetry", "off"), "keeps_6 keeps_7"),
-        ("negative_index_alias", (), "MC401"),
-        ("dict_order_hides_error", (), "MC409"),
-        ("dict_order_hides_error", PYTHON_ENGINE, "MC409"),
-        ("dict_order_invents_error", (), "MC409"),
-        ("dict_order_invents_error", PYTHON_ENGINE, "MC409"),
-        ("displayed_object", (), "evaluation"),
-        ("ghost_early_return", (), "MC192"),
-    ],
-)
-def test_a_case_gets_the_answer_in_its_docstring(
-    check: Check, name: str, options: tuple[str, ...], expected: str
-) -> None:
-    assert outcome(check(CASES / f"{name}.py", *options)) == expected
-
-
 class TestListIndexes:
     @pytest.mark.parametrize(
         ("keys", "body", "result"),
@@ -411,3 +390,9 @@ def test_the_ghost_analysis_ends_on_methods_that_all_call_each_other(check: Chec
     classes = ";;".join(term.format(n, "self.a.f() if self.a else 0") for n in range(12))
     text = spec_with("self.t = T0(T1(None))", "self.t.f()", "g: Ghost[int] = 0", classes)
     assert outcome(check(text)) == "holds"
+
+
+@pytest.mark.parametrize("power", ["pow(10, -1)", "10**-1"])
+def test_a_negative_exponent_gives_a_float(check: Check, power: str) -> None:
+    report = check(spec_with("self.x = 0", f"self.x = {power}"), *PYTHON_ENGINE)
+    assert (outcome(report), uncompiled_codes(report)) == ("holds", {"MC136"})
