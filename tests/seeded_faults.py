@@ -263,9 +263,10 @@ FAULTS: Final[tuple[Fault, ...]] = (
         "domain-negated",
         "encoders",
         "symbolic/encoding/encoder.py",
-        "self.algebra.contains(container, lifted)",
-        "neg(self.algebra.contains(container, lifted))",
+        "self.algebra.contains(container, value)",
+        "neg(self.algebra.contains(container, value))",
         "prove specs/fifo_broadcast.py",
+        "steps take only arguments outside their domains",
     ),
     Fault(
         "branches-swapped",
@@ -282,6 +283,7 @@ FAULTS: Final[tuple[Fault, ...]] = (
         "return neg(signature.equal(left, right))",
         "return signature.equal(left, right)",
         "prove specs/gossip.py --for-all Process",
+        "a process gossips only to itself",
     ),
     Fault(
         "full-set-negated",
@@ -298,6 +300,7 @@ FAULTS: Final[tuple[Fault, ...]] = (
         "sort()))(mine, theirs)",
         "sort()))(theirs, mine)",
         "prove specs/all_n/ring_election.py --for-all Process,Number",
+        "guards compare numbers the other way round",
     ),
 )
 
