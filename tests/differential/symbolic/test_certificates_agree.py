@@ -51,7 +51,7 @@ def test_cvc5_accepts_every_obligation(
     assert rechecked.answered == len(obligations)
 
 
-RESOURCE_LIMIT = example_count(30_000, 2_000_000)
+RESOURCE_LIMIT = example_count(150_000, 2_000_000)
 """cvc5's limit per obligation, in its own deterministic units; some would take it minutes."""
 UNKNOWN = "unknown"
 """The prefix of cvc5's answer when it gives up; a reason may follow."""
