@@ -28,7 +28,7 @@ def check(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Check:
         path = spec if isinstance(spec, Path) else tmp_path / "spec.py"
         if isinstance(spec, str):
             path.write_text(PRELUDE + spec, encoding="utf-8")
-        run(["check", str(path), "--json", "--keep-going", *options])
+        run(["check", str(path), "--json", "--keep-going", "--cross-check", "off", *options])
         return json.loads(capsys.readouterr().out)
 
     return check_spec

@@ -16,6 +16,7 @@ from modelcheck.symbolic.first_order.transition_system import FirstOrderSystem
 
 CASES = Path(__file__).parent / "cases"
 FOR_SORT, FOR_N = ("--for-all", "Process"), ("--for-all", "N")
+UNCHECKED = ("--cross-check", "off")  # which would hide a false proof
 IMPORTS = """\
 from enum import Enum
 from annotated_types import Interval
@@ -29,7 +30,7 @@ def mc(capsys):
     """Run the checker; return its exit code with each claim's verdict, or with the error codes."""
 
     def run_checker(command, path, *options):
-        code = run([command, str(path), *options, "--json"])
+        code = run([command, str(path), *options, *UNCHECKED, "--json"])
         report = json.loads(capsys.readouterr().out)
         if "properties" not in report:
             return code, [each["code"] for each in report["findings"]]
@@ -119,7 +120,16 @@ def test_a_certificate_that_omits_a_false_bound_on_strings_is_refused(tmp_path, 
     certificate = str(tmp_path / "proof.json")
     with monkeypatch.context() as patch:
         patch.setattr(FirstOrderSystem, "within_string_bounds", lambda *_: True)
-        run(["prove", str(case("string_bound")), *FOR_SORT, "--certificate", certificate])
+        run(
+            [
+                "prove",
+                str(case("string_bound")),
+                *FOR_SORT,
+                *UNCHECKED,
+                "--certificate",
+                certificate,
+            ]
+        )
     assert read_certificate(Path(certificate)).claims == ("evaluation",)
     assert run(["prove", str(case("string_bound")), "--recheck", certificate]) == 2
 
@@ -214,7 +224,7 @@ def test_no_certificate_proves_a_claim_that_a_missing_entry_hides(tmp_path, monk
     assert not certificate.exists() or read_certificate(certificate).claims == ()
     with monkeypatch.context() as patch:
         patch.setattr(EncodingLimits, "may_be_reached", False)
-        assert run(["prove", path, *LATE, "--certificate", str(certificate)]) == 0
+        assert run(["prove", path, *LATE, *UNCHECKED, "--certificate", str(certificate)]) == 0
     assert run(["prove", path, "--recheck", str(certificate)]) == 2
 
 

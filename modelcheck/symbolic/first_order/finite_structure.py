@@ -166,8 +166,12 @@ class FiniteStructure:
             raise UndecidedError
         return lambda env: charge(apply(*[code(env) for code in codes]))
 
+    def _size(self, sort: Term) -> int | None:
+        """Return the size of a user's sort, which may have the name of one of z3's."""
+        return self._sizes.get(sort.name()) if sort.kind() == z3.Z3_UNINTERPRETED_SORT else None
+
     def _quantifier(self, term: Term, body: _Code) -> _Code:
-        sizes = [self._sizes.get(term.var_sort(n).name()) for n in range(term.num_vars())]
+        sizes = [self._size(term.var_sort(n)) for n in range(term.num_vars())]
         is_universal = term.is_forall()
 
         def run(env: tuple[Partial, ...]) -> Partial:
@@ -194,7 +198,7 @@ class FiniteStructure:
             return partial(self._look_up, name, is_predicate=is_predicate)
         result = z3.BoolSort() if is_predicate else z3.IntSort()
         unknown = z3.Function(name, *[z3.IntSort()] * declaration.arity(), result)
-        size = self._sizes.get(declaration.range().name())
+        size = self._size(declaration.range())
 
         def element(*arguments: Partial) -> Partial:
             return unknown(*arguments) % size

@@ -16,6 +16,7 @@ from modelcheck.explicit.limits import LimitMonitor, Progress
 from modelcheck.host.interrupts import current_latch, latch_interrupts, sigterm_as_interrupt
 from modelcheck.host.supervisor import ProgressCallback, stream_from_child
 from modelcheck.semantics.results.verdict import NO_LIMITS, Reason
+from modelcheck.symbolic.smt.cancellation import translate_z3_errors
 from modelcheck.symbolic.smt.interrupts import interruptible_check
 from modelcheck.symbolic.smt.solver import Deadline, Solver, check_with_deadline
 from modelcheck.symbolic.smt.terms import Term, z3
@@ -98,6 +99,7 @@ def interrupt() -> None:
     os.kill(os.getpid(), signal.SIGINT)
 
 
+@translate_z3_errors()  # as every command does: ctypes wraps an interrupt in another exception
 def query_until_interrupted(solver: Term, clock: Deadline) -> None:
     sender = Timer(0.002, interrupt)
     sender.start()
