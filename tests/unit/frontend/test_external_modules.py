@@ -121,6 +121,7 @@ def test_run_once_modules_can_be_imported_in_any_order(folder: Path) -> None:
         assert load_and_read(folder, f"import {names}", "FOUND = len(orders.LABELS)") == 0
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("change", "expression"),
     [

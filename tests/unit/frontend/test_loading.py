@@ -317,6 +317,7 @@ def test_all_unknown_names_are_reported_together(tmp_path: Path) -> None:
 # Execution
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("text", "code", "what", "place"),
     [
