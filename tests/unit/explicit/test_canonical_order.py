@@ -214,7 +214,7 @@ K = TypeVar("K")
 
 
 def some_is_cheap(price: dict[K, int], groups: set[frozenset[K]]) -> bool:
-    return any(price[c] == 0 for group in groups for c in group)
+    return any(price[c] > 0 for group in groups for c in group)
 """
 
 
@@ -251,7 +251,7 @@ import sys
 from modelcheck.cli.main import run
 shop, groups = sys.argv[1:]
 for call in ([shop, "--engine=python"], [groups, "--engine=python"], [groups, "--engine=auto"]):
-    assert run(["check", *call, "--json", "--keep-going"]) == 75
+    assert run(["check", *call, "--json", "--keep-going"]) == (150 if shop in call else 75)  # MC409
 """
 
 
