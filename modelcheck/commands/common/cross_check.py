@@ -55,7 +55,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.results.verdict import Limits, Result
 
 _MIN_STEPS: Final = 20
-"""A time limit that ends the cross-check sooner leaves no verdict."""
+"""A time limit that ends the cross-check before this many steps leaves no verdict."""
 _BASE_WORK: Final = 6000
 """The work of the default budget, in method calls; it takes about a tenth of a second."""
 _STEPS_PER_EXTRA_CALL: Final = {"native": 4000, "python": 100}
