@@ -210,3 +210,18 @@ def test_duplicate_names_are_made_unique() -> None:
     builder = llvm.IRBuilder(function.append_block("größe"))
     texts = [builder.alloca(I64, name="größe").text, builder.alloca(I64, name="m").text]
     assert texts == ['%"größe.1"', "%m"]
+
+
+def test_a_bit_field_can_be_extended_to_more_than_256_bits() -> None:
+    module, wide = llvm.Module("extension"), llvm.integer(512)
+    function = llvm.Function(module, WORD, "extend")
+    builder = llvm.IRBuilder(function.append_block("entry"))
+    word = builder.load(builder.inttoptr(function.arguments[0], I64.as_pointer()))
+    field = builder.and_(builder.lshr(word, llvm.Constant(I64, 3)), llvm.Constant(I64, 7))
+    builder.store(
+        builder.zext(field, wide), builder.inttoptr(function.arguments[1], wide.as_pointer())
+    )
+    builder.ret(field)
+    source, target = ctypes.c_uint64(0b1101011), (ctypes.c_uint64 * 8)(*[9] * 8)
+    jit_compile(module)("extend", ctypes.addressof(source), ctypes.addressof(target))
+    assert [*target] == [0b101, 0, 0, 0, 0, 0, 0, 0]

@@ -260,6 +260,11 @@ class IRBuilder:
             return value
         if isinstance(value, Constant):
             return Constant(type_, value.constant)
+        if type_.width > 256:
+            # LLVM 22 moves the extension of `(load >> n) & mask` before the shift, and aborts if
+            # the shift's 8-bit count is too narrow for the new type.  `freeze` hides the pattern.
+            freeze = f"freeze {value.type.text} {value.text}"
+            value = self._append_pure(value.type, freeze, value.maximum)
         return self._emit_cast("zext", value, type_)
 
     def _emit_cast(self, name: str, value: Value, type_: Type) -> Value:
