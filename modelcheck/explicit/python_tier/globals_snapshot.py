@@ -146,7 +146,7 @@ class GlobalsSnapshot:
             self._results[entry] = self._copies_of(entry)
         copies, has_identity = self._results[entry]
         if has_identity and entry.may_be_evicted:
-            _refuse(f"the cache of `{entry.name}` may drop an object that its identity tells apart")
+            _refuse(f"the cache of `{entry.name}` may drop an object whose identity matters")
         self._active[copies] = None
 
     def _copies_of(self, entry: CacheEntry) -> tuple[ShallowCopies, bool]:

@@ -59,7 +59,7 @@ _BLOCKED_FACTOR: Final = 6
 
 @contextmanager
 def observe_imports(observer: Callable[[Path], None]) -> Generator[None]:
-    """Pass `observer` each user file that a spec is about to import, or looks for in vain."""
+    """Pass `observer` each user file that a spec is about to import, even a missing one."""
     token = _IMPORT_OBSERVER.set(observer)
     try:
         yield

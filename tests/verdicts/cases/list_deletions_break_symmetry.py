@@ -1,4 +1,4 @@
-"""A loop over a symmetric sort deletes from a list by index, which tells the clients apart.
+"""A loop over a symmetric sort deletes from a list by index, which distinguishes the clients.
 
 Both claims are violated, with or without symmetry reduction.  With the positions (0, 1) the loop
 leaves [6]; with (1, 0) it leaves [7].  Both assignments of positions are reachable.
