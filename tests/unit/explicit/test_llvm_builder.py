@@ -221,7 +221,7 @@ def test_a_bit_field_can_be_extended_to_more_than_256_bits() -> None:
     builder.store(
         builder.zext(field, wide), builder.inttoptr(function.arguments[1], wide.as_pointer())
     )
-    builder.ret(field)
+    builder.ret(function.arguments[0])
     source, target = ctypes.c_uint64(0b1101011), (ctypes.c_uint64 * 8)(*[9] * 8)
     jit_compile(module)("extend", ctypes.addressof(source), ctypes.addressof(target))
     assert [*target] == [0b101, 0, 0, 0, 0, 0, 0, 0]

@@ -21,6 +21,8 @@ if TYPE_CHECKING:
     from modelcheck.explicit.codegen.llvm.module import BasicBlock, Function
 
 _BIT: Final = integer(1)
+_BYTE_SHIFT_BITS: Final = 256
+"""The widest integer whose shift counts fit into a byte."""
 _ICMP_PREDICATES: Final[Mapping[str, tuple[str, Callable[[int, int], bool]]]] = {
     "<": ("lt", operator.lt),
     "<=": ("le", operator.le),
@@ -260,7 +262,7 @@ class IRBuilder:
             return value
         if isinstance(value, Constant):
             return Constant(type_, value.constant)
-        if type_.width > 256:
+        if type_.width > _BYTE_SHIFT_BITS:
             # LLVM 22 moves the extension of `(load >> n) & mask` before the shift, and aborts if
             # the shift's 8-bit count is too narrow for the new type.  `freeze` hides the pattern.
             freeze = f"freeze {value.type.text} {value.text}"
