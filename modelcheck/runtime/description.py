@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import operator
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -47,9 +48,11 @@ class TypeHint:
         return self.admits_class_of(obj) or (self.cls in _COLLECTIONS and type(obj) in _COLLECTIONS)
 
     def excludes_integer(self, obj: PyObject) -> bool:
-        """Return whether this is a range of integers with two bounds, and `obj` is outside it."""
-        bounds = self.integer_bounds
-        return bounds is not None and not bounds[0] <= obj <= bounds[1]
+        """Return whether an admitted argument is outside the bounds of an integer type."""
+        if self.options:
+            return all(e.excludes_integer(obj) for e in self.options if e.admits_argument(obj))
+        limits = (each for each in self.limits if each[0] in {"ge", "gt", "le", "lt"})
+        return self.cls is int and not all(getattr(operator, name)(obj, n) for name, n in limits)
 
     @property
     def integer_bounds(self) -> tuple[int, int] | None:
@@ -142,6 +145,8 @@ class Observations:
     inspecting_classes: frozenset[str]
     """The classes whose special methods use `vars` or `__dict__`, and "" if other code does."""
     writes_frozen_objects: bool
+    reads_decimal_flags: bool
+    """Whether code may see the flags that arithmetic sets in a `decimal.Context`."""
     has_default_dicts: bool
     lookup_tables: frozenset[str]
     """The global containers that are only read, or only gain defaults that nothing can observe."""

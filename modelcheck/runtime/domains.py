@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 import linecache
 import re
-from collections import UserDict
+from collections import UserDict, deque
 from collections.abc import Callable, Iterable, KeysView, Mapping
 from functools import cache, partial
 from itertools import combinations
@@ -20,9 +20,9 @@ from modelcheck.runtime.structure import PyObject
 _Text = TypeVar("_Text", str, bytes)
 
 _PLAIN: Final = frozenset[object]({set, frozenset, list, tuple, range, dict, Map})
-_KNOWN_MODULES: Final = frozenset(
-    {"builtins", "array", "collections", "collections.abc", "enum", "modelcheck.lang.values"}
-)
+_SCANNING_MODULES: Final = ("builtins", "array", "sortedcontainers.sortedlist")
+"""The `__contains__` of their classes finds only what their own `__iter__` yields."""
+_KNOWN_MODULES: Final = ("collections", "collections.abc", "enum", "modelcheck.lang.values")
 """The `__contains__` of their classes agrees with iteration, except for the cases below."""
 _Delegate: TypeAlias = Callable[[CodeType | None], str | None]
 
@@ -42,15 +42,15 @@ def _members(delegate: _Delegate, container: PyObject) -> Iterable[object]:
     cls = class_of(container)
     if cls in _PLAIN:
         return container
-    owner = next((each for each in cls.__mro__ if "__contains__" in vars(each)), None)
+    owner: PyObject = next((each for each in cls.__mro__ if "__contains__" in vars(each)), None)
     if owner is None:
         return container
     if owner is str:
         return substrings(container)
     if owner is bytes or owner is bytearray:
         return [*container, *substrings(bytes(container))]
-    if owner.__module__ == "builtins":  # A subclass may iterate in its own way.
-        return [*vars(owner)["__iter__"](container)]
+    if owner.__module__ in _SCANNING_MODULES or owner is deque:
+        return [*owner.__iter__(container)]  # A subclass may iterate in its own way.
     method = cls.__getitem__ if owner is Mapping else vars(owner)["__contains__"]
     if name := "_mapping" if owner is KeysView else delegate(getattr(method, "__code__", None)):
         inner = getattr(container, name)

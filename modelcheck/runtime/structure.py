@@ -148,7 +148,8 @@ def is_immutable(obj: PyObject, constants: Container[int] = ()) -> bool:
     except UnsupportedObject:
         return False
     is_value = shape.base in (tuple, frozenset, *_PRIMITIVES) and not shape.names
-    is_frozen = is_value or shape.is_frozen or _is_frozen_dataclass(shape.cls)
+    is_record = _is_frozen_dataclass(shape.cls) or _is_frozen_attrs_class(shape.cls)
+    is_frozen = is_value or shape.is_frozen or is_record
     return is_frozen and all(is_immutable(each, constants) for each in children)
 
 
@@ -329,6 +330,11 @@ def _builtin_exception(cls: type[PyObject]) -> type[PyObject]:
 def _is_frozen_dataclass(cls: type[PyObject]) -> bool:
     options = vars(cls).get("__dataclass_params__")
     return options is not None and options.frozen
+
+
+def _is_frozen_attrs_class(cls: type[PyObject]) -> bool:
+    is_plain = "__attrs_attrs__" in vars(cls) and _class_layout(cls)[0] is object
+    return is_plain and getattr(cls.__setattr__, "__name__", "") == "_frozen_setattrs"
 
 
 def _slot_values(obj: PyObject, slots: tuple[str, ...]) -> dict[str, PyObject]:

@@ -84,6 +84,20 @@ class Late(Spec):
 """
 
 
+IDLE: Final = LATE.replace("(timeout=True)", "").replace("self.rings = self.count", "pass")
+NATURAL: Final = """
+class Natural(Spec):
+    count: Annotated[int, Interval(ge=0, le=3)] = 0
+    @action
+    def put(self, n: Annotated[int, Interval(ge=0)]) -> None:
+        require(n in range(self.count - 2, 3))
+        self.count = n
+    @invariant
+    def natural(self) -> bool:
+        return self.count >= 0
+"""
+
+
 def write(folder: Path, text: str) -> str:
     (folder / "spec.py").write_text(HEAD + text, encoding="utf-8")
     return str(folder / "spec.py")
@@ -133,6 +147,24 @@ def test_a_right_encoding_agrees(tmp_path: Path, text: str, for_all: tuple[str, 
     outcome = prove(tmp_path, text, for_all=for_all)
     assert outcome.exit_code == ExitCode.HOLDS
     assert summary(outcome).steps >= 20
+
+
+def test_a_claim_does_not_see_what_a_disabled_call_has_changed(tmp_path: Path) -> None:
+    text = IDLE.replace("self.rings in (0, 3)", "self.count <= 3")
+    assert prove(tmp_path, text).exit_code == ExitCode.HOLDS
+
+
+@pytest.mark.parametrize("command", [("prove",), ("check", "--engine", "python")])
+def test_a_parameter_stays_within_its_only_bound(tmp_path: Path, command: tuple[str, ...]) -> None:
+    assert run([*command, write(tmp_path, NATURAL)]) == 0
+
+
+@pytest.mark.parametrize("union", ["", " | None"])
+def test_a_parameter_stays_within_its_only_bound_on_the_python_tier(
+    tmp_path: Path, union: str
+) -> None:
+    text = NATURAL.replace("ge=0)]", f"ge=0)]{union}") + "    ratio: float = 0.5\n"
+    assert run(["check", write(tmp_path, text)]) == 0
 
 
 @pytest.mark.parametrize(

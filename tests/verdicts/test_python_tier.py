@@ -102,6 +102,8 @@ SLOTS: Final = "class Box:;;     __slots__ = ('n',);;G = Box();;G.n = 0"
         ("G = contextvars.ContextVar('G')", "G.set(1)", "G.set(None)"),
         ("G = random.Random(1)", "G.random()", "G.seed(1)"),
         ("import hashlib;;G = hashlib.sha256()", "G.update(b'a')", "pass"),
+        ("import decimal;;G = decimal.Context()", "G.prec = 3", "G.prec = 28"),
+        ("import decimal;;G = decimal.Context()", "G.divide(1, 3)", "G.flags"),
         ("G = itertools.count()", "next(G)", "pass"),
         ("G = iter([1, 2])", "next(G)", "pass"),
         ("put = [].append", "put(1)", "put.__self__.clear()"),
@@ -162,6 +164,7 @@ def test_a_global_that_cannot_be_watched_is_rejected_only_if_the_spec_may_use_it
         ("G = functools.cmp_to_key(operator.sub)", "sorted([2, 1], key=G)"),
         ("with open(__file__, 'rb') as x: pass", "pass"),
         ("import hashlib;;G = hashlib.sha256()", "G.copy().update(b'a')"),
+        ("import decimal;;G = decimal.Context(3)", "G.divide(1, 3)"),
         ("from sys import stderr", "stderr.write('')"),
         ("G = enum.Flag('G', 'A B')", "~G.A | G.B"),
         ("G = threading.Lock()", "with G: pass"),
@@ -200,6 +203,7 @@ def test_a_default_that_holds_a_lock_is_rejected(check: Check) -> None:
 # Caches
 
 PLACES: Final = pytest.mark.parametrize("place", ["top", "library"])
+ATTRS: Final = "import attrs;;@attrs.frozen;;class A:;;     n: int;;@cache;;def f(a): return 1"
 FROZEN: Final = "@dataclass(frozen=True);;class R:;;     n: object;;     @cached_property;;    "
 
 
@@ -236,6 +240,11 @@ FROZEN: Final = "@dataclass(frozen=True);;class R:;;     n: object;;     @cached
             "holds",
         ),
         ("def f(c): return cache(lambda c: [])(c).append(1)", "f(object())", "holds"),
+        ("m = functools.partial(lru_cache, 8);;@m();;def f(n): return n", "f(1)", "holds"),
+        ("m = functools.partial(lru_cache, 8);;@m();;def f(): return []", "f().append(1)", "MC402"),
+        (ATTRS, "f(A(1))", "holds"),
+        (ATTRS.replace("frozen", "define(eq=False)"), "f(A(1))", "MC407"),
+        (ATTRS.replace("frozen", "frozen(eq=False)"), "f(A([]))", "MC407"),
         ("@lru_cache(1);;def f(n): return object()", "f(1), f(2)", "MC407"),
         ("@cache;;def f(): return (object(),)", "f();; f.cache_clear()", "MC407"),
         ("@cache;;def f(): return []", "f.cache_clear();; self.x = f() is f()", "MC407"),
@@ -489,6 +498,9 @@ TABLE: Final = ";;     held = {2: 0}"
         ("", "n in {2: 1}.keys()", "c"),
         ("", "n in types.MappingProxyType({2: 1})", "c"),
         ("", "n in deque([2])", "c"),
+        (container("collections.deque", EMPTY), "n in C([2])", "c"),
+        ("from sortedcontainers import SortedList", "n in SortedList([2])", "c"),
+        ("from sortedcontainers import SortedList", "n in SortedList([2], key=abs)", "c"),
         ("", "n in bytearray([2])", "c"),
         ("", "n in [Fraction(4, 2)]", "c"),
         ("", "n == 4 / 2", "c"),

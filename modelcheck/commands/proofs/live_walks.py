@@ -32,7 +32,11 @@ from modelcheck.ir.module import Action, Claim
 from modelcheck.ir.stmt import Parameter
 from modelcheck.ir.types import IntType, RecordType, SetType, Type, UnionType
 from modelcheck.ir.values import Record, Value
-from modelcheck.semantics.interpreter.domains import bounds_violation, enumerate_type
+from modelcheck.semantics.interpreter.domains import (
+    bounds_violation,
+    enumerate_type,
+    is_excluded_integer,
+)
 from modelcheck.semantics.interpreter.environment import Env, EvaluationError
 from modelcheck.semantics.interpreter.expressions import evaluate
 from modelcheck.semantics.interpreter.transition_system import (
@@ -58,7 +62,7 @@ class LiveWalk:
         self.steps: list[Step] = []
         self.moves: list[Move] = []
         self._live = LiveModule(self.meter.instrument(spec_file(spec)))
-        self._scout = LiveInstance(self._live)
+        self._observed = self._scout = LiveInstance(self._live)
         self._values = cache(enumerate_type)
         self._to_plain = lru_cache(None, typed=True)(partial(to_plain, classes=self._live.classes))
         self._taken = Counter[str]()
@@ -69,6 +73,7 @@ class LiveWalk:
     def walk(self, moves: Sequence[Move] | None = None) -> Iterator[Step]:
         """Start again, and yield random steps, or those of `moves` while they are enabled."""
         live, self._scout = LiveInstance(self._live), LiveInstance(self._live)
+        self._observed = live
         self.steps, self.moves, pending = list[Step](), list[Move](), iter(moves or ())
         self._postponed = {name for name in self._taken if self.random.getrandbits(1)}
         with suppress(Undecidable):
@@ -76,9 +81,7 @@ class LiveWalk:
                 step = self._observe(live, move)
                 if step is None:
                     return
-                if moves is not None:
-                    self._scout = live
-                elif self._scout.fields != live.fields and step.error is None:
+                if moves is None and self._scout.fields != live.fields and step.error is None:
                     self._scout.root, self._scout.fields = deepcopy(live.root), live.fields
                     self.meter.work += 4 * len(live.parts)
                 self.steps.append(step)
@@ -134,11 +137,8 @@ class LiveWalk:
                     types = (each.type for each in action.function.parameters)
                     self._recent.update(zip(types, arguments, strict=True))
                     return call.move
-                stutter = scout.moves.pop()
-        if stutter is None or random() < 1 / 2:  # a walk that only stutters has ended
-            return None
-        scout.moves.append(stutter)
-        return stutter
+                stutter = call.move
+        return None if stutter is None or random() < 1 / 2 else stutter  # or it would never end
 
     def _delay(self, action: Action) -> float:
         is_avoided = action.fault or action.name in self._postponed
@@ -170,6 +170,8 @@ class LiveWalk:
                 elif values := domain(binding):
                     value = self.random.choice(values)
                 else:
+                    break
+                if is_excluded_integer(value, each.type):
                     break
                 row.append((each.name, value))
             if len(row) == len(parameters) and tuple(row) not in seen:
@@ -214,13 +216,13 @@ class LiveWalk:
         """Return a claim's value after the last step, or its error; `None` if it has neither."""
         self.meter.start_call()
         try:
-            return self._scout.evaluate(claim.name, [self._to_plain(v) for _, v in binding])
+            return self._observed.evaluate(claim.name, [self._to_plain(v) for _, v in binding])
         except NO_VALUE:
             return None
         except MemoryError:
             raise
         except Exception as error:  # noqa: BLE001  # user code may raise anything
-            return describe_exception(error, self._scout.method(claim.name))
+            return describe_exception(error, self._observed.method(claim.name))
 
 
 def _choices(objects: Iterable[object]) -> tuple[Value, ...]:

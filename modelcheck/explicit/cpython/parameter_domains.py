@@ -23,7 +23,7 @@ from modelcheck.ir.type_relations.accessors import dict_shapes
 from modelcheck.ir.types import EnumType, SortType, StrType, Type
 from modelcheck.ir.values import sorted_canonically
 from modelcheck.lang.order import class_of, place_of
-from modelcheck.semantics.interpreter.domains import enumerate_type
+from modelcheck.semantics.interpreter.domains import enumerate_type, is_excluded_integer
 from modelcheck.semantics.trace import Binding
 from modelcheck.source.diagnostic import InternalError, SpecError
 
@@ -130,7 +130,8 @@ def dynamic_domain(
             return DomainError(domain, prefix, error)
         values = sorted_cache.get(container)
         if values is None:
-            accepted = [each for each in container if class_of(each) in accepted_classes]
+            typed = (each for each in container if class_of(each) in accepted_classes)
+            accepted = (each for each in typed if not is_excluded_integer(each, parameter.type))
             values = sorted_cache[container] = sorted(accepted, key=place_of)
         return values
 

@@ -11,6 +11,7 @@ from collections import UserDict, UserList, deque
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from datetime import tzinfo
+from decimal import Context
 from enum import Enum
 from functools import cached_property, cmp_to_key, partialmethod, singledispatchmethod
 from io import BufferedReader, TextIOWrapper
@@ -257,6 +258,8 @@ class GlobalsSnapshot:
                 copies.probe(name, obj.cache_info)
         elif is_a(getattr(obj, "mapping", None), MappingProxyType):  # a view of a dict
             return [(obj.mapping, name)]
+        elif class_of(obj) is Context and not self._description.observations.reads_decimal_flags:
+            copies.probe(name, lambda: _settings(obj))
         elif not copies.probe_opaque(obj, name):
             problem = f"changes to `{name}`, a `{class_of(obj).__name__}`, cannot be detected"
             raise Unfreezable(problem, "model it with plain data in a field of the spec")
@@ -287,6 +290,12 @@ class GlobalsSnapshot:
 
 def _refuse(problem: str) -> NoReturn:
     raise Unfreezable(problem, "remove the decorator that caches it")
+
+
+def _settings(context: Context) -> str:
+    """Describe a context without its flags, which any arithmetic may set."""
+    (copy := context.copy()).clear_flags()
+    return repr(copy)
 
 
 def _visit_attributes(obj: PyObject, prefix: str, copies: ShallowCopies) -> Iterator[_Named]:

@@ -59,6 +59,8 @@ def _hook_caches(tree: ast.Module) -> ast.Module:
     for node in nodes:
         if isinstance(node, ast.Call):
             node.func = hooked(node.func)
+            if last_name(node.func) == "partial":
+                node.args[:1] = map(hooked, node.args[:1])
         elif isinstance(node, ast.Assign):
             node.value = hooked(node.value)
         elif isinstance(node, ast.FunctionDef):

@@ -26,7 +26,11 @@ from modelcheck.frontend.python_tier.effects import (
 )
 from modelcheck.frontend.python_tier.identities import compares_identities
 from modelcheck.frontend.python_tier.lookup_tables import find_constant_tables, find_lookup_tables
-from modelcheck.frontend.python_tier.reflection import inspecting_classes, writes_frozen_objects
+from modelcheck.frontend.python_tier.reflection import (
+    inspecting_classes,
+    names_attribute,
+    writes_frozen_objects,
+)
 from modelcheck.frontend.python_tier.searches import find_searches, has_default_dicts
 from modelcheck.frontend.syntax.guards.leading_guards import MUTATING_METHODS
 from modelcheck.runtime.description import OUTPUT_PACKAGES, Observations
@@ -71,6 +75,7 @@ def find_observations(local: Sequence[UserModule], external: Sequence[UserModule
         compares_identities=is_partial or compares_identities(nodes, local, external),
         inspecting_classes=inspecting,
         writes_frozen_objects=is_partial or bool(inspecting) or writes_frozen_objects(nodes),
+        reads_decimal_flags=is_partial or names_attribute(nodes, "flags"),
         has_default_dicts=analysis.has_default_dicts,
         lookup_tables=find_lookup_tables(all_trees, effects)
         | find_constant_tables(all_trees, effects),

@@ -17,9 +17,7 @@ def inspecting_classes(nodes: Sequence[ast.AST]) -> frozenset[str]:
     uses = {
         each
         for each in nodes
-        if (isinstance(each, ast.Name) and each.id == "vars")
-        or (isinstance(each, ast.Attribute) and each.attr == "__dict__")
-        or (isinstance(each, ast.Constant) and each.value == "__dict__")
+        if (isinstance(each, ast.Name) and each.id == "vars") or names_attribute([each], "__dict__")
     }
     owners = {
         inner: cls.name
@@ -31,6 +29,15 @@ def inspecting_classes(nodes: Sequence[ast.AST]) -> frozenset[str]:
         for inner in ast.walk(method)
     }
     return frozenset(owners.get(each, "") for each in uses)
+
+
+def names_attribute(nodes: Sequence[ast.AST], name: str) -> bool:
+    """Return whether an attribute has this name, or a string that may be one."""
+    return any(
+        (isinstance(each, ast.Attribute) and each.attr == name)
+        or (isinstance(each, ast.Constant) and each.value == name)
+        for each in nodes
+    )
 
 
 def writes_frozen_objects(nodes: Sequence[ast.AST]) -> bool:

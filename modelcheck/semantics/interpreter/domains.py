@@ -105,6 +105,11 @@ def is_instance(value: Value, type_: Type) -> bool:
             assert_never(type_)
 
 
+def is_excluded_integer(value: object, type_: Type) -> bool:
+    """Return whether a value is an integer that a parameter of this type does not take."""
+    return type(value) is int and bounds_violation(value, type_, "") is not None
+
+
 def bounds_violation(value: Value, type_: Type, place: str) -> str | None:
     """Describe the first part of `value` that is out of bounds, or return `None`.
 

@@ -10,7 +10,12 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.values import sorted_canonically
-from modelcheck.semantics.interpreter.domains import bounds_violation, enumerate_type, is_instance
+from modelcheck.semantics.interpreter.domains import (
+    bounds_violation,
+    enumerate_type,
+    is_excluded_integer,
+    is_instance,
+)
 from modelcheck.semantics.interpreter.environment import (
     ActionDisabled,
     ChoiceSequence,
@@ -175,7 +180,8 @@ def _parameter_values(parameter: Parameter, env: Env) -> tuple[Value, ...]:
     if parameter.domain is None:
         return enumerate_type(parameter.type)
     members = dict.fromkeys(iterate(parameter.domain, env))
-    return tuple(sorted_canonically(each for each in members if is_instance(each, parameter.type)))
+    typed = (each for each in members if is_instance(each, parameter.type))
+    return tuple(sorted_canonically(e for e in typed if not is_excluded_integer(e, parameter.type)))
 
 
 def claim_holds(
