@@ -51,7 +51,7 @@ def _members(delegate: _Delegate, container: PyObject) -> Iterable[object]:
         return [*container, *substrings(bytes(container))]
     if owner.__module__ in _SCANNING_MODULES or owner is deque:
         return [*owner.__iter__(container)]  # A subclass may iterate in its own way.
-    method = cls.__getitem__ if owner is Mapping else vars(owner)["__contains__"]
+    method: PyObject = cls.__getitem__ if owner is Mapping else vars(owner)["__contains__"]
     if name := "_mapping" if owner is KeysView else delegate(getattr(method, "__code__", None)):
         inner = getattr(container, name)
         if owner is not Mapping or (is_a(inner, Mapping) and not hasattr(inner, "__missing__")):
