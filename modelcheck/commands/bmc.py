@@ -18,7 +18,11 @@ from modelcheck.commands.common.iteration_limits import explain_iteration_limits
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.commands.common.spec_runner import SpecResult
 from modelcheck.commands.proofs.cross_check import cross_check_result
-from modelcheck.commands.proofs.encoding_limits import describe_table_miss, search_for_hidden_errors
+from modelcheck.commands.proofs.encoding_limits import (
+    describe_searches,
+    describe_table_miss,
+    search_loops,
+)
 from modelcheck.commands.proofs.smt_encoding import not_encodable
 from modelcheck.explicit.claim_hits import Hit, HitLog, LocatedHit
 from modelcheck.explicit.cpython.claims import check_assumptions
@@ -58,6 +62,7 @@ from modelcheck.symbolic.encoding.finite_fields import (
     encode_with_inferred_bounds,
 )
 from modelcheck.symbolic.encoding.smtlib_printer import format_system
+from modelcheck.symbolic.encoding.total_searches import run_searches_to_end
 from modelcheck.symbolic.encoding.transition_system import TransitionSystem
 from modelcheck.symbolic.smt.cancellation import (
     CancelledError,
@@ -109,18 +114,19 @@ def run_bmc(
         budget = _BmcBudget(options.limits, on_progress, interrupts, is_full)
         safety, steps, system = _check_safety(spec, options, budget)
         liveness = _check_liveness(spec, options, budget, safety, steps)
-    if safety.complete:
-        search_for_hidden_errors(spec, budget.clock)
-    # An error may be a table's missing entry.  Even a real error hides the later ones.
+    # An error may be a table's missing entry, or a search's choice without options.  Even a real
+    # error hides the later ones.
     has_error = any(each.kind is ClaimKind.EVALUATION for each in safety.counterexamples)
     may_miss = has_error and bool(table_lookups(spec.loaded.module))
+    loops = search_loops(spec)
     result = None
-    with suppress(InternalError) if may_miss else nullcontext():
+    with suppress(InternalError) if may_miss or (has_error and loops) else nullcontext():
         result = _build_result(spec, options, safety, liveness)
     if result is None or (may_miss and result.complete):
         depth = DEFAULT_MAX_DEPTH if options.limits.depth is None else options.limits.depth
         bounded = replace(options, limits=replace(options.limits, depth=depth))
-        note = f"{describe_table_miss(spec)}, so the states were searched without z3"
+        why = describe_table_miss(spec) if may_miss else describe_searches(loops)
+        note = f"{why}, so the states were searched without z3"
         return replace(explore(spec, bounded, EngineOptions(cross_check=cross_check)), note=note)
     # A search that ended by itself has covered every trace, up to its last step.
     depth = safety.depth + (safety.stopped in {None, Reason.CONSTRAINT})
@@ -196,7 +202,8 @@ def _check_safety(
     try:
         # A `KeyboardInterrupt` raised in a z3 destructor is lost, so latch it and poll.
         with translate_z3_errors(budget.is_full), budget.interrupts.deferred():
-            fields = FiniteFields(normalise(spec.loaded.module), bounds_integers=True)
+            normal = run_searches_to_end(normalise(spec.loaded.module), search_loops(spec))
+            fields = FiniteFields(normal, bounds_integers=True)
             return _search_with_growing_bounds(
                 fields.with_initial_states(budget.tick), bounds, budget
             )

@@ -9,6 +9,7 @@ import pytest
 
 from modelcheck.cli.main import run
 from modelcheck.commands.common.loader import load_target, prepare_spec, resolve_single_target
+from modelcheck.commands.proofs import counterexample_search, encoding_limits
 from modelcheck.commands.proofs.certificates import read_certificate
 from modelcheck.commands.proofs.encoding_limits import EncodingLimits
 from modelcheck.commands.proofs.manifest_proofs import reprove_claims
@@ -255,6 +256,155 @@ class Shares(Spec):
 def test_an_error_that_the_order_of_keys_hides_is_rejected(mc, tmp_path, command):
     (path := tmp_path / "spec.py").write_text(HIDDEN_ERROR, "utf-8")
     assert mc(command, path) == (150, ["MC409"])
+
+
+DEEP_ERROR = """\
+from typing import Annotated
+from annotated_types import Interval
+from modelcheck import Spec, action, final, invariant, oneof, require
+N: int = 1_000_000
+class Shares(Spec):
+    weights: dict[Annotated[int, Interval(ge=1, le=2)], int] = {2: 1, 1: 1}
+    ticks: int = 0
+    is_whole: bool = False
+    @action
+    def tick(self) -> None:
+        require(self.ticks < N)
+        self.ticks += 1
+    @action
+    def drop(self) -> None:
+        require(self.ticks == N)
+        self.weights[2] = 0
+    @action
+    def add_up(self) -> None:
+        SEARCH
+        self.is_whole = self.find()
+    def find(self) -> bool:
+        for each in self.weights.values():
+            BODY
+        return False
+    @invariant
+    def first_is_kept(self) -> bool:
+        return self.weights.get(1, 0) == 1 and 2 in self.weights
+    @final
+    def done(self) -> bool:
+        return True
+"""
+HIDDEN_AT_TWO = """\
+from modelcheck import Spec, Symmetric, action, require
+class Process(Symmetric, size=1): ...
+class Votes(Spec):
+    up: set[Process] = set()
+    votes: dict[Process, bool] = {}
+    @action
+    def join(self, p: Process) -> None:
+        if not self.up:
+            self.votes[p] = True
+        self.up.add(p)
+    @action
+    def count(self) -> None:
+        require(any(self.votes[p] for p in self.up))
+"""
+LOOP = "pass"
+ANY = "self.is_whole = any(1 // each == 1 for each in self.weights.values())"
+SEARCHES = {
+    "any": (ANY, "pass"),
+    "all": ("require(all(1 // x == 0 for n in [0] for x in self.weights.values()))", "pass"),
+    "in": ("self.is_whole = 1 in (1 // each for each in self.weights.values())", "pass"),
+    "nested": ("require(any(x == 1 for x in (1 // y for y in self.weights.values())))", "pass"),
+    "return": (LOOP, "if 1 // each: return True"),
+    "assert and return": (LOOP, "assert each; return True"),
+    "require": (LOOP, "require(1 // each == 0)"),
+    "assert and require": (LOOP, "assert each; require(each == 0)"),
+    "empty choice": (LOOP, "require(oneof({x for x in {0} if x == 1 // each}) == 0)"),
+}
+"""Each stops at the weight 1, which comes first in canonical order, and raises for the weight 0."""
+
+
+@pytest.fixture
+def shares(tmp_path, monkeypatch):
+    """Write a spec with a search, whose error lies beyond the explicit-state search."""
+    monkeypatch.setattr(encoding_limits, "_MAX_SEARCHED_STATES", 50)
+    monkeypatch.setattr(counterexample_search, "_SEARCH_STAGES", ())
+
+    def write(form, *pairs):
+        search, body = SEARCHES[form]
+        text = DEEP_ERROR.replace("SEARCH", search).replace("BODY", body)
+        for before, after in pairs:
+            assert before in text
+            text = text.replace(before, after)
+        (path := tmp_path / "spec.py").write_text(text, "utf-8")
+        return path
+
+    return write
+
+
+@pytest.mark.parametrize("form", SEARCHES)
+def test_a_deep_error_that_the_order_hides_leaves_evaluation_unproved(mc, shares, form):
+    verdicts = {"first_is_kept": "holds", "evaluation": "inconclusive"}
+    assert mc("prove", shares(form)) == (20, verdicts)
+
+
+@pytest.mark.parametrize("options", [FOR_N, ("--find",)])
+def test_no_method_proves_evaluation_despite_a_hidden_error(mc, shares, options):
+    assert mc("prove", shares("any"), *options)[1]["evaluation"] == "inconclusive"
+
+
+def test_a_proof_for_all_sizes_evaluates_every_element_of_a_search(mc, tmp_path):
+    (path := tmp_path / "spec.py").write_text(HIDDEN_AT_TWO, "utf-8")
+    assert mc("prove", path, *FOR_SORT) == (20, {"evaluation": "inconclusive"})
+
+
+@pytest.mark.parametrize("form", SEARCHES)
+def test_bmc_finds_a_hidden_error_within_its_depth(mc, shares, form):
+    path = shares(form, ("1_000_000", "1"))
+    assert mc("bmc", path, "--max-depth", "3") == (150, ["MC409"])
+
+
+def test_a_choice_without_options_in_a_search_is_no_error(mc, shares):
+    path = shares("empty choice", ("1_000_000", "1"), ("[2] = 0", "[2] = 2"))
+    assert mc("bmc", path, "--max-depth", "3")[1].get("evaluation") != "violated"
+    assert mc("prove", path)[0] == 0
+
+
+@pytest.mark.parametrize("form", ["any", "assert and return"])
+def test_a_search_in_which_nothing_raises_is_proved(mc, shares, form):
+    claim = "2 in self.weights", "self.weights.get(2, 0) > 0"
+    assert mc("prove", shares(form, ("[2] = 0", "[2] = 2"), claim), *FOR_N)[0] == 0
+
+
+def test_a_claim_is_not_proved_without_the_steps_that_only_another_order_takes(mc, shares):
+    # CPython stops at the key 2, which was inserted first.  In canonical order the key 1 raises.
+    swap = "{2: 1, 1: 1}", "{2: 1, 1: 0}"
+    claim = "(1, 0) == 1", "(1, 1) == 0 and not self.is_whole"
+    late = "    self.is_whole = any", "    require(self.ticks == N); self.is_whole = any"
+    path = shares(
+        "any", swap, claim, late, ("self.is_whole = self.find()", "require(not self.find())")
+    )
+    assert mc("prove", path)[1]["first_is_kept"] == "inconclusive"
+
+
+def test_a_search_may_stop_early_in_a_list_within_a_dict(mc, shares):
+    inner = "1 // each == 1 for each in self.weights.values()"
+    path = shares("any", (inner, "1 // x == 1 for k in self.weights for x in [1, 0]"))
+    assert mc("prove", path)[0] == 0
+
+
+def test_an_exhaustive_search_stands_in_for_the_proof_about_a_search(mc, shares):
+    path = shares("any", ("1_000_000", "2"), ("self.ticks == N", "self.ticks == -9"))
+    assert mc("prove", path)[0] == 0
+
+
+def test_neither_the_gate_nor_a_recheck_overlooks_a_hidden_error(shares, tmp_path, monkeypatch):
+    path, certificate = str(shares("any")), str(tmp_path / "proof.json")
+    target = resolve_single_target(path)
+    file, (cls,) = load_target(target, ())
+    spec = prepare_spec(target, (), file, cls)
+    assert reprove_claims(spec, ["first_is_kept", "evaluation"], 60) == {"first_is_kept"}
+    with monkeypatch.context() as patch:
+        patch.setattr(EncodingLimits, "hidden_error", None)
+        assert run(["prove", path, *UNCHECKED, "--certificate", certificate]) == 0
+    assert run(["prove", path, "--recheck", certificate]) == 2
 
 
 # Values that are computed at import time

@@ -30,12 +30,17 @@ def reprove_claims(
 
     Raises: `ConfigError` and `SpecError` as encoding does; `ContradictedProofError`.
     """
-    has_limits = EncodingLimits(spec, for_all, Deadline.after(timeout_s)).may_be_reached
-    goals = [*dict.fromkeys((*names, EVALUATION))] if has_limits else names
+
+    def limits() -> EncodingLimits:
+        return EncodingLimits(spec, for_all, Deadline.after(timeout_s))
+
+    goals = [*names, EVALUATION] if EVALUATION not in names and limits().may_be_reached else names
     try:
         with translate_z3_errors():
             proved, formulas = _prove_claims(spec, goals, Deadline.after(timeout_s), for_all)
-            if has_limits and EVALUATION not in proved:
+            if EVALUATION in proved and limits().hidden_error is not None:
+                proved -= {EVALUATION}
+            if EVALUATION in goals and EVALUATION not in proved and limits().may_be_reached:
                 return frozenset()
             if proved and cross_check != 0:
                 check = walk_encodings(spec, [formulas], proved, proved, cross_check).summary
