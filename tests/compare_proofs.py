@@ -148,8 +148,7 @@ MIXED: Final = Suite(
     "",
     f"""\
 - For one spec in {LEMMA_SEARCH_INTERVAL}, lemmas are inferred as by `mc prove --find` and
-  pasted into the
-  class. Every claim is then proved again from the source.
+  pasted into the class. Every claim is then proved again from the source.
 
 In the generated protocols an action usually requires the effect of an earlier one, so many claims
 are true but not inductive. Fields are sets, dicts, records, lists, counters and optionals. Some
