@@ -200,13 +200,13 @@ def check_proof_soundness(
                 for each in outcome.result.proofs
                 if each.name in proved_with_lemmas
             )
-    results = {
-        size: _explore_in_python(spec, size)
-        for size in (family.sizes if family.for_all else (size,))
-    }
+    sizes = family.sizes if family.for_all else (size,)
+    results = {each: result for each in sizes if (result := _explore_in_python(spec, each))}
     tally["sizes explored"] = len(results)
     tally["states"] = sum(each.statistics.distinct for each in results.values())
-    claims = [each for each in next(iter(results.values())).properties if each.kind in _CLAIMS]
+    claims = [
+        x for result in [*results.values()][:1] for x in result.properties if x.kind in _CLAIMS
+    ]
     names = {*(each.name for each in claims), EVALUATION}
     try:
         proved = proved_with_lemmas | reprove_claims(
@@ -217,6 +217,7 @@ def check_proof_soundness(
             raise
         return tally + Counter(["specs not encodable"])
     violated = {name: size for size, result in results.items() for name in _violated_claims(result)}
+    violated |= {EVALUATION: each for each in sizes if each not in results}
     for name in proved & violated.keys():
         message = f"{name} is proved, but violated with {violated[name]}"
         raise AssertionError(message)
@@ -251,11 +252,14 @@ def _lemma_methods(outcome: Outcome) -> Iterator[str]:
         yield f"{head}        return {line}"
 
 
-def _explore_in_python(spec: str, size: RawParameters) -> Result:
+def _explore_in_python(spec: str, size: RawParameters) -> Result | None:
+    """Return `None` if the order of a dict or set hides an error (MC409)."""
     engine = EngineOptions(Engine.PYTHON)  # faster than compiling, for so few states
     limits = Limits(states=MAX_STATES)
     (outcome,) = check(CheckRequest(spec, size, limits, keep_going=True, engine_options=engine))
-    assert isinstance(outcome, Outcome), outcome.error
+    if not isinstance(outcome, Outcome):
+        assert [each.code for each in outcome.error.diagnostics] == ["MC409"], outcome.error
+        return None
     return outcome.result
 
 
