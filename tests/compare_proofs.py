@@ -217,7 +217,8 @@ def check_proof_soundness(
             raise
         return tally + Counter(["specs not encodable"])
     violated = {name: size for size, result in results.items() for name in _violated_claims(result)}
-    violated |= {EVALUATION: each for each in sizes if each not in results}
+    if rejected := [each for each in sizes if each not in results]:
+        violated[EVALUATION] = rejected[0]
     for name in proved & violated.keys():
         message = f"{name} is proved, but violated with {violated[name]}"
         raise AssertionError(message)
