@@ -16,6 +16,7 @@ from modelcheck.commands.common.engines import explore, preload_engines
 from modelcheck.commands.common.errors import ExclusiveOptions
 from modelcheck.commands.common.exit_status import compare_violations, variant_status
 from modelcheck.commands.common.growth_watch import GrowthWatch
+from modelcheck.commands.common.isolation import keeps_outcome
 from modelcheck.commands.common.loader import (
     PreparedSpec,
     applicable_parameters,
@@ -37,12 +38,12 @@ from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, ProgressOb
 from modelcheck.explicit.options import Options
 from modelcheck.frontend.loader.loader import SpecClass
 from modelcheck.host.interrupts import sigterm_as_interrupt
-from modelcheck.host.supervisor import ProgressCallback
+from modelcheck.host.supervisor import ProgressCallback, keep
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.holds_within import relative_to_constraints
 from modelcheck.semantics.results.state_graph import StateGraph
-from modelcheck.semantics.results.verdict import Limits, Result, Violated
+from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Result, Violated
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 Search: TypeAlias = Callable[[PreparedSpec, Options, ProgressCallback | None], Result]
@@ -84,6 +85,8 @@ def _explicit_search(
     store, cluster, memory_bytes = select_resources(request, spec)
     engine_options = replace(request.engine_options, store=store, cluster=cluster)
     options = replace(options, limits=replace(options.limits, memory_bytes=memory_bytes))
+    if keeps_outcome():
+        options = replace(options, on_violation=partial(_keep_violations, spec))
     watch = GrowthWatch(spec, options.limits, observer)
     with sigterm_as_interrupt() if engine_options.is_sharded else nullcontext():
         observe = with_lasso_notes(spec.loaded.module, watch.observe)
@@ -92,6 +95,13 @@ def _explicit_search(
         return result
     limits = options.limits.remaining_after(time.perf_counter() - start)
     return _add_points_of_no_return(spec, result, limits)
+
+
+def _keep_violations(spec: PreparedSpec, result: Result) -> None:
+    """Leave the violations so far with the supervisor, since a later step may never end."""
+    from modelcheck.commands.common.cross_check import cross_check  # not needed before
+
+    keep(cross_check(spec, result, NO_LIMITS))
 
 
 def _add_points_of_no_return(spec: PreparedSpec, result: Result, limits: Limits) -> Result:
@@ -116,14 +126,22 @@ def _add_points_of_no_return(spec: PreparedSpec, result: Result, limits: Limits)
 
 
 def check_with_search(
-    request: CheckRequest, search: Search, on_progress: ProgressCallback | None = None
+    request: CheckRequest,
+    search: Search,
+    on_progress: ProgressCallback | None = None,
+    *,
+    in_process: bool = False,
 ) -> Iterator[SpecResult]:
-    """Like `check`, but with a custom `search`; the request's engine options are ignored."""
+    """Like `check`, but with a custom `search`; the request's engine options are ignored.
+
+    With `in_process`, a single file is never checked in a child.
+    """
     if request.properties and request.variant is not None:
         reason = "a variant is checked against all claims"
         raise ConfigError(ExclusiveOptions("--property", "--variant", reason))
     work = partial(_check_spec_and_variants, request=request, search=search)
-    yield from for_each_spec(request, work, request.model, on_progress)
+    isolates = (request.limits.bounds_resources or request.keep_going) and not in_process
+    yield from for_each_spec(request, work, request.model, on_progress, isolates=isolates)
 
 
 def _check_spec_and_variants(

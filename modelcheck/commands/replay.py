@@ -38,6 +38,7 @@ from modelcheck.explicit.traces.replay import (
 )
 from modelcheck.explicit.traces.replay import replay_trace as replay_on_model
 from modelcheck.frontend.loader.loader import LoadedFile
+from modelcheck.host.overrun import enforced
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.explanations.guards import explain_false_guard
@@ -227,13 +228,18 @@ def find_trace(
     if name == ClaimKind.EVALUATION.value:
         selected = None
     options = Options(limits, properties=selected)
-    result = explore(prepared, options, engine_options)
+
+    def search(options: Options) -> Result:
+        with enforced(limits.seconds, limits.memory_bytes):
+            return explore(prepared, options, engine_options)
+
+    result = search(options)
     if (
         name is not None
         and result.stopped is Reason.STOPPED
         and name not in _traces_by_name(result)
     ):
-        result = explore(prepared, replace(options, keep_going=True), engine_options)
+        result = search(replace(options, keep_going=True))
     traces = _traces_by_name(result)
     violated = [each.name for each in result.properties if isinstance(each.verdict, Violated)]
     chosen = name if name is not None else next(iter(violated), None)

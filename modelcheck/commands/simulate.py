@@ -58,7 +58,8 @@ def simulate(
     request: SimulateRequest, observer: ProgressObserver | None = None
 ) -> Iterator[SpecResult]:
     """Simulate each requested spec. A false assumption is reported but does not stop it."""
-    return for_each_spec(request, partial(_simulate_spec, request), on_progress=observer)
+    work = partial(_simulate_spec, request)
+    return for_each_spec(request, work, None, observer, isolates=request.limits.bounds_resources)
 
 
 def _simulate_spec(request: SimulateRequest, context: SpecContext) -> Iterator[Outcome]:

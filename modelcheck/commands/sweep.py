@@ -18,7 +18,7 @@ from modelcheck.commands.common.engine_options import DEFAULT_ENGINE_OPTIONS, En
 from modelcheck.commands.common.engines import preload_engines
 from modelcheck.commands.common.errors import InvalidSweepRange, NothingToSweep, TooManyCells
 from modelcheck.commands.common.exit_status import worst_exit_code
-from modelcheck.commands.common.isolation import stream_isolated
+from modelcheck.commands.common.isolation import stream_outcomes
 from modelcheck.commands.common.loader import resolve_single_target
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.frontend.loader.parameter_overrides import index_overrides
@@ -148,7 +148,8 @@ def _check_cell(
         engine_options=request.engine_options,
         regardless=True,
     )
-    with closing(stream_isolated(request.spec, partial(check, check_request), observer)) as results:
+    work = partial(check, check_request)
+    with closing(stream_outcomes(request.spec, work, (), observer)) as results:
         outcome = next(results)
     if isinstance(outcome, RejectedSpec):
         diagnostics = outcome.error.diagnostics

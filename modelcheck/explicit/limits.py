@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from typing import Final, TypeAlias, TypeVar
 
 from modelcheck.host.interrupts import InterruptLatch, current_latch
+from modelcheck.host.overrun import acknowledge_deadline, cooperating, postpone_deadline
 from modelcheck.host.resources import available_bytes, resident_bytes
 from modelcheck.host.watchdog import LimitExceeded, run_with_watchdog
 from modelcheck.semantics.results.verdict import Limits, PropertyResult, Reason, Sharding
@@ -127,6 +128,7 @@ class LimitMonitor:
         Ctrl-C interrupts it.
         """
         seconds = max(min_s, min(max_s, self._deadline - time.monotonic()))
+        postpone_deadline(seconds)
         max_bytes = self._limits.memory_bytes
         if max_bytes is not None:
             max_bytes += max_bytes // _MEMORY_MARGIN_DIVISOR
@@ -144,6 +146,7 @@ class LimitMonitor:
             return Reason.INTERRUPTED
         now = time.monotonic()
         if now >= self._deadline:
+            acknowledge_deadline()
             return Reason.TIME
         max_bytes = self._limits.memory_bytes
         if checks_memory and max_bytes is not None and resident_bytes() > max_bytes:
@@ -166,7 +169,8 @@ class LimitMonitor:
 
         Raises: `TimeLimitExceeded` or `MemoryLimitExceeded`, shortly after a limit is reached.
         """
-        return run_with_watchdog(work, self._exceeded_limit)
+        with cooperating(self._deadline):
+            return run_with_watchdog(work, self._exceeded_limit)
 
     def run_with_grace_period(self, work: Callable[[], _T]) -> _T:
         """Call `work`, which builds the result, with no memory limit and at least a grace period.
@@ -181,7 +185,8 @@ class LimitMonitor:
 
         Raises: `TimeLimitExceeded`.
         """
-        return run_with_watchdog(work, self._exceeded_time_limit)
+        with cooperating(self._deadline):
+            return run_with_watchdog(work, self._exceeded_time_limit)
 
     def _exceeded_time_limit(self) -> type[LimitExceeded] | None:
         return TimeLimitExceeded if time.monotonic() >= self._deadline + _GRACE_S else None

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from modelcheck.semantics.results.verdict import NO_LIMITS, Limits
+from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Result
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -24,6 +24,8 @@ class Options:
     also checked during the search, and when time, memory or Ctrl-C ends it.  A search in
     memory stops after the level in which the cover or safety claim `goal` has a hit.
     `on_searched` receives an `engines.searched.Searched` for each search, to cross-check it.
+    `on_violation` receives the result so far, whenever a search in memory goes on after finding a
+    violation of a safety claim.
     """
 
     limits: Limits = NO_LIMITS
@@ -36,3 +38,4 @@ class Options:
     finds_lassos_early: bool = True
     goal: str | None = None
     on_searched: Callable[[Any], None] | None = field(default=None, compare=False)
+    on_violation: Callable[[Result], None] | None = field(default=None, compare=False)

@@ -47,7 +47,7 @@ from modelcheck.gate.proof_check import failed_proofs, preload_prover
 from modelcheck.gate.request import GateRequest
 from modelcheck.gate.stores import delete_finished_stores, with_resources
 from modelcheck.gate.summary_pages import stale_pages
-from modelcheck.host.supervisor import ChildCrash, call_in_child, run_in_parallel
+from modelcheck.host.supervisor import ChildCrash, ChildOverrun, call_in_child, run_in_parallel
 from modelcheck.ir.module import Module
 from modelcheck.manifests.errors import IncompleteCheck
 from modelcheck.manifests.folder_config import FolderManifest
@@ -241,7 +241,7 @@ def _search_with_and_without_symmetry(
 
     limits = replace(limits, memory_bytes=limits.memory_bytes or job.resources.memory_bytes)
     request = CheckRequest(job.spec, job.parameters, limits, keep_going=True, regardless=True)
-    return next(check_with_search(request, search)), reduced
+    return next(check_with_search(request, search, in_process=True)), reduced
 
 
 def _has_orbits(job: Job, module: Module) -> bool:
@@ -319,7 +319,9 @@ def _run_parallel(
                 if (n in crashes or not is_retry) and jobs[n].resources == NO_RESOURCES
             }
             for number, row in run_in_parallel(run_job, pending, 1 if is_retry else processes):
-                if isinstance(row, ChildCrash):
+                if isinstance(row, ChildOverrun):  # Alone, it would overrun too.
+                    rows[number] = _crashed_row(jobs[number], row)
+                elif isinstance(row, ChildCrash):
                     crashes[number] = row
                 else:
                     rows[number] = row
@@ -349,6 +351,8 @@ def _interrupted_row(job: Job) -> GateRow:
 
 
 def _crashed_row(job: Job, crash: ChildCrash) -> GateRow:
+    if isinstance(crash, ChildOverrun):
+        return _incomplete_row(job, str(crash), crash.advice, Reason(crash.limit.value))
     return _incomplete_row(job, str(crash), f"run `{job.command}` to reproduce the crash")
 
 

@@ -16,6 +16,8 @@ from time import monotonic
 from types import FrameType
 from typing import Final
 
+from modelcheck.host.overrun import acknowledge_interrupt
+
 DUPLICATE_SIGNAL_S: Final = 0.5
 """A terminal signals the child and also the parent, which forwards the signal: that counts once."""
 
@@ -25,7 +27,6 @@ class InterruptLatch:
 
     def __init__(self, debounce_s: float = 0.0) -> None:
         """Ignore signals that come within `debounce_s` of the last one counted."""
-        self.is_set = False
         self.count = 0
         self._debounce_s = debounce_s
         self._ignore_until = -inf
@@ -37,10 +38,17 @@ class InterruptLatch:
         if now < self._ignore_until:
             return
         self._ignore_until = now + self._debounce_s
-        self.is_set = True
         self.count += 1
         if not self._defer_depth:
+            acknowledge_interrupt()
             signal.default_int_handler(number, frame)
+
+    @property
+    def is_set(self) -> bool:
+        """Whether SIGINT has arrived.  A supervisor kills a process that is slow to ask."""
+        if self.count:
+            acknowledge_interrupt()
+        return self.count > 0
 
     def was_interrupted(self) -> bool:
         """Return whether SIGINT has arrived."""
@@ -67,7 +75,7 @@ class InterruptLatch:
         with self.deferred():
             yield
         if self.count > count and not self._defer_depth:
-            raise KeyboardInterrupt
+            self.raise_if_interrupted()
 
 
 @contextmanager

@@ -51,15 +51,17 @@ def available_bytes(root: Path | str = _ROOT) -> int:
     return max(0, min([_read_meminfo(root, "MemAvailable"), *headroom]))
 
 
-def resident_bytes(root: Path | str = _ROOT) -> int:
-    """Return the resident set size of this process."""
-    pages = _read_or_empty(f"{root}/proc/self/statm").split()
+def resident_bytes(root: Path | str = _ROOT, pid: int | None = None) -> int:
+    """Return the resident set size of this process, or of another; 0 if that has ended."""
+    pages = _read_or_empty(f"{root}/proc/{pid or 'self'}/statm").split()
     if len(pages) > 1:
         return int(pages[1]) * os.sysconf("SC_PAGE_SIZE")
     psutil = _import_psutil()
     try:
-        return psutil.Process().memory_info().rss
+        return psutil.Process(pid).memory_info().rss
     except psutil.Error:
+        if pid is not None:
+            return 0
         import resource  # Reached only on Linux.
 
         return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * _KIB

@@ -2,7 +2,8 @@
 
 A spec is a program, so it can change or end the process that it runs in.  Each piece of work
 therefore gets a child of its own, which sends pickled results through a pipe.  A child that exits
-without a result has crashed, whatever its exit code.  No child outlives its parent.
+without a result has crashed, whatever its exit code.  One that overruns a limit is killed
+(`overrun.py`).  No child outlives its parent, nor on Linux the thread that started it.
 
 Children are forked on Linux while the parent has a single thread, and spawned otherwise, so the
 work must be picklable.
@@ -11,18 +12,24 @@ work must be picklable.
 from __future__ import annotations
 
 import ctypes
+import faulthandler
 import os
 import pickle
+import re
 import signal
 import subprocess
 import sys
+import sysconfig
+import time
 import traceback
-from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing, suppress
 from functools import partial
+from itertools import takewhile
 from multiprocessing.connection import Pipe, wait
+from pathlib import Path
 from queue import SimpleQueue
-from typing import IO, Any, Final, Generic, NoReturn, Self, TypeAlias, TypeVar
+from typing import IO, Any, Final, Generic, NamedTuple, NoReturn, Self, TypeAlias, TypeVar
 
 from modelcheck.host.daemon_thread import start_daemon_thread
 from modelcheck.host.interrupts import (
@@ -32,6 +39,7 @@ from modelcheck.host.interrupts import (
     is_sigint_ignored,
     latch_interrupts,
 )
+from modelcheck.host.overrun import SUPERVISION, Overrun, OverrunDetector, Supervision, exempt
 from modelcheck.host.runtime_tuning import tune_runtime
 
 _T = TypeVar("_T")
@@ -44,6 +52,15 @@ _Connection: TypeAlias = Any  # The class differs between POSIX and Windows.
 
 _POLL_INTERVAL_S: Final = 0.05
 _PR_SET_PDEATHSIG: Final = 1
+_DUMP_SIGNAL: Final[int | None] = getattr(signal, "SIGUSR1", None)  # Not on Windows.
+_DUMP_WAIT_S: Final = 0.5
+_DUMP_PAUSE_S: Final = 0.02
+_FRAME: Final = re.compile(r'^  File "(.*)", line (\d+) in (.*)$', re.MULTILINE)
+_OVERRUNS: Final = {
+    Overrun.TIME: "did not stop at the time limit",
+    Overrun.MEMORY: "did not stop at the memory limit",
+    Overrun.INTERRUPTED: "did not stop after Ctrl-C",
+}
 
 _BOOTSTRAP: Final = """
 import sys
@@ -72,6 +89,54 @@ class ChildCrash(Exception):
         return f"its process was killed by {names.get(-code, f'signal {-code}')}"
 
 
+class Frame(NamedTuple):
+    """A frame of a stack dump.  Characters beyond ASCII are escaped."""
+
+    path: str
+    line: int
+    function: str
+
+
+def parse_stack(dump: str) -> list[Frame]:
+    """Return the frames that `faulthandler` has printed, innermost first."""
+    return [Frame(path, int(line), function) for path, line, function in _FRAME.findall(dump)]
+
+
+class ChildOverrun(ChildCrash):
+    """A child was killed because it overran a limit.
+
+    `kept` has what it passed to `keep` since its last result.
+    """
+
+    advice: Final = "make sure that each step is short, and builds no huge value"
+
+    def __init__(self, limit: Overrun, stack: Sequence[Frame], kept: Sequence[object]) -> None:
+        """Keep the arguments, also for pickling."""
+        super().__init__(1)
+        self.limit, self.stack, self.kept = self.args = limit, stack, kept
+
+    def __str__(self) -> str:
+        """Name the limit, and the innermost function of the user's, or else of the checker's."""
+        paths = [sysconfig.get_path(each) for each in ("stdlib", "purelib", "platlib")]
+        libraries = ("<", *paths, f"{Path(__file__).parents[1]}{os.sep}")
+        # A forked child also has the frames of its parent.
+        own = takewhile(lambda each: each.function != _child_main.__name__, self.stack)
+        frame = next((each for each in own if not each.path.startswith(libraries)), None)
+        running = "the checker"
+        if frame is not None:
+            name = "the import" if frame.function == "<module>" else f"`{frame.function}`"
+            running = f"{name} ({Path(frame.path).name}:{frame.line})"
+        elif self.stack:
+            running += f", in `{self.stack[0].function}`,"
+        return f"{running} {_OVERRUNS[self.limit]}, so its process was killed"
+
+
+def keep(partial_result: object) -> None:
+    """Leave a part of the next result with the parent, in case this child overruns a limit."""
+    if (supervision := SUPERVISION.get()) is not None:
+        supervision.send("kept", partial_result)
+
+
 class Service(Generic[_T]):
     """Work that reads an endless stream of requests from `Child.send`; its child is spawned."""
 
@@ -98,24 +163,32 @@ class Child(Generic[_T]):
         """
         current_latch().raise_if_interrupted()
         self._is_interruptible = is_interruptible
-        self._forwarded_interrupts = 0
+        self._message: tuple[str, Any] | None = None
+        """The next message for `results`, once it has been received."""
+        self._kept: list[object] = []
+        self._side_text = b""
         self.connection: _Connection
         self.connection, child_end = Pipe()
+        self._side_channel, side_end = Pipe(duplex=False)
+        side = None if _DUMP_SIGNAL is None else side_end.fileno()
         self._process: _ForkedProcess | subprocess.Popen[bytes]
         _flush_streams()
-        with child_end:
+        with child_end, side_end:
             if output is None and not isinstance(work, Service) and can_fork():
-                self._process = _ForkedProcess(partial(self._forked_main, child_end, work))
-                return
-            task = pickle.dumps((work, is_interruptible))
-            self._process = _spawn(child_end, output)
-        with suppress(OSError):  # `results` reports a child that is dead already.
-            self.connection.send((sys.path, sys.argv))
-            self.connection.send_bytes(task)
+                self._process = _ForkedProcess(partial(self._forked_main, child_end, side, work))
+            else:
+                task = pickle.dumps((work, is_interruptible))
+                self._process = _spawn(child_end, side, output)
+                with suppress(OSError):  # `results` reports a child that is dead already.
+                    self.connection.send((sys.path, sys.argv))
+                    self.connection.send((os.getpid(), side, task))
+        self._detector = OverrunDetector(
+            self.pid, lambda: side is None or b"\0" in self._read_side_channel(0)
+        )
 
-    def _forked_main(self, parent: _Connection, work: Work[_T]) -> NoReturn:
+    def _forked_main(self, parent: _Connection, side: int | None, work: Work[_T]) -> NoReturn:
         self.connection.close()
-        _child_main(parent, work, self._is_interruptible)
+        _child_main(parent, side, work, self._is_interruptible)
 
     def __enter__(self) -> Self:
         """Return the child."""
@@ -130,6 +203,7 @@ class Child(Generic[_T]):
         self._process.kill()
         self._process.wait()
         self.connection.close()
+        self._side_channel.close()
 
     @property
     def pid(self) -> int:
@@ -147,17 +221,54 @@ class Child(Generic[_T]):
             self._process.send_signal(number)
 
     def is_ready(self) -> bool:
-        """Return whether the child has sent something or exited."""
+        """Return whether `results` would not wait.  Call it often: it enforces the limits."""
+        # Ask before reading, since a child may send its last message and exit in between.
+        has_exited = self._process.poll() is not None
         try:
-            # End of file is not enough: a process that the spec forked may hold the pipe open.
-            return self.connection.poll() or self._process.poll() is not None
-        except OSError:
-            return True
+            while self._message is None and self.connection.poll():
+                match self.connection.recv():
+                    case "allowance", allowance:
+                        self._detector.allowance = allowance
+                    case "kept", part:
+                        self._kept.append(part)
+                    case message:
+                        self._message = message
+        except (EOFError, OSError):
+            has_exited = True
+        # End of file is not enough: a process that the spec forked may hold the pipe open.
+        if self._message is None and has_exited:
+            self._message = "exit", None
+        # A child that only reports progress may be overrunning too.
+        is_working = self._message is None or self._message[0] == "progress"
+        if is_working and (limit := self._detector.poll()) is not None:
+            self._message = "error", ChildOverrun(limit, self.stack(), self._kept)
+            self._process.kill()
+        return self._message is not None
+
+    def stack(self) -> list[Frame]:
+        """Return what the child's main thread is running, if it can tell.  Kill it afterwards."""
+        if _DUMP_SIGNAL is None:
+            return []
+        self.send_signal(_DUMP_SIGNAL)
+        deadline, text = time.monotonic() + _DUMP_WAIT_S, b""
+        # The dump has no end marker, so wait until it stops growing.
+        while (longer := self._read_side_channel(_DUMP_PAUSE_S)) != text or b"File" not in text:
+            text = longer
+            if time.monotonic() > deadline:
+                break
+        return parse_stack(text.decode(errors="replace"))
+
+    def _read_side_channel(self, timeout_s: float) -> bytes:
+        """Return all that the child has written to it."""
+        if self._side_channel.poll(timeout_s):
+            self._side_text += os.read(self._side_channel.fileno(), 1 << 16)
+        return self._side_text
 
     def results(self, on_progress: ProgressCallback | None = None) -> Generator[_T]:
         """Yield what the work yields.
 
-        Raises: what the work raises, with the child's traceback as a note; `ChildCrash`.
+        Raises: what the work raises, with the child's traceback as a note; `ChildCrash`, which
+        may be a `ChildOverrun`.
         """
         while True:
             match (
@@ -166,6 +277,7 @@ class Child(Generic[_T]):
                 else self._wait_for_message(None)
             ):
                 case "result", result:
+                    self._kept = []
                     yield result
                 case "progress", arguments:
                     if on_progress is not None:
@@ -176,18 +288,19 @@ class Child(Generic[_T]):
                     return
 
     def _wait_forwarding_interrupts(self) -> tuple[str, Any]:
-        with latch_interrupts() as latch, latch.deferred():
+        # If this process has a supervisor too, that must leave the killing to the nearer one.
+        with latch_interrupts() as latch, latch.deferred(), exempt():
             return self._wait_for_message(latch)
 
     def _wait_for_message(self, latch: InterruptLatch | None) -> tuple[str, Any]:
         while not self.is_ready():
-            if latch is not None and latch.count > self._forwarded_interrupts:
-                self._forwarded_interrupts = latch.count
+            if latch is not None and latch.is_set and latch.count > self._detector.interrupts:
+                self._detector.interrupts = latch.count
                 self.send_signal(signal.SIGTERM if is_sigint_ignored() else signal.SIGINT)
             wait([self.connection], _POLL_INTERVAL_S)
-        with suppress(EOFError, OSError):
-            if self.connection.poll():
-                return self.connection.recv()
+        message, self._message = self._message, None
+        if message is not None and message[0] != "exit":
+            return message
         exit_code = self._process.wait()
         if latch is not None:
             latch.raise_if_interrupted()  # Ctrl-C kills a child that is still starting.
@@ -265,6 +378,13 @@ def _flush_streams() -> None:
             stream.flush()
 
 
+def _die_with_parent(parent_pid: int) -> None:
+    """Have Linux kill this process with its parent; a thread that did so would need the GIL."""
+    ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, ctypes.c_ulong(signal.SIGKILL))
+    if os.getppid() != parent_pid:
+        os._exit(1)
+
+
 class _ForkedProcess:
     """A fork that runs `main`, with the methods of `subprocess.Popen` that `Child` uses."""
 
@@ -274,9 +394,8 @@ class _ForkedProcess:
         self.pid = os.fork()
         if self.pid == 0:
             try:
-                ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, ctypes.c_ulong(signal.SIGKILL))
-                if os.getppid() == parent:
-                    main()
+                _die_with_parent(parent)
+                main()
             finally:
                 os._exit(1)
 
@@ -304,10 +423,12 @@ class _ForkedProcess:
         return self._exit_code
 
 
-def _spawn(connection: _Connection, output: IO[bytes] | None) -> subprocess.Popen[bytes]:
+def _spawn(
+    connection: _Connection, side: int | None, output: IO[bytes] | None
+) -> subprocess.Popen[bytes]:
     """Start a new interpreter; unlike `multiprocessing`, do not run the caller's script in it."""
     handle = connection.fileno()
-    options: dict[str, Any] = {"pass_fds": [handle]}
+    options: dict[str, Any] = {"pass_fds": [handle] if side is None else [handle, side]}
     if sys.platform == "win32":
         os.set_handle_inheritable(handle, True)
         startup = subprocess.STARTUPINFO(lpAttributeList={"handle_list": [handle]})
@@ -321,13 +442,16 @@ def _spawn(connection: _Connection, output: IO[bytes] | None) -> subprocess.Pope
 
 def spawned_main(parent: _Connection) -> NoReturn:
     """Entry point of a spawned child."""
-    task = parent.recv_bytes()
-    inbox: SimpleQueue[bytes] = SimpleQueue()
-    start_daemon_thread(_receive_until_parent_exits(parent, inbox))
+    parent_pid, side, task = parent.recv()
+    if sys.platform == "linux":
+        _die_with_parent(parent_pid)
     work, is_interruptible = pickle.loads(task)  # noqa: S301  # from our parent
+    inbox: SimpleQueue[bytes] = SimpleQueue()
+    if isinstance(work, Service) or sys.platform != "linux":  # With a thread, it cannot fork.
+        start_daemon_thread(_receive_until_parent_exits(parent, inbox))
     if isinstance(work, Service):
         work = partial(_serve, work, inbox)
-    _child_main(parent, work, is_interruptible)
+    _child_main(parent, side, work, is_interruptible)
 
 
 def _serve(service: Service[_T], inbox: SimpleQueue[bytes], _: ProgressCallback) -> Iterable[_T]:
@@ -342,7 +466,9 @@ def _receive_until_parent_exits(parent: _Connection, inbox: SimpleQueue[bytes]) 
     yield
 
 
-def _child_main(parent: _Connection, work: Work[object], is_interruptible: bool) -> NoReturn:
+def _child_main(
+    parent: _Connection, side: int | None, work: Work[object], is_interruptible: bool
+) -> NoReturn:
     is_ignored = not is_interruptible or is_sigint_ignored()
     latch = InterruptLatch(DUPLICATE_SIGNAL_S)
 
@@ -356,6 +482,9 @@ def _child_main(parent: _Connection, work: Work[object], is_interruptible: bool)
 
     try:
         signal.signal(signal.SIGINT, signal.SIG_IGN if is_ignored else latch)
+        SUPERVISION.set(Supervision(send, side))
+        if _DUMP_SIGNAL is not None and side is not None:
+            faulthandler.register(_DUMP_SIGNAL, side, all_threads=False)
         tune_runtime()
         for result in work(send_progress):
             send("result", result)

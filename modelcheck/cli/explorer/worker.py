@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from threading import Lock
 from typing import Final
 
@@ -43,6 +45,8 @@ class Worker:
         self._request, self._current_version, self._on_output = request, version, on_output
         self._limits = limits
         self._lock = Lock()
+        self._starter = ThreadPoolExecutor(1)
+        """Starts the processes, which would otherwise end with the thread of an HTTP request."""
         self._is_closed = False
         self._process: WorkerProcess | None = None
         self._loaded: Loaded | None = None
@@ -114,7 +118,8 @@ class Worker:
             return self._loaded
         self._version = self._current_version()
         try:
-            self._process = WorkerProcess(self._request, is_background=self._on_output is None)
+            start = partial(WorkerProcess, self._request, is_background=self._on_output is None)
+            self._process = self._starter.submit(start).result()
             loaded = self._process.load(_LOAD_LIMITS, is_abandoned)
             self._forward_output(self._process)
         except WorkerLost as lost:

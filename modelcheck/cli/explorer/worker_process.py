@@ -1,31 +1,26 @@
-"""One worker process, whose time and memory are limited from outside.
+"""One worker process, whose time and memory are limited from outside, for each call.
 
-Limits inside the process could not stop a loop in a C function.  Before a process is killed,
-`faulthandler` prints its stack, which works without the GIL, and gives the line to report.
+Limits inside the process could not stop a loop in a C function.
 """
 
 from __future__ import annotations
 
 import faulthandler
 import os
-import re
-import signal
+import sys
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from multiprocessing.connection import wait
 from tempfile import TemporaryFile
 from typing import Any, Final
 
-import psutil
-
 from modelcheck.cli.explorer.error_text import located_text, running_actions
 from modelcheck.cli.explorer.protocol import Answer, ExploreRequest, Loaded, WorkerCall
 from modelcheck.commands.exploration.server_errors import StepOutOfMemory, StepTimeout
-from modelcheck.host.resources import available_bytes
-from modelcheck.host.supervisor import Child, ChildCrash, Service
+from modelcheck.host.resources import available_bytes, resident_bytes
+from modelcheck.host.supervisor import Child, ChildCrash, Frame, Service, parse_stack
 from modelcheck.report.saved_traces.errors import crash_diagnostic
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.exit_codes import ExitCode
@@ -36,12 +31,9 @@ POLL_INTERVAL_S: Final = 0.02
 _BACKGROUND_NICENESS: Final = 10
 _MAX_OUTPUT_BYTES: Final = 1 << 16
 """How much is kept of what the spec prints during one call."""
-_DUMP_SIGNAL: Final[int | None] = getattr(signal, "SIGUSR1", None)
-_DUMP_WAIT_S: Final = 0.2
 _ORPHAN_LIMIT_S: Final = 180.0
-"""Above all of the server's limits: it ends a stuck worker whose server has been killed."""
+"""Above all of the server's limits: outside Linux, it ends a stuck worker that has no server."""
 _STDERR: Final = 2
-_FRAME: Final = re.compile(r'^  File "(.*)", line (\d+) in (.*)$', re.MULTILINE)
 
 
 class Abandoned(Exception):
@@ -69,7 +61,10 @@ class WorkerProcess:
     """A process that sends `Loaded`, and then an answer to each call.  Not thread-safe."""
 
     def __init__(self, request: ExploreRequest, *, is_background: bool) -> None:
-        """Start the process; in the background, it has a low priority.  Raises: `OSError`."""
+        """Start the process; in the background, it has a low priority.
+
+        It ends with the calling thread.  Raises: `OSError`.
+        """
         self._spec = request.spec
         self._output = TemporaryFile()  # noqa: SIM115  # closed by `kill`
         service = Service(partial(_serve, request, is_background=is_background))
@@ -112,12 +107,14 @@ class WorkerProcess:
     def _receive(self, limits: CallLimits, is_abandoned: Callable[[], bool]) -> Any:  # noqa: ANN401  # `Loaded`, then answers
         child, deadline = self._child, time.monotonic() + limits.seconds
         max_bytes: int | None = None  # Measured late, since most calls end before the first poll.
-        while not wait([child.connection], POLL_INTERVAL_S) and not child.is_ready():
+        while not child.is_ready():
+            if wait([child.connection], POLL_INTERVAL_S):
+                continue
             if is_abandoned():
                 raise Abandoned
             if time.monotonic() > deadline:
                 raise self._stop(StepTimeout(limits.seconds))
-            used_bytes = _resident_bytes(child.pid)
+            used_bytes = resident_bytes(pid=child.pid)
             if max_bytes is None:
                 available = available_bytes()
                 max_bytes = used_bytes + min(available, limits.extra_bytes or available)
@@ -128,26 +125,17 @@ class WorkerProcess:
         except ChildCrash as crash:
             if crash.exit_code == ExitCode.REJECTED and not self._sources:
                 raise WorkerLost(self.take_output().strip()) from crash  # It has printed MC119.
-            raise self._lost(crash_diagnostic(self._spec, crash)) from crash
+            stack = parse_stack(self.take_output())
+            raise self._lost(crash_diagnostic(self._spec, crash), stack) from crash
 
     def _stop(self, diagnostic: Diagnostic) -> WorkerLost:
-        if _DUMP_SIGNAL is not None and self._sources:
-            self._child.send_signal(_DUMP_SIGNAL)
-            time.sleep(_DUMP_WAIT_S)
-        return self._lost(diagnostic)
+        return self._lost(diagnostic, self._child.stack() if self._sources else [])
 
-    def _lost(self, diagnostic: Diagnostic) -> WorkerLost:
-        frames = _FRAME.findall(self.take_output())
-        places = [(path, int(line)) for path, line, _ in frames]
-        calls = [(path, name) for path, _, name in frames]
+    def _lost(self, diagnostic: Diagnostic, stack: Sequence[Frame]) -> WorkerLost:
+        places = [(each.path, each.line) for each in stack]
+        calls = [(each.path, each.function) for each in stack]
         actions = running_actions(calls, self._sources, self._actions)
         return WorkerLost(located_text(diagnostic, places, self._sources), actions)
-
-
-def _resident_bytes(pid: int) -> int:
-    with suppress(psutil.Error, OSError):
-        return psutil.Process(pid).memory_info().rss
-    return 0
 
 
 def _serve(
@@ -155,8 +143,7 @@ def _serve(
 ) -> Iterator[Loaded | Answer]:
     """Run in the worker process."""
     faulthandler.enable(all_threads=False)
-    if _DUMP_SIGNAL is not None:  # Not on Windows.
-        faulthandler.register(_DUMP_SIGNAL, all_threads=False)
+    if sys.platform != "win32":
         os.nice(_BACKGROUND_NICENESS if is_background else 0)
     from modelcheck.cli.explorer.worker_main import serve_calls  # The server needs no engine.
 

@@ -20,6 +20,7 @@ from modelcheck.cli.options import (
 from modelcheck.cli.output import emit, print_error
 from modelcheck.commands.common.errors import ExclusiveOptions
 from modelcheck.commands.conformance.request import ConformRequest, LogOptions
+from modelcheck.host.overrun import exempt
 from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.exit_codes import ExitCode
@@ -194,6 +195,7 @@ class _SpecDebugger(pdb.Pdb):
         return any(fnmatch(name, pattern) for pattern in _SKIPPED_MODULES)
 
 
+@exempt()  # Ctrl-C belongs to pdb.
 def _run_in_debugger(entry: DebugCall, label: str, format_result: Callable[[object], str]) -> None:
     """Run `entry` under pdb, then print `format_result` of its return value."""
     debugger = _SpecDebugger()

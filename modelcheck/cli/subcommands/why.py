@@ -9,6 +9,7 @@ import click
 from modelcheck.cli.options import color_option, parameter_option, resource_limit_options
 from modelcheck.cli.output import emit, emit_utf8, print_error, terminal_options
 from modelcheck.cli.param_types import NonEmptyStringType
+from modelcheck.host.overrun import enforced
 from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.exit_codes import ExitCode
 
@@ -70,7 +71,8 @@ def command(
     )
     for note in counterexample.notes:
         print_error(f"note: {note}")
-    explanation = explain_counterexample(counterexample, limits)
+    with enforced(seconds, memory):
+        explanation = explain_counterexample(counterexample, limits)
     if isinstance(explanation, RejectedStep):
         print_error(
             f"step {explanation.step} of the trace is not allowed: {explanation.reason.message}"

@@ -85,6 +85,7 @@ def _explore(
                 replace(spec, transformed=program), own, engine_options, watcher
             )
 
+        options = replace(options, on_violation=None)  # its traces are of a transformed program
         return explore_modulo_shifts(
             search, spec.program, options, observer, is_sharded=engine_options.is_sharded
         )

@@ -17,7 +17,7 @@ from modelcheck.commands.common.errors import (
 )
 from modelcheck.commands.common.exit_status import InconclusiveError, spec_status
 from modelcheck.commands.common.histories import explain_result
-from modelcheck.commands.common.isolation import stream_isolated
+from modelcheck.commands.common.isolation import keeps_outcome, stream_outcomes
 from modelcheck.commands.common.loader import (
     NoteCallback,
     PreparedSpec,
@@ -36,7 +36,8 @@ from modelcheck.explicit.limits import (
     TimeLimitExceeded,
 )
 from modelcheck.frontend.loader.loader import LoadedFile, SpecClass
-from modelcheck.host.supervisor import ProgressCallback
+from modelcheck.host.overrun import SUPERVISION, enforced
+from modelcheck.host.supervisor import ProgressCallback, keep
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.ir.module import Module
 from modelcheck.manifests.parameters import RawParameters
@@ -82,6 +83,11 @@ class SpecRequest(Protocol):
         ...
 
     @property
+    def properties(self) -> tuple[str, ...]:
+        """The selected claims; none selects all."""
+        ...
+
+    @property
     def on_note(self) -> NoteCallback:
         """Receives a note for each skipped file of a folder."""
         ...
@@ -105,17 +111,21 @@ def for_each_spec(
     work: Callable[[SpecContext], Iterator[SpecResult]],
     model: str | None = None,
     on_progress: ProgressCallback | None = None,
+    *,
+    isolates: bool = False,
 ) -> Iterator[SpecResult]:
     """Run `work` on each requested spec, until Ctrl-C; `model` names a model of the manifest.
 
     Each file of a folder gets a child process, so `request` and `work` must be picklable.  A single
-    file runs in this process, which the caller has set aside for it.
+    file runs in this process, which the caller has set aside for it.  With `isolates`, it gets a
+    child too if this process may be killed, so that an outcome is left to report.
     """
+    isolates &= SUPERVISION.get() is not None and not keeps_outcome()
     for target in resolve_targets(request.spec, request.on_note):
         run = partial(run_on_target, target, request, work, model)
         results = (
-            stream_isolated(_format_target(target), run, on_progress)
-            if target.is_from_folder
+            stream_outcomes(_format_target(target), run, request.properties, on_progress)
+            if target.is_from_folder or isolates
             else run(on_progress)
         )
         for result in results:
@@ -125,14 +135,15 @@ def for_each_spec(
 
 
 def run_engine(
-    request: CheckRequest, engine: Callable[[PreparedSpec, LoadedFile], Result]
+    request: CheckRequest, engine: Callable[[PreparedSpec, LoadedFile], Result], *, isolates: bool
 ) -> Iterator[SpecResult]:
     """Run `engine` on each requested spec, without its variants.
 
     A spec with a false assumption is skipped, unless it is a variant or `request.regardless` is
     set.
     """
-    return for_each_spec(request, partial(_run_engine_on_spec, request, engine), request.model)
+    work = partial(_run_engine_on_spec, request, engine)
+    return for_each_spec(request, work, request.model, isolates=isolates)
 
 
 def _run_engine_on_spec(
@@ -182,7 +193,8 @@ def _load_within_time_limit(limits: Limits, spec: str, work: Callable[[], _T]) -
     Raises: `InconclusiveError` (MC385) on timeout; whatever `work` raises.
     """
     try:
-        return LimitMonitor(limits, None).run_with_time_limit(work)
+        with enforced(limits.seconds, limits.memory_bytes):
+            return LimitMonitor(limits, None).run_with_time_limit(work)
     except TimeLimitExceeded:
         raise InconclusiveError(TimeoutBeforeLoad(spec)) from None
 
@@ -262,8 +274,35 @@ def compute_outcome(
         spec = with_all_lemmas.with_lemmas(lemmas)
     module = spec.loaded.module
     start = time.perf_counter()
+
+    def outcome_of(result: Result) -> Outcome:
+        end = time.perf_counter()
+        verdict, reason, exit_code = spec_status(result)
+        return Outcome(
+            spec=spec.spec,
+            spec_hash=spec.loaded.hash,
+            module=module,
+            sources=spec.loaded.sources,
+            result=result,
+            verdict=verdict,
+            reason=reason,
+            exit_code=exit_code,
+            seconds=Timings(load_s + spec.seconds, end - start, end - context.start),
+            engine=result.engine,
+            parameters=spec.parameters,
+            not_compiled=spec.loaded.reasons,
+        )
+
+    def run(spec: PreparedSpec) -> Result:
+        limits = context.limits.remaining_after(time.perf_counter() - context.start)
+        with enforced(limits.seconds, limits.memory_bytes):
+            return engine(spec)
+
     if regardless or all(each.holds for each in assumptions):
-        result = explain_result(spec, engine(spec))
+        # For a variant, the violations that were found do not make a verdict.
+        if keeps_outcome() and context.spec.variant is None:
+            keep(outcome_of(_skipped_result(module, assumptions)))
+        result = explain_result(spec, run(spec))
         if not result.is_refuted:
             properties = tuple(with_blocked_actions(spec, each) for each in result.properties)
             result = replace(result, properties=properties)
@@ -278,25 +317,9 @@ def compute_outcome(
     if skipped and lists_lemmas:
         # With more claims to violate, this search ends no later than the first.
         skipped_results = tuple(
-            each for each in engine(with_all_lemmas).properties if each.name in skipped
+            each for each in run(with_all_lemmas).properties if each.name in skipped
         )
-    end = time.perf_counter()
-    verdict, reason, exit_code = spec_status(result)
-    return Outcome(
-        spec=spec.spec,
-        spec_hash=spec.loaded.hash,
-        module=spec.loaded.module,
-        sources=spec.loaded.sources,
-        result=result,
-        verdict=verdict,
-        reason=reason,
-        exit_code=exit_code,
-        seconds=Timings(load_s + spec.seconds, end - start, end - context.start),
-        engine=result.engine,
-        parameters=spec.parameters,
-        skipped_lemmas=skipped_results,
-        not_compiled=spec.loaded.reasons,
-    )
+    return replace(outcome_of(result), skipped_lemmas=skipped_results)
 
 
 def _abstract_assumptions_note(spec: PreparedSpec, result: Result) -> str | None:
@@ -314,7 +337,7 @@ def _abstract_assumptions_note(spec: PreparedSpec, result: Result) -> str | None
 
 
 def _skipped_result(module: Module, assumptions: tuple[AssumptionResult, ...]) -> Result:
-    """Return the result of a search that a false assumption has prevented."""
+    """Return the result of a search that has not started, as after a false assumption."""
     reason = Reason.ASSUMPTION
     claims = [(each.name, each.kind) for each in module.claims if each.kind.has_counterexamples]
     claims += [(each.name, ClaimKind.TEMPORAL) for each in module.temporal]

@@ -35,6 +35,7 @@ from modelcheck.explicit.conformance.sequential_model import SequentialModel
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, stop_reason
 from modelcheck.frontend.log_mapping.errors import InvalidStep, entry_span
 from modelcheck.host.interrupts import current_latch
+from modelcheck.host.overrun import enforced
 from modelcheck.logs.entries import Skip
 from modelcheck.report.phrases import inconclusive_reason_text
 from modelcheck.report.results.conformance import Conformance, ConformanceVerdict, Skipped
@@ -80,9 +81,10 @@ def conform(
     loader = LogLoader(request.spec, request.parameters, request.options)
     loader.check_claim_names(request.properties)
     try:
-        logs = LimitMonitor(request.limits, None).run_with_limits(
-            lambda: loader.read(request.logs, is_each_file_a_log=request.is_each_file_a_log)
-        )
+        with enforced(request.limits.seconds, request.limits.memory_bytes):
+            logs = LimitMonitor(request.limits, None).run_with_limits(
+                lambda: loader.read(request.logs, is_each_file_a_log=request.is_each_file_a_log)
+            )
     except STOP_EXCEPTIONS as error:
         if isinstance(error, KeyboardInterrupt):
             raise
@@ -169,7 +171,9 @@ class _LogCheck:
     def run(self, show_note: StatusCallback | None) -> Conformance:
         try:
             current_latch().raise_if_interrupted()
-            self._decide(show_note)
+            limits = self._remaining_limits()
+            with enforced(limits.seconds, limits.memory_bytes):
+                self._decide(show_note)
         except ObservationError as error:
             raise ConfigError(faulty_observation(error, self._request.options.mapping)) from None
         except STOP_EXCEPTIONS as error:

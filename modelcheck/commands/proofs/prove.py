@@ -38,6 +38,7 @@ from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.parametric.unbounded_sorts import sorts_among
 from modelcheck.frontend.tiers import require_compiled
 from modelcheck.host.interrupts import InterruptLatch, latch_interrupts
+from modelcheck.host.overrun import enforced
 from modelcheck.ir.bit_width import is_bounded
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Module
@@ -101,16 +102,19 @@ def prove_all(request: ProveRequest) -> Iterator[SpecResult]:
     check_request = CheckRequest(
         request.spec,
         request.parameters,
+        properties=request.properties,
         model=request.model,
         regardless=bool(request.for_all),
         on_note=request.on_note,
     )
-    return run_engine(check_request, partial(_prove_spec, request))
+    is_limited = request.seconds is not None or request.memory_bytes is not None
+    return run_engine(check_request, partial(_prove_spec, request), isolates=is_limited)
 
 
 def _prove_spec(request: ProveRequest, spec: PreparedSpec, file: LoadedFile) -> Result:
     require_compiled(spec.loaded, "`mc prove`")
     with (
+        enforced(request.seconds, request.memory_bytes),
         latch_interrupts() as interrupts,
         memory_watchdog(request.memory_bytes) as is_out_of_memory,
     ):

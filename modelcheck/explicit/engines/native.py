@@ -144,9 +144,12 @@ class _NativeCheck:
         search = NativeSearch(
             system, self.group, self.options, self.native, self.monitor, None if liveness else early
         )
+        if (report := self.options.on_violation) is not None:
+            quick = replace(self, options=replace(self.options, picks_best_traces=False))
+            search = replace(search, on_violation=lambda x: report(quick.build_traces(x)))
         with use_context(system.context):
             safety = search.run(capacities)
-            code, result = safety.code, self._build_traces(safety)
+            code, result = safety.code, self.build_traces(safety)
             if self.module.recoverable_claims(self.options.properties):
                 # slow to load
                 from modelcheck.explicit.engines.native_recovery import check_recovery_natively
@@ -187,7 +190,7 @@ class _NativeCheck:
         limits = replace(self.options.limits, seconds=None)  # no timeout is recorded
         return module_digest(self.module), replace(self.options, limits=limits)
 
-    def _build_traces(self, safety: SafetySearch) -> Result:
+    def build_traces(self, safety: SafetySearch) -> Result:
         """Return the safety verdicts, with a replayed trace for each violation and cover."""
         options, names = self.options, self.options.properties
         traces = TraceBuilder(

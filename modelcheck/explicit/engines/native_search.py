@@ -6,7 +6,7 @@ Both the overflow and that choice depend only on the order of discovery, not on 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
 
@@ -79,6 +79,7 @@ class NativeSearch:
     native: NativeOptions
     monitor: LimitMonitor
     liveness: EarlyCheck[SafetySearch] | None = None
+    on_violation: Callable[[SafetySearch], None] | None = None
 
     def run(self, capacities: Capacities) -> SafetySearch:
         """Search until the end or a limit.
@@ -143,7 +144,7 @@ class NativeSearch:
         def with_context(result: SearchResult) -> SafetySearch:
             return SafetySearch(result, code, liveness_code, fallback, initial, batches, refinement)
 
-        observer = None
+        observer, report = None, self.on_violation
         if (early := self.liveness) is not None:
             observer = EarlyCheck[SearchResult](
                 early.detection, lambda each: early.prefix_check(with_context(each))
@@ -159,6 +160,7 @@ class NativeSearch:
             lambda: refinement is not None and refinement.has_violation,
             resumption,
             observer,
+            None if report is None else lambda each: report(with_context(each)),
         )
         return with_context(result)
 

@@ -69,6 +69,7 @@ class SequentialBFS:
         self._options = options
         self._monitor = monitor
         self._hits: HitLog[_HitLocation] = HitLog()
+        self._has_new_violation = False
         self._ids: dict[ModelState, int] = {}
         self._states: list[ModelState] = []
         self._parents: list[int] = []
@@ -87,23 +88,39 @@ class SequentialBFS:
 
     def run(self) -> Reason | None:
         """Search level by level; return why the search is incomplete, or `None`."""
-        pauses = filter(self.on_counts, self._search_levels())
+        levels = self._search_levels()
+        pauses = (
+            self._check_pause if each else self._report_violation
+            for each in levels
+            if each is None or self.on_counts(each)
+        )
         try:
-            while self._monitor.run_with_limits(lambda: next(pauses, None)):
-                if self.on_pause():
-                    return Reason.STOPPED
+            while pause := self._monitor.run_with_limits(lambda: next(pauses, None)):
+                pause()
         except _StopSearch as stop:
             return stop.reason
         except STOP_EXCEPTIONS as error:
             return stop_reason(error)
         return None
 
+    def _check_pause(self) -> None:
+        if self.on_pause():
+            raise _StopSearch(Reason.STOPPED)
+
+    def _report_violation(self) -> None:
+        self._has_new_violation = False
+        if (on_violation := self._options.on_violation) is not None:
+            on_violation(self._result_from(self._hits, Reason.STATES))
+
     @property
     def _counts(self) -> Prefix:
         return Prefix(self._expanded, len(self._states), len(self._states), self._generated)
 
-    def _search_levels(self) -> Iterator[Prefix]:
-        """Search, yielding the counts before each level and within wide ones."""
+    def _search_levels(self) -> Iterator[Prefix | None]:
+        """Search, yielding the counts before each level and within wide ones.
+
+        Yields `None` before going on after a new violation, if the options ask for those.
+        """
         for transition in self._model.initial_transitions():
             self._visit(INIT_ACTION, transition)
             self._poll_limits()
@@ -117,6 +134,8 @@ class SequentialBFS:
                 raise _StopSearch(Reason.DEPTH)
             depth, pause = self._depth + 1, self._expanded
             for state_id in range(self._expanded, len(self._states)):
+                if self._has_new_violation and self._options.on_violation is not None:
+                    yield None
                 if state_id == pause:
                     yield self._counts
                     pause = self._counts.next_pause(_MIN_PAUSE_INTERVAL)
@@ -189,9 +208,11 @@ class SequentialBFS:
     def _record(self, hits: list[Hit], state_id: int, transition: Transition | None) -> None:
         for hit in hits:
             depth = self._depth if transition is not None else self._depth - 1
-            self._hits.add(hit, depth, (state_id, transition))
             if hit.kind is ClaimKind.COVER:
                 self._claims.retire_cover(hit.name)
+            elif (hit.kind, hit.name) not in self._hits.by_name:
+                self._has_new_violation = True
+            self._hits.add(hit, depth, (state_id, transition))
 
     def _poll_limits(self) -> None:
         reason = self._monitor.poll(self._progress)

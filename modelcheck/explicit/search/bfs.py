@@ -95,6 +95,7 @@ def parallel_bfs(
     has_initial_violation: Callable[[], bool] = lambda: False,
     resumption: Resumption | None = None,
     observer: SearchObserver | None = None,
+    on_violation: Callable[[SearchResult], None] | None = None,
 ) -> SearchResult:
     """Search the states reachable from the `initial` batches of packed states.
 
@@ -102,6 +103,7 @@ def parallel_bfs(
     reports violations in initial states that the kernel cannot see.  Without a `monitor` the clock
     starts here.  If the system has too few threads, fewer workers run.  With a `resumption`, the
     search goes on from an earlier one, whose store it empties; `initial` is only consumed.
+    `on_violation` gets the search so far, before it goes on from a level with a new violation.
     Raises: `MemoryError` if there is not enough memory to start.
     Cost: time linear in the generated states, memory linear in the distinct states.
     """
@@ -119,7 +121,7 @@ def parallel_bfs(
             has_initial_violation,
             resumption,
         )
-        return bfs.build_result(bfs.run(initial, observer))
+        return bfs.build_result(bfs.run(initial, observer, on_violation))
 
 
 class _ParallelBFS:
@@ -182,13 +184,27 @@ class _ParallelBFS:
         self._checkpoint: Checkpoint | None = None
         self._is_table_complete = True
 
-    def run(self, initial: Iterable[bytes], observer: SearchObserver | None) -> Reason | None:
+    def run(
+        self,
+        initial: Iterable[bytes],
+        observer: SearchObserver | None,
+        on_violation: Callable[[SearchResult], None] | None = None,
+    ) -> Reason | None:
         """Search level by level; return why the search is incomplete, or `None`."""
-        levels = self._search_levels(initial, observer)
-        pauses = (each for each in levels if observer is not None and observer.record_counts(each))
+
+        def pauses() -> Iterator[Callable[[SearchResult], bool | None]]:
+            reported = None
+            for counts in self._search_levels(initial, observer):
+                if on_violation is not None and self._has_violation and self._hits != reported:
+                    reported = self._hits
+                    yield on_violation
+                if observer is not None and observer.record_counts(counts):
+                    yield lambda search: observer.inspect(search, self._progress)
+
         try:
-            while self._monitor.run_with_limits(lambda: next(pauses, None)) and observer:
-                if observer.inspect(self.build_result(Reason.STATES), self._progress):
+            next_pause = partial(next, pauses(), None)
+            while inspect := self._monitor.run_with_limits(next_pause):
+                if inspect(self.build_result(Reason.STATES)):
                     return Reason.STOPPED
         except _StopSearch as stop:
             return stop.reason
@@ -267,6 +283,12 @@ class _ParallelBFS:
             self._context[SearchField.STATE_BITS_HIT] & states
             or self._context[SearchField.STEP_BITS_HIT] & steps
         )
+
+    @property
+    def _hits(self) -> tuple[int | None, ...]:
+        """A value that changes with each new violation."""
+        states = self._context[SearchField.STATE_BITS_HIT] & self._masks.violations
+        return states, self._context[SearchField.STEP_BITS_HIT], self._first_step_error
 
     @property
     def _has_violation(self) -> bool:

@@ -32,6 +32,7 @@ from modelcheck.explicit.store.state_store import evenly_spaced
 from modelcheck.explicit.store.worker_buffers import WORD_BYTES
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP
 from modelcheck.host.interrupts import current_latch
+from modelcheck.host.overrun import exempt
 from modelcheck.semantics.results.verdict import Reason, Sharding
 from modelcheck.source.diagnostic import InternalError
 
@@ -413,6 +414,7 @@ class Coordinator:
             self._report()
         return checkpoint
 
+    @exempt()  # from the supervisor, which would discard the work since the last checkpoint
     def _checkpoint(self) -> None:
         """Complete the record, and commit it with the shards if anything has changed."""
         record, folder, cluster = self.record, self._search.folder, self._cluster

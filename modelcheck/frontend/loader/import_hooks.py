@@ -14,7 +14,14 @@ import signal
 import sys
 import time
 from collections.abc import Callable, Generator, Mapping, Sequence
-from contextlib import ExitStack, contextmanager, redirect_stderr, redirect_stdout, suppress
+from contextlib import (
+    AbstractContextManager,
+    ExitStack,
+    contextmanager,
+    redirect_stderr,
+    redirect_stdout,
+    suppress,
+)
 from contextvars import ContextVar
 from functools import lru_cache
 from importlib.abc import Loader, MetaPathFinder
@@ -39,6 +46,7 @@ from modelcheck.frontend.syntax.canonical_iteration import (
     Instrumentation,
 )
 from modelcheck.frontend.syntax.parameters import LiteralValue, substitute_matching
+from modelcheck.host.overrun import enforced
 from modelcheck.host.watchdog import GiveUpCallback, run_with_watchdog
 from modelcheck.source.span import SourceFile
 
@@ -108,7 +116,7 @@ def run_module(
 
     def run(preloaded: _Modules) -> _Modules:
         check_deadline = _deadline_check(limit_s)
-        with _import_scope(module, folder, finder) as imported, _preserve_io():
+        with _import_scope(module, folder, finder) as imported, _preserve_io(), _bounded(limit_s):
             sys.modules.update(preloaded)
             run_with_watchdog(
                 lambda: _execute_and_check_builtins(code, module), check_deadline, give_up
@@ -139,7 +147,11 @@ def run_with_modules(
     def execute() -> None:
         exec(code, vars(module))  # noqa: S102  # It is a program that its user runs.
 
-    with _import_scope(module, folders[0], _LoadedFileFinder(loaded)), _preserve_io():
+    with (
+        _import_scope(module, folders[0], _LoadedFileFinder(loaded)),
+        _preserve_io(),
+        _bounded(limit_s),
+    ):
         sys.path.insert(1, str(folders[1]))
         hidden = {name: sys.modules[name] for name in loaded if name in sys.modules}
         sys.modules.update(loaded)
@@ -149,6 +161,11 @@ def run_with_modules(
             for name in loaded:
                 sys.modules.pop(name, None)
             sys.modules.update(hidden)
+
+
+def _bounded(limit_s: float) -> AbstractContextManager[None]:
+    """Leave an import that holds the GIL to the supervisor, after the watchdog has had its turn."""
+    return enforced(limit_s * (_BLOCKED_FACTOR + 1))
 
 
 def _deadline_check(limit_s: float) -> Callable[[], type[ModuleTimeout] | None]:

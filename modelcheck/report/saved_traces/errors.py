@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
+from modelcheck.host.supervisor import ChildOverrun
 from modelcheck.source.diagnostic import Diagnostic
 
 
@@ -111,6 +112,8 @@ class NoResult(Diagnostic):
 def crash_diagnostic(subject: str, error: Exception) -> NoResult:
     """Return the diagnostic for a spec or command whose process died or could not start."""
     hint = "make sure that the spec does not end the process, and that there is enough memory"
+    if isinstance(error, ChildOverrun):
+        return NoResult(str(error) if subject == "mc" else f"`{subject}`: {error}", error.advice)
     return NoResult(f"`{subject}`: {str(error) or type(error).__name__}", hint)
 
 

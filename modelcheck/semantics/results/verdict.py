@@ -308,6 +308,11 @@ class Limits:
     seconds: float | None = None
     memory_bytes: int | None = None
 
+    @property
+    def bounds_resources(self) -> bool:
+        """Whether time or memory is limited."""
+        return self.seconds is not None or self.memory_bytes is not None
+
     def remaining_after(self, seconds: float) -> Limits:
         """Return the limits that remain after `seconds` have elapsed."""
         if self.seconds is None:

@@ -1,0 +1,201 @@
+"""Detect from outside that a child has overrun its time or memory limit, or ignores Ctrl-C.
+
+A process stops itself at a limit, unless it cannot: CPython runs no signal handler and no other
+thread during `sum(range(10**12))`.  So a child announces its limits (`enforced`), and its parent
+kills it once they are exceeded by a margin (`OverrunDetector`).  Before that, `faulthandler`, which
+needs no GIL, tells the parent what was running.
+
+The functions for the child do nothing in a process, or on a thread, without a supervisor.
+"""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Callable, Generator
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
+from dataclasses import dataclass, replace
+from enum import Enum
+from math import inf
+from typing import Final
+
+from modelcheck.host.resources import resident_bytes
+
+MARGIN_S: Final = 1.5
+"""How long a child may go on after its deadline, or without noticing Ctrl-C."""
+_SECOND_INTERRUPT_MARGIN_S: Final = 0.7
+_MEMORY_MARGIN_BYTES: Final = 128 << 20
+_MEMORY_MARGIN_DIVISOR: Final = 4
+_MAX_TICK_S: Final = 0.25
+"""A longer time between two polls means that both processes were suspended."""
+
+
+class Overrun(Enum):
+    """Why a child was killed.  The values are those of the verdicts' reasons."""
+
+    TIME = "time"
+    MEMORY = "memory"
+    INTERRUPTED = "interrupted"
+
+
+@dataclass(frozen=True, slots=True)
+class Allowance:
+    """What a child has announced.  `expires_at` is a reading of `time.monotonic`."""
+
+    expires_at: float = inf
+    max_bytes: float = inf
+    is_exempt: bool = False
+    """Whether the child must be left alone, even after Ctrl-C."""
+    is_stopping: bool = False
+    """Whether it has stopped at its deadline, and is finishing in a time that it cannot bound."""
+
+
+# In the child
+
+
+@dataclass(eq=False)
+class Supervision:
+    """A child's view of its parent."""
+
+    send: Callable[[str, object], None]
+    side_channel: int | None
+    """The descriptor for stack dumps, until a byte on it has acknowledged Ctrl-C."""
+    allowance: Allowance = Allowance()
+
+    def announce(self, allowance: Allowance) -> None:
+        """Replace the allowance."""
+        if allowance != self.allowance:
+            self.allowance = allowance
+            self.send("allowance", allowance)
+
+
+SUPERVISION: Final = ContextVar[Supervision | None]("supervision", default=None)
+
+
+@contextmanager
+def _announcing(change: Callable[[Allowance], Allowance]) -> Generator[None]:
+    if (supervision := SUPERVISION.get()) is None:
+        yield
+        return
+    previous = supervision.allowance
+    try:
+        supervision.announce(change(previous))
+        yield
+    finally:
+        supervision.announce(previous)
+
+
+@contextmanager
+def enforced(seconds: float | None, max_bytes: int | None = None) -> Generator[None]:
+    """Have this process killed if the block overruns these limits, or an enclosing block's."""
+
+    def narrow(outer: Allowance) -> Allowance:
+        expires_at = inf if seconds is None else time.monotonic() + seconds
+        # A limit below the present use is left to the process itself, to report with a result.
+        limit = inf if max_bytes is None else max(max_bytes, resident_bytes())
+        return replace(
+            outer,
+            expires_at=min(outer.expires_at, expires_at),
+            max_bytes=min(outer.max_bytes, limit),
+        )
+
+    with _announcing(narrow):
+        yield
+
+
+@contextmanager
+def exempt() -> Generator[None]:
+    """Keep this process from being killed during the block."""
+    with _announcing(lambda outer: replace(outer, is_exempt=True)):
+        yield
+
+
+@contextmanager
+def cooperating(expires_at: float | None) -> Generator[None]:
+    """Mark a block that ends by itself at `expires_at`.
+
+    Once the enforced deadline has passed, only such blocks are bounded, each by its own: the work
+    between them, such as freeing the states, takes time in proportion to the search.
+    """
+    own = Allowance(inf if expires_at is None else max(expires_at, time.monotonic()))
+    try:
+        with _announcing(lambda x: replace(own, max_bytes=x.max_bytes) if x.is_stopping else x):
+            yield
+    finally:
+        acknowledge_deadline()
+
+
+def postpone_deadline(seconds: float) -> None:
+    """Allow at least this much more time, until the end of the `enforced` block."""
+    if (supervision := SUPERVISION.get()) is not None:
+        expires_at = max(supervision.allowance.expires_at, time.monotonic() + seconds)
+        supervision.announce(replace(supervision.allowance, expires_at=expires_at))
+
+
+def acknowledge_deadline() -> None:
+    """Tell the parent that this process is stopping, if its enforced deadline has passed."""
+    supervision = SUPERVISION.get()
+    if supervision is not None and time.monotonic() >= supervision.allowance.expires_at:
+        supervision.announce(replace(supervision.allowance, is_stopping=True))
+
+
+def acknowledge_interrupt() -> None:
+    """Tell the parent, once, that Ctrl-C is being acted on.  A signal handler may call this."""
+    supervision = SUPERVISION.get()
+    if supervision is not None and supervision.side_channel is not None:
+        channel, supervision.side_channel = supervision.side_channel, None
+        with suppress(OSError):
+            os.write(channel, b"\0")
+
+
+# In the parent
+
+
+class OverrunDetector:
+    """Decides when a child has to be killed."""
+
+    def __init__(self, pid: int, has_noticed_interrupt: Callable[[], bool]) -> None:
+        """Watch the process `pid`."""
+        self.allowance = Allowance()
+        self.interrupts = 0
+        """How often the child has been sent Ctrl-C."""
+        self._pid, self._has_noticed_interrupt = pid, has_noticed_interrupt
+        self._since: tuple[float, float] | None = None
+        """During an overrun, the time and the child's processor time at the last poll."""
+        self._overrun_s = 0.0
+
+    def poll(self) -> Overrun | None:
+        """Return the limit that is exceeded by more than its margin, if any."""
+        allowance, now = self.allowance, time.monotonic()
+        max_bytes = allowance.max_bytes
+        if allowance.is_exempt:
+            return None
+        if max_bytes < inf:
+            margin = max_bytes / _MEMORY_MARGIN_DIVISOR + _MEMORY_MARGIN_BYTES
+            if resident_bytes(pid=self._pid) > max_bytes + margin:
+                return Overrun.MEMORY
+        if self.interrupts > 1:
+            overrun, margin_s = Overrun.INTERRUPTED, _SECOND_INTERRUPT_MARGIN_S
+        elif now >= allowance.expires_at and not allowance.is_stopping:
+            overrun, margin_s = Overrun.TIME, MARGIN_S
+        elif self.interrupts and not self._has_noticed_interrupt():
+            overrun, margin_s = Overrun.INTERRUPTED, MARGIN_S
+        else:
+            self._since, self._overrun_s = None, 0.0
+            return None
+        self._overrun_s += self._time_used(now)
+        return overrun if self._overrun_s > margin_s else None
+
+    def _time_used(self, now: float) -> float:
+        """Return the time since the last poll, less what the child spent waiting for a core."""
+        import psutil  # Slow to import, and rarely needed.
+
+        is_runnable, processor_s = False, 0.0
+        with suppress(psutil.Error, OSError):
+            process = psutil.Process(self._pid)
+            is_runnable = process.status() == psutil.STATUS_RUNNING
+            processor_s = sum(process.cpu_times()[:2])
+        last, self._since = self._since or (now, processor_s), (now, processor_s)
+        elapsed_s = min(now - last[0], _MAX_TICK_S)
+        return min(elapsed_s, processor_s - last[1]) if is_runnable else elapsed_s
