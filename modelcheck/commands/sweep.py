@@ -21,6 +21,7 @@ from modelcheck.commands.common.exit_status import worst_exit_code
 from modelcheck.commands.common.isolation import stream_outcomes
 from modelcheck.commands.common.loader import resolve_single_target
 from modelcheck.commands.common.rejected_spec import RejectedSpec
+from modelcheck.explicit.search.interface import NONDETERMINISTIC_STOPS
 from modelcheck.frontend.loader.parameter_overrides import index_overrides
 from modelcheck.frontend.syntax.parser import read_source
 from modelcheck.manifests.parameters import RawParameters
@@ -165,6 +166,7 @@ def _cell_from_outcome(point: Point, outcome: Outcome) -> Cell:
     speed_notes = (
         slowdown_notes(outcome) if note is None else [f"{outcome.module.name} is {note.text}"]
     )
+    cut_note = result.note if result.stopped in NONDETERMINISTIC_STOPS else None
     return Cell(
         point,
         _CELL_VERDICTS[outcome.verdict],
@@ -183,7 +185,7 @@ def _cell_from_outcome(point: Point, outcome: Outcome) -> Cell:
         reason=outcome.reason if outcome.verdict is OverallVerdict.INCONCLUSIVE else None,
         figures=result.statistics,
         seconds=outcome.seconds.total,
-        note=next(iter([*cross_check_notes(result), *speed_notes]), None),
+        note=cut_note or next(iter([*cross_check_notes(result), *speed_notes]), None),
     )
 
 

@@ -474,7 +474,8 @@ def _child_main(
 
     def send(kind: str, payload: object) -> None:
         with latch.critical_section():  # Never send half a message.
-            _flush_streams()
+            if kind != "allowance":  # The parent may print in response to any other.
+                _flush_streams()
             parent.send((kind, payload))
 
     def send_progress(*arguments: object) -> None:
