@@ -99,7 +99,13 @@ def split_ranges(parameters: RawParameters) -> tuple[tuple[Axis, ...], RawParame
     fixed: list[tuple[str, str]] = []
     for name, text in index_overrides(parameters).items():
         match = _RANGE.fullmatch(text)
-        if match is not None and int(match[1]) <= int(match[2]):
+        bounds = [each.strip().lower() for each in text.split("..")]
+        if bounds == ["false", "true"]:
+            axes.append(Axis(name, (False, True)))
+        elif len(bounds) > 1 and not {"false", "true"}.isdisjoint(bounds):
+            problem = "is not the range of a bool"
+            diagnostics.append(InvalidSweepRange(name, text, problem, "false..true"))
+        elif match is not None and int(match[1]) <= int(match[2]):
             axes.append(Axis(name, range(int(match[1]), int(match[2]) + 1)))
         elif match is not None:
             problem = f"is backward: it has no value, since {match[1]} is above {match[2]}"

@@ -19,7 +19,8 @@ from modelcheck.manifests.errors import (
 )
 from modelcheck.manifests.manifest import LOOP, Expectation, ResultKind, TraceLength
 from modelcheck.manifests.toml_editor import inline_toml
-from modelcheck.report.explanations.vacuity import untested_message
+from modelcheck.report.explanations.vacuity import untested_message, vacuity_line
+from modelcheck.semantics.results.vacuity import RecoveryByFault
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Violated
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.spelling import did_you_mean
@@ -90,16 +91,23 @@ def incomplete_reason(expected: Expectation, actual: ActualResult) -> Reason | N
 def find_mismatches(expected: Expectation, actual: ActualResult) -> tuple[Diagnostic, ...]:
     """Return a diagnostic for each difference between the expected and the actual result.
 
-    Unknown names suppress all other diagnostics; failing that, so does an incomplete search.
+    Unknown names suppress all other diagnostics.  An unexpected violation comes first, and
+    suppresses the counts, which it explains.  An incomplete search suppresses all but that.
     """
     unknown = tuple(_check_names_exist(expected, actual.module))
     if unknown:
         return unknown
+    command, lengths = actual.unreduced_command, _violation_lengths(actual.unreduced)
+    violated = {name: lengths[name] for name in unexpected_violations(expected, actual.unreduced)}
+    first = tuple(_violation_diagnostic(expected, *each, command) for each in violated.items())
+    has_only_breaks = expected.is_brief and expected.holds is None  # a variant
     reason = incomplete_reason(expected, actual)
     if reason is not None:
-        return (_incomplete_diagnostic(expected, actual, reason),)
-    command = actual.unreduced_command
-    if expected.is_brief and expected.holds is None:  # a variant with only `breaks`
+        return (
+            *(() if has_only_breaks else first),
+            _incomplete_diagnostic(expected, actual, reason),
+        )
+    if has_only_breaks:
         both = (actual.unreduced, actual.orbits or actual.unreduced)
         name = actual.module.name
         mismatches = (
@@ -126,7 +134,26 @@ def find_mismatches(expected: Expectation, actual: ActualResult) -> tuple[Diagno
         mismatches += [
             _mention_symmetry(each) for without, each in pairs if without not in reported
         ]
-    return tuple(mismatches)
+    if first:
+        mismatches = [each for each in mismatches if not isinstance(each, ValueMismatch)]
+    return tuple(dict.fromkeys((*first, *mismatches)))
+
+
+def unexpected_violations(expected: Expectation, result: Result) -> list[str]:
+    """Return the violated claims that are neither expected to be violated, nor exempt."""
+    allowed = expected.exempt.union(dict(expected.violated)).difference(expected.holds or ())
+    return [name for name in _violation_lengths(result) if name not in allowed]
+
+
+def _violation_diagnostic(
+    expected: Expectation, name: str, length: TraceLength, command: str
+) -> Diagnostic:
+    violated = f"is violated {_format_when_reached(length)}"
+    if name in (expected.holds or ()):
+        span = expected.key_span("holds", name)
+        return UnmetExpectation("holds", name, f"it {violated}", command, span=span)
+    what, line = f"the claim `{name}` {violated}", f"violated = {inline_toml({name: length})}"
+    return UnexpectedResult(what, line, command, span=expected.key_span("violated"))
 
 
 def _check_names_exist(expected: Expectation, module: Module) -> Iterator[Diagnostic]:
@@ -222,7 +249,7 @@ def _claim_mismatches(expected: Expectation, result: Result, command: str) -> It
     violated = _violation_lengths(result)
     reached = {each.name: each.witness.depth for each in result.covers if each.witness is not None}
     yield from _holds_mismatches(expected, result, violated, command)
-    exempt = expected.exempt.difference(dict(expected.violated))
+    exempt = expected.exempt.union(expected.holds or ()).difference(dict(expected.violated))
     reported: dict[str, TraceLength] = {
         name: length for name, length in violated.items() if name not in exempt
     }
@@ -286,7 +313,8 @@ def untested_names(result: Result) -> tuple[str, ...]:
 
 def vacuous_names(result: Result) -> tuple[str, ...]:
     """Return what a manifest lists under `vacuous`."""
-    return tuple(each.name for each in result.untested if each.is_vacuous_liveness)
+    listed = (each for each in result.untested if not isinstance(each.cause, RecoveryByFault))
+    return tuple(each.name for each in listed if each.is_vacuous_liveness)
 
 
 def _undeclared_vacuous(expected: Expectation, result: Result) -> list[str]:
@@ -306,6 +334,15 @@ def vacuity_notes(expected: Expectation, actual: Outcome) -> tuple[str, ...]:
         f"{untested_message(each, actual.module, actual.sources)}: {hint}"
         for each in actual.result.untested
         if each.name in names
+    )
+
+
+def recovery_notes(expected: Expectation, actual: Outcome) -> tuple[str, ...]:
+    """Return a note for each claim that recovers only by a fault. Variants get none."""
+    return tuple(
+        f"in `{actual.spec}`, {vacuity_line(each, actual.module, actual.sources)}"
+        for each in actual.result.untested
+        if isinstance(each.cause, RecoveryByFault) and expected.holds is not None
     )
 
 
@@ -350,14 +387,11 @@ def _holds_mismatches(
         if isinstance(each.verdict, Holds) or each.verdict == within
     ]
     for name in expected.holds:
-        if name not in holding:
-            what = (
-                f"is violated {_format_when_reached(violated[name])}"
-                if name in violated
-                else "raises"
-            )
+        if name in violated:
+            yield _violation_diagnostic(expected, name, violated[name], command)
+        elif name not in holding:
             span = expected.key_span("holds", name)
-            yield UnmetExpectation("holds", name, f"it {what}", command, span=span)
+            yield UnmetExpectation("holds", name, "it raises", command, span=span)
     for name in holding:
         if name not in expected.holds:
             what, line = f"the claim `{name}` holds", f'holds = ["{name}"]'

@@ -35,9 +35,13 @@ from modelcheck.gate.comparison import (
     ActualResult,
     find_mismatches,
     incomplete_reason,
+    recovery_notes,
     result_kind,
+    unexpected_violations,
+    untested_names,
     untested_notes,
     vacuity_notes,
+    vacuous_names,
 )
 from modelcheck.gate.job import Job
 from modelcheck.gate.job_collection import collect_jobs, error_row, locate_in_manifest
@@ -57,7 +61,7 @@ from modelcheck.report.cross_check import cross_check_notes
 from modelcheck.report.docstring_summaries import claim_docstring, first_paragraph
 from modelcheck.report.python_tier import python_tier_note
 from modelcheck.report.results.gate import GateResult, GateRow
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.report.results.outcome import Outcome, filter_outcome
 from modelcheck.report.slowdowns import result_notes
 from modelcheck.semantics.results.holds_within import relative_to_constraints
 from modelcheck.semantics.results.verdict import Limits, Reason, Result, Violated
@@ -157,7 +161,9 @@ def run_job(job: Job, limits: Limits, workers: int | None) -> GateRow:
         expected = replace(expected, orbits=None)
         notes.append(_NO_ORBITS)
     actual = ActualResult(job.spec, unreduced.module, unreduced.result, orbits, job.command)
-    diagnostics = (*job.diagnostics, *find_mismatches(expected, actual))
+    mismatches = find_mismatches(expected, actual)
+    violated = unexpected_violations(expected, unreduced.result) if mismatches else []
+    diagnostics = (*mismatches, *job.diagnostics) if violated else (*job.diagnostics, *mismatches)
     stopped = incomplete_reason(expected, actual)
     diagnostics = diagnostics or tuple(failed_proofs(job, spec))
     if actual.stop_reason is not None and stopped is None:
@@ -178,10 +184,12 @@ def run_job(job: Job, limits: Limits, workers: int | None) -> GateRow:
             *notes,
             *untested_notes(expected, unreduced.result),
             *vacuity_notes(expected, unreduced),
+            *recovery_notes(expected, unreduced),
         ),
         found=_entries_if_complete(job, actual),
         descriptions=tuple(_docstring_summaries(unreduced)),
         lemmas=tuple(each.name for each in unreduced.module.claims if each.lemma),
+        violations=filter_outcome(unreduced, violated) if violated else None,
     )
     if not lacks_orbits:
         store_cached_row(job, row, unreduced.spec_hash)
@@ -190,7 +198,7 @@ def run_job(job: Job, limits: Limits, workers: int | None) -> GateRow:
 
 def _without_unchecked_vacuity(expected: Expectation, result: Result) -> Expectation:
     """Drop the declared vacuity that was not found, since its check may not have run."""
-    found = {each.name for each in result.untested}
+    found = {*untested_names(result), *vacuous_names(result)}
     untested, vacuous = (
         None if names is None else tuple(each for each in names if each in found)
         for names in (expected.untested, expected.vacuous)

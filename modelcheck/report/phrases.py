@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING, assert_never
+from typing import TYPE_CHECKING, Final, assert_never
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Module
@@ -23,6 +23,9 @@ if TYPE_CHECKING:
     from modelcheck.report.results.outcome import Outcome
     from modelcheck.semantics.results.verdict import PropertyResult
     from modelcheck.semantics.trace import Trace
+
+NOT_VIOLATED_YET: Final = "not violated in the states before the error"
+"""Stands for `holds` where `cut_off_text` has something to say."""
 
 
 def violation_title(claim_result: PropertyResult) -> str:
@@ -165,6 +168,22 @@ def cover_command_lines(outcome: Outcome, names: Sequence[str]) -> list[str]:
         return [f"add `--property {first}` to see that cover's trace"]
     call = f"mc check {command_arguments(outcome)} --property {first}"
     return [call, "(pass another cover's name to see its trace)"] if others else [call]
+
+
+def cut_off_text(outcome: Outcome) -> str | None:
+    """Say what a step that raises has hidden from the search, if the evaluation error is one."""
+    result = outcome.result
+    errors = (each.verdict for each in result.properties if each.kind is ClaimKind.EVALUATION)
+    step = next((each.trace.steps[-1] for each in errors if isinstance(each, Violated)), None)
+    if step is None or step.error is None:
+        return None
+    if step.action is None:
+        return "`@init` raises, so the states that would follow were not searched"
+    is_always = any(each.name == step.action and not each.taken for each in result.actions)
+    raises = (
+        "always raises" if is_always and result.method.counts_states else "raises in some states"
+    )
+    return f"`{step.action}` {raises}, so the states that would follow were not searched"
 
 
 def _is_reproducible(outcome: Outcome) -> bool:

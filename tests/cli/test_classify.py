@@ -293,6 +293,12 @@ def test_an_interrupt_keeps_the_finished_rows(classified, monkeypatch: pytest.Mo
     assert (result["interrupted"], result["exit_code"]) == (True, 20)
 
 
+def test_a_range_may_be_over_a_bool(classified):
+    Path("switch.py").write_text(f"{POST}\nFIXED = False\n", encoding="utf-8")
+    rows = classified("switch.py -p FIXED=false..true -p N=1 -p MESSAGES=1")["histories"]
+    assert json.dumps([row["at"] for row in rows]) == '[{"FIXED": false}, {"FIXED": true}]'
+
+
 def test_bad_input_is_a_usage_error(classified, capsys):
     assert classified("post.py -p N=3..1")["findings"][0]["code"] == "MC327"
     assert run(["classify", "nested.py", "post.py", "-o", "post.py"]) == 2

@@ -261,6 +261,7 @@ def test_ranges_are_distinguished_from_fixed_values() -> None:
     [
         ((("N", "5..3"), ("F", "1..")), ["MC327", "MC327"]),
         ((("N", "a..b"),), ["MC327"]),
+        ((("ON", "true..false"), ("UP", "0..true")), ["MC327", "MC327"]),
         ((("N", "1..50"), ("F", "1..50")), ["MC328"]),
         ((("N", "3"),), ["MC329"]),
         ((), ["MC329"]),

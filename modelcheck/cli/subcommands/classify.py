@@ -101,7 +101,7 @@ def command(
     """Check every guarantee of the histories of each SPEC, promised or not.
 
     SPEC is `path.py`, `path.py::Class`, or a folder of specs.  A parameter may take a range, as in
-    `-p N=3..4`.
+    `-p N=3..4` or `-p FIXED=false..true`.
     """
     from modelcheck.commands.classification.classify import ClassifyRequest, classify
 

@@ -16,7 +16,7 @@ from modelcheck.cli.options import (
     limit_options,
     report_options,
 )
-from modelcheck.cli.output import append_github_summary, print_diagnostics, print_note
+from modelcheck.cli.output import append_github_summary, print_diagnostics, print_error, print_note
 from modelcheck.cli.param_types import NonEmptyStringType
 from modelcheck.cli.report_on_failure import ReportCommand
 from modelcheck.cli.report_writer import format_spec_error
@@ -123,6 +123,7 @@ def command(
     """
     from modelcheck.gate.request import GateRequest
     from modelcheck.gate.runner import run_gate
+    from modelcheck.report.text.gate import gate_counterexamples
 
     limits = Limits(max_states, max_depth, seconds, memory)
     progress = ProgressLine(sys.stderr)
@@ -162,7 +163,13 @@ def command(
     # A variant repeats the errors of its spec; print each only once.
     diagnostics = tuple(dict.fromkeys(each for row in result.failed_rows for each in row.findings))
     if writer.stdout_format in {"text", "summary", "junit"} and diagnostics:
-        print_diagnostics(diagnostics)
+        for block in gate_counterexamples(result.rows, RenderOptions(writer.render_options.width)):
+            print_error(f"{block}\n")
+        # Diagnostics are sorted by their place, so the violations need a call of their own.
+        first = {each for row in result.rows for each in row.violation_findings}
+        for is_first in (True, False):
+            if group := tuple(each for each in diagnostics if (each in first) == is_first):
+                print_diagnostics(group)
     text = _render_gate_result(result, writer.stdout_format, writer.render_options)
     if text:
         writer.write_stdout(text)

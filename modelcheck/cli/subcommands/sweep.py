@@ -84,7 +84,8 @@ def command(
 ) -> int:
     """Check SPEC for every combination of parameter values.
 
-    A parameter takes a range (`-p N=3..7`), a value, or the value of another (`-p T=F`).
+    A parameter takes a range (`-p N=3..7`, `-p FIXED=false..true`), a value, or the value of
+    another (`-p T=F`).
     """
     from modelcheck.commands.sweep import SweepRequest, sweep
     from modelcheck.report.text.sweep import legend_lines

@@ -10,10 +10,13 @@ from dataclasses import replace
 from functools import cache
 from typing import TYPE_CHECKING
 
+from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.cpython.parameter_domains import claim_bindings
 from modelcheck.explicit.cpython.value_conversion import to_value
+from modelcheck.explicit.limits import Prefix
 from modelcheck.explicit.recovery.checker import check_recovery
 from modelcheck.explicit.recovery.native_graph import NativeRecoveryGraph
+from modelcheck.explicit.search.python_fallback import SymmetryUnsound
 from modelcheck.explicit.symmetry.group import sorts_in
 from modelcheck.explicit.symmetry.permutations import SortPartition, SymmetryGroup, is_orbit_minimum
 from modelcheck.ir.types import SortType
@@ -26,6 +29,7 @@ if TYPE_CHECKING:
     from modelcheck.explicit.capacities.widening import Capacities
     from modelcheck.explicit.cpython.parameter_domains import Arguments
     from modelcheck.explicit.engines.native_search import NativeSearch, SafetySearch
+    from modelcheck.explicit.limits import LimitMonitor
     from modelcheck.explicit.liveness.result import LivenessResult
     from modelcheck.ir.module import Claim
     from modelcheck.semantics.results.verdict import Reason
@@ -42,22 +46,37 @@ def check_recovery_natively(
     program, names = search.system.program, search.options.properties
 
     @cache
-    def quotient(group: SymmetryGroup) -> NativeRecoveryGraph:
-        searched = safety
+    def quotient(
+        group: SymmetryGroup, size: int | None, monitor: LimitMonitor
+    ) -> NativeRecoveryGraph:
+        searched, result = safety, safety.result
         if group != search.group:
-            options = replace(search.options, keep_going=True, properties=frozenset[str]())
-            searched = replace(search, group=group, options=options, liveness=None).run(capacities)
+            limits = search.options.limits
+            limits = replace(limits, states=min(filter(None, (size, limits.states)), default=None))
+            options = replace(
+                search.options, limits=limits, keep_going=True, properties=frozenset[str]()
+            )
+            second = replace(search, group=group, options=options, monitor=monitor, liveness=None)
+            searched = second.run(capacities)
+            result = searched.result
+        elif size is not None:
+            size = min(size, result.expanded)
+            result = result.truncated(Prefix(size, size, size, result.generated))
         return NativeRecoveryGraph(
-            searched.result, searched.code, searched.fallback, names, search.native.cache
+            result, searched.code, searched.fallback, names, search.native.cache
         )
 
-    def graph_for(claim: Claim) -> tuple[NativeRecoveryGraph, Sequence[Arguments]]:
+    def graph_for(
+        claim: Claim, size: int | None, monitor: LimitMonitor
+    ) -> tuple[NativeRecoveryGraph, Sequence[Arguments]]:
         bindings = claim_bindings(claim.function, program)
         bindings, fixed = _representative_bindings(claim, bindings, search.group)
-        return quotient(stabiliser(search.group, fixed)), bindings
+        return quotient(stabiliser(search.group, fixed), size, monitor), bindings
 
-    claims = program.module.recoverable_claims(names)
-    return check_recovery(search.system, claims, graph_for, stopped, search.monitor)
+    failures = (Unsupported, SymmetryUnsound)
+    return check_recovery(
+        search.system, search.options, graph_for, stopped, search.monitor, failures
+    )
 
 
 def _representative_bindings(

@@ -196,14 +196,16 @@ class _SpecSearch(SequentialBFS):
         system = self.system
 
         @cache
-        def graph() -> PythonRecoveryGraph:
-            expanded, is_excluded = self._states[: self._expanded], self._evaluator.excludes_step
-            return PythonRecoveryGraph(system, expanded, self._path_to, is_excluded, stopped)
+        def graph(size: int | None) -> PythonRecoveryGraph:
+            expanded = self._states[: min(self._expanded, size or self._expanded)]
+            is_excluded = self._evaluator.excludes_step
+            cutoff = stopped if size is None else Reason.STATES
+            return PythonRecoveryGraph(system, expanded, self._path_to, is_excluded, cutoff)
 
         return check_recovery(
             system,
-            self._module.recoverable_claims(self._options.properties),
-            lambda claim: (graph(), claim_bindings(claim.function, system.program)),
+            self._options,
+            lambda claim, size, _: (graph(size), claim_bindings(claim.function, system.program)),
             stopped,
             self._monitor,
         )

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from modelcheck.explicit.cpython.parameter_domains import claim_bindings
 from modelcheck.explicit.explanation.point_of_no_return import ViabilityUnknown
 from modelcheck.explicit.model import StepError
-from modelcheck.explicit.recovery.condition import ForwardSearch, RecoveryCondition
+from modelcheck.explicit.recovery.condition import ForwardSearch, RecoveryCondition, future_of
 from modelcheck.semantics.results.verdict import PropertyResult, Violated
 
 if TYPE_CHECKING:
@@ -39,6 +39,7 @@ class RecoveryOracle:
             for each in claim_bindings(claim.function, machine.program)
         )
         condition = next((each for each in conditions if each.binding == binding), None)
+        self._condition = condition
         self._search = None if condition is None else ForwardSearch(condition, max_states)
         self._reported: Outcome | None = None
 
@@ -81,7 +82,11 @@ class RecoveryOracle:
 
     def property_result(self, subtrace: Subtrace, trace: Trace) -> PropertyResult:
         """Return the violation that the subtrace shows."""
-        return PropertyResult(self._claim.name, self._claim.kind, Violated(trace, self._binding))
+        last, future = subtrace.transitions[-1][3], None
+        if self._condition is not None and not isinstance(last, StepError):
+            future = future_of(self._condition, last)
+        verdict = Violated(trace, self._binding, future=future)
+        return PropertyResult(self._claim.name, self._claim.kind, verdict)
 
     def starved_actions(self, subtrace: Subtrace) -> tuple[StarvedAction, ...]:
         """Return nothing: the trace has no cycle."""

@@ -47,13 +47,29 @@ No time is reserved for it, since the search might have ended in that time.
 _PATIENCE_S: Final = 1.0
 """The time for the check after Ctrl-C, and by which checks may outlast the search itself."""
 
-_RESOURCE_LIMITS: Final = frozenset({Reason.TIME, Reason.MEMORY, Reason.INTERRUPTED})
+RESOURCE_LIMITS: Final = frozenset({Reason.TIME, Reason.MEMORY, Reason.INTERRUPTED})
 
 
 _Search = TypeVar("_Search")
 
 PrefixCheck: TypeAlias = "Callable[[Prefix, Options, LimitMonitor], LivenessResult]"
 """Checks the selected liveness claims on a prefix of the search."""
+
+
+def overtime_monitor(
+    module: Module, options: Options, monitor: LimitMonitor, stopped: Reason | None
+) -> LimitMonitor:
+    """Return the monitor for checking prefixes after one of `RESOURCE_LIMITS`.
+
+    The temporal and the recoverable claims are checked one after the other, and share the time.
+    """
+    names = options.properties
+    has_lassos = liveness_claims(module, names) or fair_refinements(module, names)
+    parts = 2 if has_lassos and module.recoverable_claims(names) else 1
+    allowed_s = _PATIENCE_S if stopped is Reason.INTERRUPTED else inf
+    share_s = _OVERTIME_SHARE * (options.limits.seconds or 0.0)
+    overtime_s = max(_MIN_OVERTIME_S, min(_MAX_OVERTIME_S, share_s) / parts)
+    return monitor.after_limit(overtime_s, allowed_s / parts)
 
 
 class EarlyDetection:
@@ -67,7 +83,7 @@ class EarlyDetection:
     ) -> None:
         """Start the schedule.  No check is due before `min_steps` are generated."""
         self._options, self._monitor, self._min_steps = options, monitor, min_steps
-        names = options.properties
+        self._module, names = module, options.properties
         selected = (*liveness_claims(module, names), *fair_refinements(module, names))
         self._pending = {each.name for each in selected if options.finds_lassos_early}
         self._may_stop = (
@@ -144,11 +160,8 @@ class EarlyDetection:
         If time, memory or Ctrl-C `stopped` the search, ever larger prefixes are checked first,
         for as long as the limits allow.
         """
-        if self._pending and stopped in _RESOURCE_LIMITS:
-            allowed_s = _PATIENCE_S if stopped is Reason.INTERRUPTED else inf
-            share_s = _OVERTIME_SHARE * (self._options.limits.seconds or 0.0)
-            overtime_s = max(_MIN_OVERTIME_S, min(_MAX_OVERTIME_S, share_s))
-            monitor = self._monitor.after_limit(overtime_s, allowed_s)
+        if self._pending and stopped in RESOURCE_LIMITS:
+            monitor = overtime_monitor(self._module, self._options, self._monitor, stopped)
             for prefix in self._unchecked_prefixes(search):
                 if not self._pending or self._check(check, prefix, monitor) is not None:
                     break
@@ -188,7 +201,7 @@ class EarlyDetection:
             if each.name in self._pending and isinstance(each.verdict, Violated):
                 self._violations[each.name] = each
                 self._pending.remove(each.name)
-        if liveness.cutoff in _RESOURCE_LIMITS:
+        if liveness.cutoff in RESOURCE_LIMITS:
             return liveness.cutoff
         self._checked_steps = prefix.generated
         return None

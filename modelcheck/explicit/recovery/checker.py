@@ -6,17 +6,20 @@ all known: one that is unexpanded, outside the constraints, or has a step that r
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final, Protocol
+from itertools import chain
+from typing import TYPE_CHECKING, Protocol, TypeAlias
 
 from modelcheck.explicit.cpython.temporal_claims import PropositionError
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, stop_reason
 from modelcheck.explicit.liveness.checker import PARTIAL_GRAPH_REASONS
+from modelcheck.explicit.liveness.early_detection import RESOURCE_LIMITS, overtime_monitor
 from modelcheck.explicit.liveness.lasso_trace import trace_through
 from modelcheck.explicit.liveness.result import LivenessResult
-from modelcheck.explicit.recovery.condition import ForwardSearch, RecoveryCondition
+from modelcheck.explicit.recovery.condition import RecoveryCondition, future_of
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.semantics.results.vacuity import NeverRecovered, VacuousPass
+from modelcheck.semantics.results.vacuity import NeverRecovered, RecoveryByFault, VacuousPass
 from modelcheck.semantics.results.verdict import (
     Completeness,
     Inconclusive,
@@ -35,10 +38,11 @@ if TYPE_CHECKING:
     from modelcheck.explicit.cpython.parameter_domains import Arguments
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
     from modelcheck.explicit.limits import LimitMonitor
+    from modelcheck.explicit.options import Options
     from modelcheck.ir.module import Claim
 
-_CONFIRMATION_STATES: Final = 200
-"""The states beyond a counterexample in which CPython looks for a way back, as a cross-check."""
+_FIRST_PREFIX, _PREFIX_GROWTH = 256, 4
+"""After a limit, the states in the first prefix that is checked, and the factor to the next."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,10 +53,16 @@ class BackwardSearch:
     is_satisfied: bool = False
     first_error: int | None = None
     """The first state in which the condition raises.  The other fields are then meaningless."""
+    first_needing_fault: int | None = None
+    """The first state that would be unrecoverable without the actions that are faults."""
+    faults: frozenset[int] = frozenset()
+    """The actions that lead from such a state to one that can recover without a fault."""
 
 
 class RecoveryGraph(Protocol):
     """The explored states, with ids in BFS order."""
+
+    size: int
 
     @property
     def cutoff(self) -> Reason | None:
@@ -68,38 +78,71 @@ class RecoveryGraph(Protocol):
         ...
 
 
+GraphSource: TypeAlias = (
+    "Callable[[Claim, int | None, LimitMonitor], tuple[RecoveryGraph, Sequence[Arguments]]]"
+)
+"""Returns a graph of at most so many states, and the bindings on which to check a claim."""
+
+
 def check_recovery(
     system: TransitionSystem,
-    claims: Sequence[Claim],
-    graph_for: Callable[[Claim], tuple[RecoveryGraph, Sequence[Arguments]]],
+    options: Options,
+    graph_for: GraphSource,
     stopped: Reason | None,
     monitor: LimitMonitor,
+    failures: tuple[type[Exception], ...] = (),
 ) -> LivenessResult:
-    """Return the verdicts on `claims`, and on `evaluation` if a condition raises.
+    """Return the verdicts on the selected claims, and on `evaluation` if a condition raises.
 
-    `graph_for` returns the graph and the bindings on which to check a claim.  `stopped` is why the
-    safety search was cut short, if it was.
+    `stopped` is why the safety search was cut short, if it was.  After time, memory or Ctrl-C has
+    ended that or this check, ever larger prefixes of the search are checked for a short while; then
+    the `failures` of the graph only end the check, as there is no time to start afresh.
     Requires: the system's context is active.
     Cost: linear in the edges, for each binding.
     """
-    results: list[PropertyResult] = []
+    module = system.program.module
+    claims = module.recoverable_claims(options.properties)
+    results: dict[str, list[PropertyResult]] = {}
     untested: list[VacuousPass] = []
 
-    def check_all() -> None:
+    def check(
+        claim: Claim, size: int | None, within: LimitMonitor, notes: list[VacuousPass]
+    ) -> tuple[RecoveryGraph, list[PropertyResult]]:
+        graph, bindings = graph_for(claim, size, within)
+        conditions = [RecoveryCondition(system, claim, each) for each in bindings]
+        return graph, _check_claim(claim, graph, conditions, notes)
+
+    def check_whole() -> Reason | None:
         for claim in claims:
-            graph, bindings = graph_for(claim)
-            conditions = [RecoveryCondition(system, claim, each) for each in bindings]
-            results.extend(_check_claim(claim, graph, conditions, untested))
+            graph, verdicts = check(claim, None, monitor, untested)
+            if graph.cutoff in RESOURCE_LIMITS:  # of a search with less symmetry
+                return graph.cutoff
+            results[claim.name] = verdicts
+        return stopped
+
+    def check_prefixes(overtime: LimitMonitor) -> None:
+        pending, size = [each for each in claims if each.name not in results], _FIRST_PREFIX
+        while pending:
+            for claim in tuple(pending):
+                graph, verdicts = check(claim, size, overtime, [])
+                if isinstance(verdicts[-1].verdict, Violated):
+                    results[claim.name] = verdicts
+                if claim.name in results or graph.size < size:
+                    pending.remove(claim)
+            size *= _PREFIX_GROWTH
 
     if stopped is None or stopped in PARTIAL_GRAPH_REASONS:
         try:
-            monitor.run_with_limits(check_all)
+            stopped = monitor.run_with_limits(check_whole)
         except STOP_EXCEPTIONS as end:
             stopped = stop_reason(end)
+    if claims and stopped in RESOURCE_LIMITS:
+        overtime = overtime_monitor(module, options, monitor, stopped)
+        with suppress(*STOP_EXCEPTIONS, *failures):
+            overtime.run_with_limits(lambda: check_prefixes(overtime))
     if stopped is not None:
-        decided = {each.name for each in results}
-        results += [_result(e, Inconclusive(stopped)) for e in claims if e.name not in decided]
-    return LivenessResult(tuple(results), tuple(untested))
+        results = {e.name: results.get(e.name, [_result(e, Inconclusive(stopped))]) for e in claims}
+    return LivenessResult(tuple(chain(*results.values())), tuple(untested))
 
 
 def _check_claim(
@@ -127,14 +170,32 @@ def _check_claim(
     unsatisfied = next((each for search, each in searches if not search.is_satisfied), None)
     if graph.cutoff is Reason.CONSTRAINT and unsatisfied is not None:
         untested.append(VacuousPass(claim.name, NeverRecovered(unsatisfied.binding)))
+    elif graph.cutoff in {None, Reason.CONSTRAINT} and (cause := _needed_fault(graph, searches)):
+        untested.append(VacuousPass(claim.name, cause))
     return [_result(claim, Completeness(Method.EXHAUSTIVE, graph.cutoff).verdict())]
 
 
+def _needed_fault(
+    graph: RecoveryGraph, searches: Sequence[tuple[BackwardSearch, RecoveryCondition]]
+) -> RecoveryByFault | None:
+    firsts = ((each.first_needing_fault, index) for index, (each, _) in enumerate(searches))
+    stuck = [(first, index) for first, index in firsts if first is not None]
+    if not stuck:
+        return None
+    state_id, index = min(stuck)
+    search, condition = searches[index]
+    actions = condition.system.program.module.actions
+    faults = tuple(actions[each].name for each in sorted(search.faults))
+    trace = trace_through(condition.system, graph.path(state_id))
+    return RecoveryByFault(faults, condition.binding, trace)
+
+
 def _counterexample(condition: RecoveryCondition, path: Sequence[InternedState]) -> Violated:
-    if ForwardSearch(condition, _CONFIRMATION_STATES).can_recover(path[-1]):
+    future = future_of(condition, path[-1])
+    if future is None:
         message = f"the last state of the counterexample to {condition.claim.name} can recover"
         raise InternalError(message)
-    return Violated(trace_through(condition.system, path), condition.binding)
+    return Violated(trace_through(condition.system, path), condition.binding, future=future)
 
 
 def _evaluation_error(

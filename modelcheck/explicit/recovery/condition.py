@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections import deque
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.cpython.claim_evaluator import ClaimEvaluator
 from modelcheck.explicit.cpython.error_messages import describe_exception
 from modelcheck.explicit.cpython.temporal_claims import PropositionError
 from modelcheck.explicit.model import StepError
+from modelcheck.semantics.results.verdict import Future
 from modelcheck.source.diagnostic import SpecError
 
 if TYPE_CHECKING:
@@ -16,6 +17,9 @@ if TYPE_CHECKING:
     from modelcheck.explicit.cpython.parameter_domains import Arguments
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
     from modelcheck.ir.module import Claim
+
+_FUTURE_STATES: Final = 1000
+"""The states beyond a counterexample that CPython visits, to confirm and to explain it."""
 
 
 class RecoveryCondition:
@@ -58,12 +62,13 @@ class ForwardSearch:
         """
         if start not in self._known:
             parents: dict[InternedState, InternedState | None] = {start: None}
-            self._known[start] = self._search(parents)
+            self._known[start] = self.search(parents)
             if self._known[start] is False:
                 self._known |= dict.fromkeys(parents, False)
         return self._known[start]
 
-    def _search(self, parents: dict[InternedState, InternedState | None]) -> bool | None:
+    def search(self, parents: dict[InternedState, InternedState | None]) -> bool | None:
+        """Answer as `can_recover` for the state in `parents`, and add the states that are met."""
         queue, is_closed = deque(parents), True
         while queue:
             state = queue.popleft()
@@ -96,3 +101,13 @@ class ForwardSearch:
         while state is not None:
             self._known[state] = True
             state = parents[state]
+
+
+def future_of(condition: RecoveryCondition, start: InternedState) -> Future | None:
+    """Return the states that follow `start`, or `None` if the condition is true in one."""
+    states: dict[InternedState, InternedState | None] = {start: None}
+    can_recover = ForwardSearch(condition, _FUTURE_STATES).search(states)
+    if can_recover:
+        return None
+    _, *later = map(condition.system.instances.to_values, states)
+    return Future(tuple(later), is_complete=can_recover is not None)

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import ctypes
+from itertools import compress
 from typing import TYPE_CHECKING, Final
 
+from modelcheck.explicit.abi.kernel_structs import ACTION_ID_BITS
 from modelcheck.explicit.codegen.claim_table import TableLocation, encode_entry, entry_words
 from modelcheck.explicit.codegen.entry_points import compile_recovery_conditions
 from modelcheck.explicit.codegen.llvm.binding import binding
@@ -44,7 +46,7 @@ class NativeRecoveryGraph:
     """A `RecoveryGraph` over the store of a search.
 
     Requires: the search's symmetry group preserves each condition with its arguments.
-    Cost: 12 bytes for each step and 14 for each state, with 32-bit ids.
+    Cost: 14 bytes for each step and 13 for each state, with 32-bit ids.
     """
 
     def __init__(
@@ -65,7 +67,8 @@ class NativeRecoveryGraph:
         self._claims = fallback.compiled.recoverable_claims(names)
         self._context = U64Array(len(RecoveryField))
         self._regions: dict[RecoveryField, Region] = {}
-        self._count = self._arrays.stored_count
+        self.size = self._arrays.stored_count
+        self._is_fault = bytes(each.fault for each in fallback.system.program.module.actions)
         self.cutoff = result.stopped
         if self.cutoff is None or self.cutoff in PARTIAL_GRAPH_REASONS:
             self._load_kernel(cache)
@@ -82,7 +85,8 @@ class NativeRecoveryGraph:
             ),
             recovery_module(arrays.words, arrays.id_format, has_orbits=self._is_symmetric),
         )
-        level = OptLevel.NONE if result.generated < _OPTIMISE_THRESHOLD else OptLevel.LIGHT
+        is_small = result.generated < _OPTIMISE_THRESHOLD or self.size <= _BATCH_SIZE
+        level = OptLevel.NONE if is_small else OptLevel.LIGHT
         objects = [compile_cached(str(each), level, cache) for each in modules]
         for name in ("expand", *(["canonical"] if self._is_symmetric else [])):
             binding.add_symbol(name, result.kernels[-1].engine.get_function_address(name))
@@ -100,8 +104,8 @@ class NativeRecoveryGraph:
     def _bailouts(self, name: str) -> Iterator[int]:
         """Run a kernel function on all states, and yield those that need the Python engine."""
         position = 0
-        while position < self._count:
-            end = min(position + _BATCH_SIZE, self._count)
+        while position < self.size:
+            end = min(position + _BATCH_SIZE, self.size)
             position = self._call(
                 name, self._arrays.context_address, self._context.address, position, end
             )
@@ -114,22 +118,24 @@ class NativeRecoveryGraph:
         self._context[RecoveryField.EXPANDED_COUNT] = result.expanded
         self._allocate(RecoveryField.SUCCESSORS, MAX_SUCCESSORS, self._arrays.words * WORD_BYTES)
         self._allocate(RecoveryField.ACTIONS, MAX_SUCCESSORS, WORD_BYTES)
-        self._allocate(RecoveryField.FIRST_EDGES, self._count, WORD_BYTES)
-        self._allocate(RecoveryField.NEXT_EDGES, result.generated, WORD_BYTES)
-        self._allocate(RecoveryField.SOURCES, result.generated, id_bytes)
-        self._allocate(RecoveryField.IS_OPEN, self._count, 1)
-        self._allocate(RecoveryField.QUEUE, self._count, id_bytes)
+        self._allocate(RecoveryField.FIRST_EDGES, self.size, WORD_BYTES)
+        edges = result.generated + self.size  # a state with steps that raise has one more
+        self._allocate(RecoveryField.NEXT_EDGES, edges, WORD_BYTES)
+        self._allocate(RecoveryField.SOURCES, edges, id_bytes)
+        self._allocate(RecoveryField.EDGE_ACTIONS, edges, ACTION_ID_BITS // 8)
+        self._allocate(RecoveryField.QUEUE, self.size, id_bytes)
         for state_id in self._bailouts("reverse_edges"):
             self._add_edges_in_python(state_id)
 
     def _add_edges_in_python(self, state_id: int) -> None:
         fallback, size = self._fallback, self._arrays.words * WORD_BYTES
         before = self._state(state_id)
-        for *_, after in list(fallback.system.successors(before)):
+        for action, *_, after in list(fallback.system.successors(before)):
             if isinstance(after, StepError):
                 self.cutoff = Reason.EVALUATION
-                ctypes.memset(self._context[RecoveryField.IS_OPEN] + state_id, 1, 1)
-                continue
+                self._call("add_edge", self._context.address, state_id, self.size, action)
+                return  # it may recover, whatever its other steps are
+            ctypes.c_uint16.from_address(self._context[RecoveryField.ACTIONS]).value = action
             packed = fallback.pack_successor(before, after).to_bytes(size, "little")
             ctypes.memmove(self._context[RecoveryField.SUCCESSORS], packed, size)
             self._call(
@@ -146,7 +152,7 @@ class NativeRecoveryGraph:
         """
         context = self._context
         self._install(condition)
-        self._allocate(RecoveryField.IS_MARKED, self._count, 1)
+        self._allocate(RecoveryField.IS_MARKED, self.size, 1)
         context[RecoveryField.QUEUE_END] = context[RecoveryField.IS_SATISFIED] = 0
         for state_id in self._bailouts("seed"):
             if self._is_symmetric:
@@ -157,16 +163,30 @@ class NativeRecoveryGraph:
             except PropositionError:
                 return BackwardSearch(first_error=state_id)
             context[RecoveryField.IS_SATISFIED] |= is_true
-            if is_true or any(self._regions[RecoveryField.IS_OPEN].read(state_id, 1)):
+            if is_true:
                 self._call("mark", context.address, state_id)
-        position = 0
+        self._call("mark", context.address, self.size)
+        is_satisfied, actions = bool(context[RecoveryField.IS_SATISFIED]), len(self._is_fault)
+        first = self._propagate(self._is_fault)
+        if first is None or not any(self._is_fault):
+            return BackwardSearch(first, is_satisfied)
+        self._propagate(self._is_fault)  # marks nothing, so it meets only the faults that cross
+        is_crossing = self._regions[RecoveryField.IS_CROSSING].read(0, actions)
+        faults = frozenset(compress(range(actions), is_crossing))
+        return BackwardSearch(self._propagate(bytes(actions)), is_satisfied, None, first, faults)
+
+    def _propagate(self, is_skipped: bytes) -> int | None:
+        """Mark the states that reach a marked one; return the first that does not."""
+        context, position = self._context, 0
+        for field in (RecoveryField.IS_SKIPPED, RecoveryField.IS_CROSSING):
+            self._allocate(field, len(is_skipped), 1)
+        ctypes.memmove(context[RecoveryField.IS_SKIPPED], is_skipped, len(is_skipped))
         while position < context[RecoveryField.QUEUE_END]:
             end = min(position + _BATCH_SIZE, context[RecoveryField.QUEUE_END])
             self._call("propagate", context.address, position, end)
             position = end
-        first = self._call("first_unmarked", context.address, self._count)
-        is_satisfied = bool(context[RecoveryField.IS_SATISFIED])
-        return BackwardSearch(first if first < self._count else None, is_satisfied)
+        first = self._call("first_unmarked", context.address, self.size)
+        return first if first < self.size else None
 
     def _install(self, condition: RecoveryCondition) -> None:
         """Make the condition the only entry of the claim table.  Raises: `Unsupported`."""

@@ -20,7 +20,7 @@ from modelcheck.passes.parameter_tracking import (
     track_parameter,
 )
 from modelcheck.passes.shift_normalisation import normalise_shifts, shift_fields
-from modelcheck.semantics.results.verdict import Violated
+from modelcheck.semantics.results.verdict import Future, Violated
 from modelcheck.semantics.shifts import binding_sorts, cycle_shift, shift_binding, shift_state
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import InternalError
@@ -148,6 +148,11 @@ class NormalisedProgram:
             binding = (*binding[:at], (self._claim.parameters[at].name, value), *binding[at:])
         if loop is not None:
             loop = self._real_loop(loop, trace, bases[loop.start][1])
+        if violated.future is not None:  # a state has many shifts, so these are only samples
+            states = (
+                shift_state(self.real.module, e, bases[-1][1]) for e in violated.future.states
+            )
+            violated = replace(violated, future=Future(tuple(states), is_complete=False))
         return replace(violated, trace=trace, binding=binding, message=message, loop=loop)
 
     def _real_unmatched(self, violated: Violated, trace: Trace) -> RefinementViolation | None:

@@ -13,6 +13,8 @@ from xml.etree import ElementTree as ET
 
 from modelcheck.report.python_tier import python_tier_note
 from modelcheck.report.results.outcome import filter_outcome
+from modelcheck.report.terminal.layout import RenderOptions
+from modelcheck.report.text.gate import gate_counterexamples
 from modelcheck.semantics.results.verdict import Inconclusive, Violated
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.quoting import escape_controls, escape_controls_multiline
@@ -154,7 +156,8 @@ def _gate_row_case(row: GateRow) -> _TestCase:
     if not row.findings:
         return _TestCase(name, seconds=row.seconds)
     status: _Status = "failure" if row.exit_code == ExitCode.UNREACHED else "error"
-    first, details = row.findings[0], "\n".join(map(_format_diagnostic, row.findings))
+    first, errors = row.findings[0], "\n".join(map(_format_diagnostic, row.findings))
+    details = "\n\n".join([*gate_counterexamples([row], RenderOptions()), errors])
     return _TestCase(name, status, first.message, first.code, details, row.seconds)
 
 

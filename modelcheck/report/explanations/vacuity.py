@@ -22,6 +22,7 @@ from modelcheck.semantics.results.vacuity import (
     NeverFinal,
     NeverRecovered,
     NoFairBehaviour,
+    RecoveryByFault,
     UnreachedClause,
     UnreachedReason,
     UnsatisfiedPremise,
@@ -41,6 +42,7 @@ _VACUITY_KINDS: Final[Mapping[type, str]] = {
     NoFairBehaviour: "no fair behaviour",
     UnsatisfiedPremise: "unsatisfied premise",
     ForcedFault: "forced fault",
+    RecoveryByFault: "recovery by fault",
 }
 
 
@@ -49,7 +51,7 @@ def vacuity_trace(untested: VacuousPass) -> Trace | None:
     why = untested.cause
     return (
         why.trace
-        if isinstance(why, MaskedDeadlock | NoFairBehaviour | UnsatisfiedPremise)
+        if isinstance(why, MaskedDeadlock | NoFairBehaviour | RecoveryByFault | UnsatisfiedPremise)
         else None
     )
 
@@ -94,7 +96,7 @@ def vacuity_json(
     }
     if untested.is_vacuous_liveness:
         entry["vacuous"] = _VACUITY_KINDS[type(untested.cause)]
-    if isinstance(untested.cause, ForcedFault):
+    if isinstance(untested.cause, ForcedFault | RecoveryByFault):
         entry["faults"] = list(untested.cause.faults)
     return entry
 
@@ -130,7 +132,7 @@ def _vacuity_message(untested: VacuousPass, sources: Mapping[str, SourceFile]) -
             one = len(actions) == 1
             verb, them = ("is", "it") if one else ("are", "them")
             return f"after this run only {listed} {verb} possible: without {them}, a deadlock"
-        case NoFairBehaviour() | UnsatisfiedPremise() | ForcedFault():
+        case NoFairBehaviour() | UnsatisfiedPremise() | ForcedFault() | RecoveryByFault():
             return _vacuous_liveness_text(untested.cause)
         case _:
             assert_never(untested.cause)
@@ -148,6 +150,10 @@ def _vacuous_liveness_text(why: LivenessVacuityCause) -> str:
         case ForcedFault(faults, fairness):
             forcing, forced = _join_quoted(fairness, "and"), _join_quoted(faults, "or")
             return f"holds only because the fairness of {forcing} forces the fault {forced}"
+        case RecoveryByFault(faults, binding, trace):
+            lead = f"with {format_binding(binding)}, " if binding else ""
+            needed = f"recovery needs the fault {_join_quoted(faults, 'or')}"
+            return f"{lead}after {steps_text(trace.depth)}, {needed}, which may never happen"
         case _:
             assert_never(why)
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import ast
 import textwrap
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, assert_never
 
 from modelcheck.ir.claims import ClaimKind
@@ -25,6 +25,7 @@ from modelcheck.report.explanations.source_text import source_text, truncate
 from modelcheck.report.terminal.layout import wrap_words
 from modelcheck.semantics.interpreter.environment import Env, EvaluationError
 from modelcheck.semantics.interpreter.transition_system import claim_holds, enumerate_bindings
+from modelcheck.semantics.lasting_explanation import explain_lasting
 from modelcheck.semantics.results.verdict import PropertyResult, Violated
 from modelcheck.semantics.truth_explanation import (
     AllOperands,
@@ -48,7 +49,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import Binding, State, Trace
     from modelcheck.source.span import SourceFile
 
-_NO_WAY_BACK = "the condition is unreachable from the last state; there,"
+_NO_WAY_BACK = "the condition is unreachable from the last state;"
 _MAX_CLAUSE_WIDTH = 48
 _MAX_UNWRAPPED_CLAUSE_WIDTH = 90
 """The maximum length of a clause where lines need not fit a terminal."""
@@ -78,10 +79,9 @@ def explain_violation(
         case ClaimKind.RECOVERABLE:
             (claim,) = module.recoverable_claims({claim_result.name})
             formatter = ExplanationFormatter(sources, width)
-            lines = formatter.align_values(
-                _explain_invariant(module, formatter, claim, binding, trace)
+            return formatter.align_values(
+                _explain_dead_end(module, formatter, claim, claim_result.verdict)
             )
-            return [*wrap_words(_NO_WAY_BACK, width), *lines]
         case ClaimKind.TEMPORAL if not module.has_bodies:
             formatter = ExplanationFormatter(sources, width)
             head = module.evaluated_claims()[claim_result.name]
@@ -133,8 +133,9 @@ def explain_violation_unwrapped(
         if claim is not None:
             binding, trace = claim_result.verdict.binding, claim_result.verdict.trace
             formatter = ExplanationFormatter(sources, _UNLIMITED_WIDTH, _MAX_UNWRAPPED_CLAUSE_WIDTH)
-            lead = [Line(0, _NO_WAY_BACK)] if claim.kind is ClaimKind.RECOVERABLE else []
-            return [*lead, *_explain_invariant(module, formatter, claim, binding, trace)]
+            if claim.kind is ClaimKind.RECOVERABLE:
+                return _explain_dead_end(module, formatter, claim, claim_result.verdict)
+            return _explain_invariant(module, formatter, claim, binding, trace)
     lines = explain_violation(module, sources, claim_result, _UNLIMITED_WIDTH)
     verdict = claim_result.verdict
     if isinstance(verdict, Violated) and (advice := exceeded_bound_advice(module, verdict.trace)):
@@ -185,6 +186,32 @@ def _explain_invariant(
     except EvaluationError:
         return []
     return formatter.to_lines(explanation, f"with {format_binding(binding)}, " if binding else "")
+
+
+def _explain_dead_end(
+    module: Module, formatter: ExplanationFormatter, claim: Claim, violated: Violated
+) -> list[Line]:
+    """Explain a recoverable claim by what stays false after the trace, as far as that is known."""
+    binding, last, future = violated.binding, violated.trace.steps[-1].state, violated.future
+    if last is None or future is None:
+        lines = _explain_invariant(module, formatter, claim, binding, violated.trace)
+        return [Line(0, f"{_NO_WAY_BACK} there,"), *lines]
+    if module.has_bodies:
+        why, is_lasting = explain_lasting(module, claim, binding, (last, *future.states))
+        lines = formatter.to_lines(why, f"with {format_binding(binding)}, " if binding else "")
+        if not (is_lasting and future.is_complete):
+            caveat = Line(0, "in later states, the reason may differ")
+            return [Line(0, f"{_NO_WAY_BACK} there,"), *lines, caveat]
+    else:  # The whole method is quoted, so tell its fields apart.
+        lines = _explain_invariant(module, formatter, claim, binding, violated.trace)
+        remarks = {
+            f"self.{field.name}": " (can still change)"
+            if any(each[index] != last[index] for each in future.states)
+            else " (never changes again)" * future.is_complete
+            for index, field in enumerate(module.fields)
+        }
+        lines = [replace(e, values=e.values and e.values + remarks.get(e.text, "")) for e in lines]
+    return [Line(0, f"{_NO_WAY_BACK} from there on,"), *lines]
 
 
 def _explain_from_source(

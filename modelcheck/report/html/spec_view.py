@@ -25,7 +25,9 @@ from modelcheck.report.html.trace_view import TraceContext, build_trace_view, fi
 from modelcheck.report.html.view_model import SpecView, TraceResultView, VerdictView
 from modelcheck.report.html.violation_headline import Headline, violation_headline
 from modelcheck.report.phrases import (
+    NOT_VIOLATED_YET,
     claim_location,
+    cut_off_text,
     cycle_shift_text,
     debug_command_lines,
     inconclusive_reason_text,
@@ -118,6 +120,10 @@ def _verdict_views(outcome: Outcome) -> Iterator[VerdictView]:
             case Holds(method=Method.INDUCTION | Method.FOR_ALL, within=within):
                 word = f"proved within {' and '.join(within)}" if within else "proved"
                 yield _proved_claim_view(outcome, each.name, description, word)
+            case Holds() if hidden := cut_off_text(outcome):
+                yield VerdictView(
+                    "cut off", each.name, description, f"{NOT_VIOLATED_YET}; {hidden}"
+                )
             case Holds(fair=fair, within=within):
                 names = ", ".join(name for name, _ in fair)
                 word = f"holds within {' and '.join(within)}" if within else "holds"
@@ -153,7 +159,7 @@ def _constraint_exit_views(outcome: Outcome) -> Iterator[TraceResultView]:
     module, sources, shown = outcome.module, outcome.sources, set["Trace"]()
     for each in outcome.result.untested:
         trace = vacuity_trace(each)
-        if trace is None or trace in shown or not each.is_vacuous_liveness:
+        if trace is None or trace in shown or not each.ends_at_cut:
             continue
         shown.add(trace)
         context = TraceContext(

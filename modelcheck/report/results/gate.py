@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
+    from modelcheck.report.results.outcome import Outcome
     from modelcheck.semantics.results.verdict import Reason, Statistics
     from modelcheck.source.diagnostic import Diagnostic
     from modelcheck.source.toml import TomlValue
@@ -19,7 +20,8 @@ class GateRow:
     distinct states with it; each is `None` if unknown. `stopped` says why the search ended early,
     and `notes` are caveats about the check. `found` is the manifest table that matches a complete
     search. `is_cached` marks a cached row. `descriptions` has the descriptions of the claims that
-    hold, and that of the class under "". `lemmas` names the lemmas among them.
+    hold, and that of the class under "". `lemmas` names the lemmas among them. `violations` has
+    the counterexamples that the manifest does not expect.
     """
 
     spec: str
@@ -36,6 +38,12 @@ class GateRow:
     is_cached: bool = False
     descriptions: tuple[tuple[str, str], ...] = ()
     lemmas: tuple[str, ...] = ()
+    violations: Outcome | None = field(default=None, compare=False, repr=False)
+
+    @property
+    def violation_findings(self) -> tuple[Diagnostic, ...]:
+        """The diagnostics of `violations`, with which `findings` starts."""
+        return self.findings[: len(self.violations.result.properties)] if self.violations else ()
 
     @property
     def title(self) -> str:

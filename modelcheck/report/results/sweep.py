@@ -21,7 +21,7 @@ class Axis:
     """A parameter and its nonempty range of values."""
 
     name: str
-    values: range
+    values: range | tuple[bool, ...]
 
 
 class CellVerdict(Enum):

@@ -16,7 +16,9 @@ from modelcheck.report.explanations.fairness import required_fairness_lines
 from modelcheck.report.explanations.vacuity import vacuity_line, vacuity_trace
 from modelcheck.report.explanations.violations import assumption_lines
 from modelcheck.report.phrases import (
+    NOT_VIOLATED_YET,
     cover_command_lines,
+    cut_off_text,
     debug_command_lines,
     inconclusive_reason_text,
     model_text,
@@ -152,8 +154,11 @@ def _add_verdicts(rows: LabeledRows, outcome: Outcome, options: RenderOptions) -
     }
     entries: list[tuple[str, str, str, Style]] = []
     undecided: dict[Reason, list[str]] = {}
+    cut_off: list[str] = []
     for each in outcome.result.properties:
         match each.verdict:
+            case Holds() if cut_off_text(outcome):
+                cut_off.append(each.name)
             case Holds(fair=fair, within=within):
                 word = "holds within" if within else "holds"
                 entries.append((word, each.name, _fairness_note(fair), Style.GOOD))
@@ -163,6 +168,8 @@ def _add_verdicts(rows: LabeledRows, outcome: Outcome, options: RenderOptions) -
                 pass
             case _:
                 assert_never(each.verdict)
+    if cut_off:
+        rows.add_wrapped("cut off", f"{', '.join(cut_off)}: {NOT_VIOLATED_YET}", Style.OPEN)
     if outcome.result.stopped is not Reason.STOPPED:
         entries += _cover_rows(outcome, options)
     name_width = max((len(name) for _, name, _, _ in entries), default=0)
@@ -271,10 +278,11 @@ def add_statistics(rows: LabeledRows, outcome: Outcome) -> None:
             rows.add_wrapped("", f"liveness checked on all {result.liveness_states:,} states")
         if figures.distinct:
             seen = "exhaustive search (full states stored, no fingerprint collisions)"
-            rows.add_wrapped("", seen)
+            rows.add_wrapped("", cut_off_text(outcome) or seen)
     elif result.within:
         rows.add("states", f"{counted}, depth {figures.depth}")
         rows.add_wrapped("", _constraint_text(result))
+        rows.add_wrapped("", cut_off_text(outcome) or "")
         if result.liveness_cutoff is not None:
             rows.add_wrapped(
                 "", _incomplete_liveness_text(result.liveness_states, result.liveness_cutoff)
@@ -314,6 +322,8 @@ def _bmc_depth_text(outcome: Outcome) -> str:
     """Describe the depth that bounded model checking reached, and why it stopped."""
     result = outcome.result
     checked = f"all traces of up to {steps_text(result.statistics.depth)}"
+    if result.is_exhaustive_within_constraints and (hidden := cut_off_text(outcome)):
+        return f"{checked}; {hidden}"
     if result.within:
         return f"{checked}: no trace is longer within {' and '.join(result.within)}"
     match result.stopped:

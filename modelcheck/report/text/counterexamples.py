@@ -147,7 +147,7 @@ def _vacuity_sections(outcome: Outcome, options: RenderOptions) -> Iterator[_Tra
             head = LabeledRows(options)
             line = vacuity_line(each, outcome.module, outcome.sources)
             head.add_wrapped("untested", line, Style.OPEN)
-            yield _TraceSection(each.name, head, trace, ends_at_cut=each.is_vacuous_liveness)
+            yield _TraceSection(each.name, head, trace, ends_at_cut=each.ends_at_cut)
 
 
 def _fairness_block(outcome: Outcome, loop: LassoLoop, trace: Trace, options: RenderOptions) -> str:

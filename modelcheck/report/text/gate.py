@@ -14,11 +14,14 @@ from modelcheck.report.markdown.markup import (
     table_row,
     truncate,
 )
+from modelcheck.report.results.outcome import filter_outcome
 from modelcheck.report.terminal.style import Style
 from modelcheck.report.terminal.table import table_lines
 from modelcheck.source.quoting import escape_controls, shell_quote
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
     from modelcheck.report.results.gate import GateResult, GateRow
     from modelcheck.report.terminal.layout import RenderOptions
 
@@ -41,6 +44,24 @@ def gate_text(gate: GateResult, options: RenderOptions) -> str:
         shown += [line for _, line in pairs]
     last = [f"{_totals_line(gate, options)}, in {gate.seconds:.1f} s", *_cached_results_note(gate)]
     return "\n".join([*shown, "", *last, *skipped_models_note(gate)])
+
+
+def gate_counterexamples(rows: Iterable[GateRow], options: RenderOptions) -> Iterator[str]:
+    """Yield the text blocks of the unexpected violations.
+
+    The other models and the variants of a spec share its faults, so each claim is shown once.
+    """
+    shown: set[tuple[str, str]] = set()
+    for row in rows:
+        if row.violations is None:
+            continue
+        from modelcheck.report.text.counterexamples import trace_sections  # slow to load
+
+        claims = {(_spec_file(row), each.name) for each in row.violations.result.properties}
+        if names := {name for _, name in claims - shown}:
+            head, *rest = trace_sections(filter_outcome(row.violations, names), options)
+            yield from (f"{escape_controls(row.title)}\n{head}", *rest)
+        shown |= claims
 
 
 def gate_summary(gate: GateResult, options: RenderOptions) -> str:

@@ -110,7 +110,21 @@ class ForcedFault:
     fairness: tuple[str, ...]
 
 
-LivenessVacuityCause: TypeAlias = NoFairBehaviour | UnsatisfiedPremise | ForcedFault
+@dataclass(frozen=True, slots=True)
+class RecoveryByFault:
+    """After `trace`, every way to the `@recoverable` condition takes one of the `faults`.
+
+    A fault may be the intended way back, so this is only a note, which manifests ignore.
+    """
+
+    faults: tuple[str, ...]
+    binding: Binding
+    trace: Trace
+
+
+LivenessVacuityCause: TypeAlias = (
+    NoFairBehaviour | UnsatisfiedPremise | ForcedFault | RecoveryByFault
+)
 
 VacuityCause: TypeAlias = (
     UnreachedClause
@@ -132,5 +146,10 @@ class VacuousPass:
 
     @property
     def is_vacuous_liveness(self) -> bool:
-        """Whether manifests list it under `vacuous`; such a result never fails pytest."""
+        """Whether reports list it under `vacuous`; such a result never fails pytest."""
         return isinstance(self.cause, LivenessVacuityCause)
+
+    @property
+    def ends_at_cut(self) -> bool:
+        """Whether its trace, if it has one, ends with a step that leaves the constraints."""
+        return isinstance(self.cause, NoFairBehaviour | UnsatisfiedPremise)

@@ -186,6 +186,14 @@ class LassoLoop:
 
 
 @dataclass(frozen=True, slots=True)
+class Future:
+    """Other states that are reachable from the end of a trace; all of them, if `is_complete`."""
+
+    states: tuple[State, ...]
+    is_complete: bool
+
+
+@dataclass(frozen=True, slots=True)
 class Violated:
     """A counterexample, replayed in CPython, for this binding of the claim's parameters.
 
@@ -195,6 +203,7 @@ class Violated:
     prefix has none.  On request, `point_of_no_return` is the first step after which the violation
     is unavoidable.  For a guarantee of a history, `explanation` names the offending events.
     For a deadlock, `blocked` has the false guard of each action in the last state.
+    For a recoverable claim, `future` has the states that can follow.
     """
 
     trace: Trace
@@ -206,6 +215,7 @@ class Violated:
     point_of_no_return: int | None = None
     explanation: GuaranteeViolation | None = None
     blocked: tuple[DisabledAction, ...] = field(default=(), compare=False)
+    future: Future | None = field(default=None, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)

@@ -188,8 +188,8 @@ _CLAIM = SPEC[SPEC.index("    @invariant") : SPEC.index("    @cover")]
             "        require(len(self.on) == 0)\n",
             "        require(len(self.on) <= 1)\n",
             14,
-            "room.toml:3:1",
-            'mismatched `result`: expected "success", found "safety failure"',
+            "room.toml:8:11",
+            "`one_lamp` is listed in `holds`, but it is violated after 2 steps",
             id="a threshold is weakened",
         ),
         pytest.param(

@@ -16,7 +16,7 @@ from modelcheck.explicit.options import Options
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.pipeline import lower
 from modelcheck.frontend.python_tier.declare import declare
-from modelcheck.semantics.results.vacuity import NeverRecovered
+from modelcheck.semantics.results.vacuity import NeverRecovered, RecoveryByFault
 from modelcheck.semantics.results.verdict import (
     Holds,
     Inconclusive,
@@ -33,6 +33,8 @@ State = tuple[int, ...]
 """The shared variable, then the location of each process."""
 
 SIZE, LOCATIONS, VALUES = 3, 4, 3
+
+ALL_RULES, NO_FAULTS = slice(None), slice(None, None, 2)
 
 FIRST_SEED = 9
 """In this system, some process can always reach location 1, but not each of them."""
@@ -60,7 +62,7 @@ class S(Spec):
         return (old(self).shared, self.shared) != {cut_step}
 """
 RULE = """\
-    @action
+    @action(fault={5})
     def rule{0}(self, p: P) -> None:
         require(self.shared == {1} and self.at[p] == {2})
         self.shared = {3}
@@ -93,7 +95,7 @@ CONDITIONS = {
 
 @dataclass(frozen=True)
 class System:
-    """Identical processes whose rules map (shared, location) to (shared, location)."""
+    """Identical processes with rules over (shared, location); the odd ones are faults."""
 
     rules: tuple[tuple[int, ...], ...]
     cut: tuple[int, int]
@@ -101,15 +103,15 @@ class System:
 
     def text(self) -> str:
         head = TEMPLATE.format(size=SIZE, cut=self.cut, cut_step=self.cut_step)
-        rules = (RULE.format(index, *each) for index, each in enumerate(self.rules))
+        rules = (RULE.format(index, *each, index % 2 == 1) for index, each in enumerate(self.rules))
         return "".join([head, *rules, *map(CLAIMS.format, range(VALUES))])
 
-    def successors(self, state: State) -> set[State | None]:
+    def successors(self, state: State, rules: slice = ALL_RULES) -> set[State | None]:
         """Return the successors, with `None` for those that a constraint cuts."""
         targets = {
             (shared, *state[1:p], location, *state[p + 1 :])
             for p in range(1, SIZE + 1)
-            for *guard, shared, location in self.rules
+            for *guard, shared, location in self.rules[rules]
             if guard == [state[0], state[p]]
         }
         return {None if self._is_cut(state, each) else each for each in targets - {state}}
@@ -133,11 +135,11 @@ def random_system(seed: int) -> System:
     return System(tuple(rules), cut, (cut_step[0], cut_step[1]))
 
 
-def distances(system: System, start: State) -> dict[State | None, int]:
+def distances(system: System, start: State, rules: slice = ALL_RULES) -> dict[State | None, int]:
     found: dict[State | None, int] = {start: 0}
     queue = [start]
     for state in queue:
-        for each in system.successors(state) - found.keys():
+        for each in system.successors(state, rules) - found.keys():
             found[each] = found[state] + 1
             queue += [] if each is None else [each]
     return found
@@ -146,6 +148,7 @@ def distances(system: System, start: State) -> dict[State | None, int]:
 def assert_agrees(system: System, result: Result, limits: Limits) -> None:
     depths = distances(system, (0,) * (SIZE + 1))
     futures = {each: distances(system, each).keys() for each in depths if each is not None}
+    fault_free = {each: distances(system, each, NO_FAULTS).keys() for each in futures}
     bound = 99 if limits.depth is None else limits.depth
     closed = {
         state: future
@@ -161,6 +164,16 @@ def assert_agrees(system: System, result: Result, limits: Limits) -> None:
             if not any(holds(each, k, *binding) for each in future)
         }
         verdict = verdicts[f"{name}{k}"]
+        causes = {type(e.cause): e.cause for e in result.untested if e.name == f"{name}{k}"}
+        stuck = [
+            depths[state]
+            for (state, future), binding in product(fault_free.items(), bindings)
+            if not any(each is None or holds(each, k, *binding) for each in future)
+        ]
+        if limits == Limits() and stuck and not lost and NeverRecovered not in causes:
+            assert causes[RecoveryByFault].trace.depth == min(stuck)
+        elif limits == Limits():
+            assert RecoveryByFault not in causes
         if isinstance(verdict, Violated):
             shared, at = verdict.trace.steps[-1].state
             last = (shared, *(location for _, location in at.items))
