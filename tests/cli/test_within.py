@@ -59,7 +59,7 @@ within = ["small"]
         (("", ""), ('within = ["small"]\n', ""), 20, 'add `within = ["small"]`'),
         (("", ""), ('"small"', '"smal"'), 20, "did you mean `small`?"),
         (("self.n <= 3", "self.n <= 2"), ("", ""), 14, "`distinctStates`: expected 4"),
-        (("self.n <= 3", "self.n <= 4"), ("", ""), 14, "mismatched `result`"),
+        (("self.n <= 3", "self.n <= 4"), ("", ""), 14, "the claim `evaluation` is violated"),
         (("self.n += 1", "self.n = 1"), ("", ""), 14, "it excludes no state"),
         (("self.n >= 0", "self.n != 2"), ("", ""), 14, "it is violated after 2 steps"),
     ],

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from modelcheck.cli.report_writer import ReportWriter
     from modelcheck.report.no_verdict import NoVerdict
     from modelcheck.report.results.gate import GateResult, GateRow
+    from modelcheck.source.diagnostic import Diagnostic
 
 _EPILOG = """\b
 Examples:
@@ -123,7 +124,6 @@ def command(
     """
     from modelcheck.gate.request import GateRequest
     from modelcheck.gate.runner import run_gate
-    from modelcheck.report.text.gate import gate_counterexamples
 
     limits = Limits(max_states, max_depth, seconds, memory)
     progress = ProgressLine(sys.stderr)
@@ -163,17 +163,29 @@ def command(
     # A variant repeats the errors of its spec; print each only once.
     diagnostics = tuple(dict.fromkeys(each for row in result.failed_rows for each in row.findings))
     if writer.stdout_format in {"text", "summary", "junit"} and diagnostics:
-        for block in gate_counterexamples(result.rows, RenderOptions(writer.render_options.width)):
-            print_error(f"{block}\n")
-        # Diagnostics are sorted by their place, so the violations need a call of their own.
-        first = {each for row in result.rows for each in row.violation_findings}
-        for is_first in (True, False):
-            if group := tuple(each for each in diagnostics if (each in first) == is_first):
-                print_diagnostics(group)
+        _print_failures(result, diagnostics, writer)
     text = _render_gate_result(result, writer.stdout_format, writer.render_options)
     if text:
         writer.write_stdout(text)
     return result.exit_code
+
+
+def _print_failures(
+    result: GateResult, diagnostics: Sequence[Diagnostic], writer: ReportWriter
+) -> None:
+    """Print the counterexamples, unless `--quiet`; then the violations; then the other errors."""
+    from modelcheck.report.text.gate import gate_counterexamples
+
+    if writer.stdout_format != "summary":
+        for block in gate_counterexamples(result.rows, RenderOptions(writer.render_options.width)):
+            print_error(f"{block}\n")
+    # Diagnostics are sorted by their place, so the violations need a call of their own.
+    violations = dict.fromkeys(each for row in result.rows for each in row.violation_findings)
+    others = tuple(each for each in diagnostics if each not in violations)
+    for number, group in enumerate(filter(None, (tuple(violations), others))):
+        if number:
+            print_error("")
+        print_diagnostics(group)
 
 
 def _render_gate_result(result: GateResult, form: str, options: RenderOptions) -> str:

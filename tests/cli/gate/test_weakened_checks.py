@@ -337,7 +337,7 @@ CHANGES: Final[dict[str, tuple[Change, str]]] = {
         ROOM_CLAIMS_CHANGED,
     ),
     # steps
-    "an action is deleted": (edit("room.py", OFF, ""), "`totalStates`: expected 9"),
+    "an action is deleted": (edit("room.py", OFF, ""), "`deadlock` is violated after 1 step"),
     "a fault is deleted": (edit("house.py", FAIL, ""), "`totalStates`: expected 12"),
     "an action loses its decorator": (
         edit("house.py", "    @action\n", ""),
