@@ -67,6 +67,16 @@ def test_without_ray_the_help_names_the_extra(monkeypatch):
     assert ".[cluster]" in raised.value.diagnostics[0].help
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="there are no clusters on Windows")
+@pytest.mark.parametrize("version", ["2.60.1", "2.62.0", "2.610.0"])
+def test_only_a_local_cluster_needs_the_checked_release_of_ray(monkeypatch, version):
+    monkeypatch.setattr(ray_cluster, "find_spec", lambda _: object())
+    monkeypatch.setattr(ray_cluster.metadata, "version", lambda _: version)
+    with pytest.raises(ConfigError, match=f"needs Ray 2.61, but this is Ray {version}"):
+        ray_cluster.open_cluster("local:2")
+    ray_cluster.open_cluster("localhost:6379")  # It connects only when it is started.
+
+
 def test_a_closed_port_is_reported_as_unreachable(host):
     command = host.command(*MC, "check", SPEC, "--cluster", "127.0.0.1:6379")
     done = subprocess.run(command, capture_output=True, text=True, check=False)
@@ -100,7 +110,7 @@ def test_a_local_cluster_stays_on_loopback_and_ends_with_a_killed_mc(host, tmp_p
 
 
 @pytest.mark.thorough
-def test_searches_on_two_hosts(host):
+def test_searches_on_two_hosts_that_follow_the_manual(host):
     command = host.command(sys.executable, "-m", "pytest", HERE / "two_hosts.py")
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr

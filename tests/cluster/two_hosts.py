@@ -6,6 +6,8 @@ The tests share one connection, and the last one destroys the second host.
 from __future__ import annotations
 
 import os
+import re
+import shlex
 import socket
 import subprocess
 import sys
@@ -23,7 +25,6 @@ from support.network_namespace import Host, isolated_host
 from support.oracles.sharded_comparison import compare_sharded
 
 from modelcheck.explicit.cluster import ray_cluster
-from modelcheck.explicit.cluster.driver_process import embedded_environment
 from modelcheck.explicit.engines.native import explore
 from modelcheck.explicit.limits import Limits
 from modelcheck.explicit.options import Options
@@ -34,7 +35,9 @@ from modelcheck.semantics.results.verdict import Inconclusive, Reason
 from modelcheck.source.diagnostic import ConfigError
 
 SPECS = Path(__file__).parents[2] / "specs"
-HEAD, SECOND = "10.32.0.1", "10.32.0.2"
+MANUAL = SPECS.parent / "docs" / "cluster.md"
+TOKEN_CHARS = 64
+HEAD, SECOND = "10.0.0.1", "10.0.0.2"
 ADDRESS = f"{HEAD}:6379"
 ON_RAY = replace(native_options(is_symmetric=False), cluster=ADDRESS)
 COUNTS = (1568, 8258)
@@ -46,28 +49,38 @@ def unshared_folder(tmp_path_factory):
     return tmp_path_factory.mktemp("unshared")
 
 
+def follow_manual(steps, host, address, folder):
+    """Run shell `steps` as a new user of `host`, with files in `folder`; return their output."""
+    settings = {"HOME": str(folder), "RAY_TMPDIR": str(folder), "HOST_ADDRESS": address}
+    inherited = {name: value for name, value in os.environ.items() if not name.startswith("RAY_")}
+    ray = shlex.join([sys.executable, str(Path(__file__).with_name("ray_command.py"))])
+    command = host.command("sh", "-ec", f'ray() {{ {ray} "$@"; }}\n{steps}')
+    with tempfile.TemporaryFile("w+") as output:  # The daemons would keep a pipe open.
+        done = subprocess.run(command, stdout=output, env=inherited | settings, check=False)
+        output.seek(0)
+        text = output.read()
+    assert done.returncode == 0, text
+    return text
+
+
 @pytest.fixture(scope="module")
 def second_host(unshared_folder):
-    """Start a Ray node here, and one on a host that sees neither the specs nor one folder."""
+    """Follow the manual here, and on a host that sees neither the specs nor one folder."""
     assert [name for _, name in socket.if_nameindex()] == ["lo"], "not in a network namespace"
+    section = MANUAL.read_text(encoding="utf-8").partition("## An existing cluster")[2]
+    head_steps, other_steps = re.findall(r"```sh\n(.*?)```", section, re.DOTALL)
     with ExitStack() as stack:
         scratch = Path(stack.enter_context(tempfile.TemporaryDirectory(dir="/tmp")))
-        environment = embedded_environment(os.environ, scratch) | {"RAY_GCS_SERVER_PORT": "6379"}
-        patch = stack.enter_context(pytest.MonkeyPatch.context())
-        patch.setenv("RAY_AUTH_TOKEN", environment["RAY_AUTH_TOKEN"])
         first, second = Host(os.getpid()), stack.enter_context(isolated_host())
+        stack.callback(first.kill_processes, spared=first.processes())
         first.connect(HEAD, second, SECOND)
-        second.hide(SPECS)
-        second.hide(unshared_folder)
-        script = Path(__file__).with_name("ray_node.py")
-        for host, arguments in ((first, [HEAD]), (second, [SECOND, ADDRESS])):
-            command = host.command(sys.executable, script, *arguments)
-            node = subprocess.Popen(
-                command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment
-            )
-            stack.enter_context(node)
-            stack.callback(node.kill)
-            assert b"ready\n" in node.stdout
+        for each in (SPECS, unshared_folder, scratch):
+            second.hide(each)
+        token = follow_manual(head_steps, first, HEAD, scratch)[:TOKEN_CHARS]
+        follow_manual(other_steps.replace("=TOKEN", f"={token}"), second, SECOND, scratch)
+        patch = stack.enter_context(pytest.MonkeyPatch.context())
+        patch.setenv("RAY_AUTH_MODE", "token")
+        patch.setenv("RAY_AUTH_TOKEN", token)
         yield second
         assert first.unroutable_attempts() == second.unroutable_attempts() == 0
 

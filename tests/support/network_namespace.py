@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import shutil
 import subprocess
-from collections.abc import Generator
+from collections.abc import Collection, Generator
 from contextlib import contextmanager, suppress
 from functools import cache
 from pathlib import Path
@@ -61,8 +61,8 @@ class Host:
                     found.append(each)
         return found
 
-    def kill_processes(self) -> None:
-        for each in self.processes():
+    def kill_processes(self, spared: Collection[psutil.Process] = ()) -> None:
+        for each in set(self.processes()).difference(spared):
             with suppress(psutil.NoSuchProcess):
                 each.kill()
 

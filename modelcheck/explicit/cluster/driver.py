@@ -26,7 +26,6 @@ from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 from modelcheck.explicit.cluster.actor import NodeActor, NodeError
 from modelcheck.explicit.cluster.address import Address, LocalAddress
 from modelcheck.explicit.cluster.driver_process import ClusterFailure, Member, kill_session
-from modelcheck.explicit.cluster.embedded import start_node
 from modelcheck.explicit.cluster.errors import INSTALL_ADVICE, cluster_error
 from modelcheck.source.diagnostic import ConfigError
 
@@ -49,6 +48,8 @@ class Driver:
         self._address = address
         try:
             if isinstance(address, LocalAddress):
+                from modelcheck.explicit.cluster.embedded import start_node  # uses private classes
+
                 head_address = start_node(cpus).gcs_address
                 for _ in range(1, address.node_count):
                     start_node(cpus, head_address)

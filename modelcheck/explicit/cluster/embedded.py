@@ -3,7 +3,7 @@
 The API server runs even without the dashboard.  With usage statistics off, its `UsageStatsHead`
 still queries the metadata addresses of three cloud providers, and may report to Ray's collector
 that statistics are off.  No setting prevents this, so the nodes are started through Ray's private
-`Node` class, and `pyproject.toml` admits only releases of Ray whose source has been checked.
+`Node` class, and `ray_cluster.CHECKED_RAY` admits only a release whose source has been checked.
 """
 
 from __future__ import annotations
@@ -32,16 +32,15 @@ class _NodeWithoutApiServer(Node):
         """Start nothing."""
 
 
-def start_node(cpus: int, head_address: str | None = None, ip_address: str | None = None) -> Node:
+def start_node(cpus: int, head_address: str | None = None) -> Node:
     """Start a Ray node that ends with this process; without `head_address`, a head node.
 
     Requires: the environment is `driver_process.embedded_environment`.  The node then listens on
-    the loopback interface only, unless it is given another `ip_address`.
+    the loopback interface only.
     """
     is_head = head_address is None
     parameters = RayParams(
         gcs_address=head_address,
-        node_ip_address=ip_address,
         num_cpus=cpus,
         num_gpus=0,
         resources={"TPU": 0},  # Ray asks a metadata address about any TPU that it detects.

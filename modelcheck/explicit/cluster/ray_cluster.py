@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from contextlib import closing
 from dataclasses import replace
+from importlib import metadata
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any, Concatenate, Final, ParamSpec, TypeVar
@@ -28,6 +29,9 @@ _T = TypeVar("_T")
 
 _CONNECT_TIMEOUT_S: Final = 5
 
+CHECKED_RAY: Final = "2.61"
+"""The release that a local cluster needs.  Check another's source as `embedded.py` describes."""
+
 
 def open_cluster(address: str, max_threads: int | None = None) -> closing[RayCluster]:
     """Return a context manager for the cluster at `local`, `local:N` or `HOST:PORT`.
@@ -43,6 +47,14 @@ def open_cluster(address: str, max_threads: int | None = None) -> closing[RayClu
             parsed,
             "Ray is not installed",
             'run `pip install ".[cluster]"` in a clone of modelcheck',
+        )
+    if isinstance(parsed, LocalAddress) and not (found := metadata.version("ray")).startswith(
+        f"{CHECKED_RAY}."
+    ):
+        raise cluster_error(
+            parsed,
+            f"a local cluster needs Ray {CHECKED_RAY}, but this is Ray {found}",
+            f'run `pip install "ray=={CHECKED_RAY}.*"`, or use `ray start` and its `HOST:PORT`',
         )
     return closing(RayCluster(parsed, max_threads))
 
