@@ -167,10 +167,11 @@ def _connection_error(address: Address, error: Exception) -> ConfigError:
             "this machine is not one of its nodes",
             f"run `mc` on the head node, or join with `ray start --address {address} --num-cpus 0`",
         )
-    return cluster_error(
+    return cluster_error(  # Older releases of Ray report a wrong token as a failure to connect.
         address,
-        "the port is open, but Ray does not answer there",
-        "use the `HOST:PORT` that `ray start --head` printed; the default port is 6379",
+        "the port is open, but Ray does not answer there, or rejects the token",
+        "use the `HOST:PORT` that `ray start --head` printed, by default with port 6379, and the "
+        "`RAY_AUTH_MODE` and `RAY_AUTH_TOKEN` of the cluster",
     )
 
 
