@@ -159,3 +159,13 @@ def test_a_zero_count_that_can_be_seen_is_not_compiled(form: str) -> None:
     with pytest.raises(SpecError) as raised:
         lower_forms([form])
     assert {each.code for each in raised.value.diagnostics} == {"MC193"}
+
+
+def test_the_parts_of_an_f_string_are_formatted_before_a_later_call_mutates() -> None:
+    spec = lower_forms(
+        [
+            'w = ["a", "b"]\nself.r = 1 if f"{w[-1]}-{w.pop()}-{w[-1]}" == "b-b-a" else 2',
+            'w = ["a", "b"]\nself.r = 1 if f"{w[0]}{w.pop(0)}" == "aa" else 2',
+        ]
+    )
+    assert SemanticsComparison(LazyStateSpace(spec)).compare_states().errors == 0

@@ -179,7 +179,10 @@ class _Hoister:
 
     def _spill(self, node: ast.expr) -> None:
         """Evaluate `node` into a temporary, unless the effect cannot change its result."""
-        if not self._is_invariant(node):
+        if isinstance(node, ast.FormattedValue):  # It is an expression only inside an f-string.
+            text = self._save(ast.copy_location(ast.JoinedStr([node]), node))
+            self.replacements[node] = ast.copy_location(ast.FormattedValue(text, -1, None), node)
+        elif not self._is_invariant(node):
             self.replacements[node] = self._save(node)
 
     def _is_invariant(self, node: ast.expr) -> bool:
