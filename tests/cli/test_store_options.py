@@ -83,6 +83,17 @@ def test_the_command_line_overrides_the_resources_of_a_model() -> None:
     assert selected(EngineOptions(), None) == (None, None, None)
 
 
+@pytest.mark.parametrize("spec", ["specs/room.py", "specs"])
+def test_a_project_folder_is_refused_even_if_only_subfolders_would_be_stores(
+    spec: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    Path("work/src").mkdir(parents=True)
+    Path("work/src/a.py").touch()
+    assert run(["check", spec, "--store", "work"]) == 2
+    assert "`work` is not a store: it contains `src/a.py`" in capsys.readouterr().err
+    assert [each.name for each in Path("work").iterdir()] == ["src"]
+
+
 def sharding_of(capsys: pytest.CaptureFixture[str], *words: str) -> list[dict[str, Any]]:
     assert run(["check", *words, "--json"]) == 0
     return [json.loads(line)["sharding"] for line in capsys.readouterr().out.splitlines()]

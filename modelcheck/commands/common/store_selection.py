@@ -38,6 +38,9 @@ def select_resources(request: CheckRequest, spec: PreparedSpec) -> Resources:
         model = Resources(memory_bytes=model.memory_bytes)
     store = options.store or model.store
     if store is not None:
+        from modelcheck.explicit.checkpoints.folder import require_only_stores  # slow to load
+
+        require_only_stores(store, str(store))  # The search may open only a subfolder.
         if Path(request.spec).is_dir():
             store = store / path.relative_to(request.spec).with_suffix("") / name
         elif request.variant is not None and spec.is_variant:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import errno
 import os
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from types import TracebackType
@@ -54,6 +54,8 @@ LOCK_TIMEOUT_S: Final = 2.0
 
 _LOCK_NAME: Final = "lock"
 _SEGMENTS_NAME: Final = "segments"
+_LOST_AND_FOUND: Final = "lost+found"
+"""The root of an empty file system has this folder."""
 
 _FULL_ERRNOS: Final = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EFBIG})
 _READ_ONLY_ERRNOS: Final = frozenset({errno.EROFS, errno.EACCES, errno.EPERM})
@@ -188,16 +190,8 @@ class StoreFolder:
                 return self._require_same_search(decode_index(data))
         elif is_marked:
             raise DamagedData(INDEX_NAME, "it is missing")
-        if others := sorted(filter(self._is_foreign, names)):
-            raise StoreError(NotAStore(path, f"it contains `{others[0]}`"))
+        require_only_stores(self._root, path)
         return None
-
-    def _is_foreign(self, name: str) -> bool:
-        """Return whether an entry shows that a folder without an index has another purpose."""
-        if name in {_LOCK_NAME, TEMPORARY_NAME}:  # left by a search that died while creating it
-            return False
-        is_subfolder = (self._root / name).is_dir() and name != _SEGMENTS_NAME
-        return not is_subfolder and not name.startswith(".")
 
     def _require_same_search(self, index: dict[str, Any]) -> dict[str, Any]:
         with _reading_index():
@@ -273,6 +267,51 @@ class StoreFolder:
             advice = "pass a path at which a folder can be created to `--store`"
             return StoreInaccessible(path, "created", why, advice)
         return StoreInaccessible(path, "used", why, f"check the disk or the file server, {resume}")
+
+
+def require_only_stores(folder: Path, shown: str) -> None:
+    """Raise `StoreError` (MC701) unless `folder` is a store, or has no files outside stores."""
+    if folder.is_dir() and (other := next(_foreign_entries(folder, is_top=True), None)):
+        raise StoreError(NotAStore(shown, f"it contains `{other.relative_to(folder)}`"))
+
+
+def _foreign_entries(folder: Path, *, is_top: bool) -> Iterator[Path]:
+    """Yield the entries under `folder` that belong to no store, and those that cannot be read."""
+    try:
+        entries = sorted(folder.iterdir())
+        if _is_store(folder):
+            return
+    except FileNotFoundError:  # The gate has just deleted it.
+        return
+    except OSError:
+        if not is_top:  # which is reported when the store is opened
+            yield folder
+        return
+    for each in entries:
+        if each.name == _LOST_AND_FOUND or (each.is_symlink() and _is_store(each)):
+            continue
+        if each.is_dir() and not each.is_symlink():
+            yield from _foreign_entries(each, is_top=False)
+        elif not _is_leftover(each):
+            yield each
+
+
+def _is_store(folder: Path) -> bool:
+    """Return whether `folder` is a store, though perhaps a damaged one."""
+    index = folder / INDEX_NAME
+    is_marked = (folder / _LOCK_NAME).is_file() and (folder / _SEGMENTS_NAME).is_dir()
+    return is_marked or (index.is_file() and has_signature(index.read_bytes()))
+
+
+def _is_leftover(file: Path) -> bool:
+    """Return whether `file` is the lock or the first index of a store that is not yet complete."""
+    if file.name not in {_LOCK_NAME, TEMPORARY_NAME}:
+        return False
+    try:
+        data = file.read_bytes().rstrip(b"\0")  # A power cut may leave zeros.
+    except OSError as error:
+        return isinstance(error, FileNotFoundError)  # Another search has just renamed it.
+    return not data or (file.name == TEMPORARY_NAME and has_signature(data))
 
 
 @contextmanager

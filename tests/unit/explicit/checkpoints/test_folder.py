@@ -137,7 +137,10 @@ def test_a_store_of_another_search_is_refused(store):
     assert load(store, max_depth=4).depth == 4
 
 
-@pytest.mark.parametrize("name", ["notes.txt", "store.json", f"segments/{FIRST}"])
+@pytest.mark.parametrize(
+    "name",
+    ["notes.txt", ".env", "src/a.py", "lock", "store.json", "store.json.new", f"segments/{FIRST}"],
+)
 def test_a_folder_with_other_files_is_refused(tmp_path, name):
     (tmp_path / name).parent.mkdir(exist_ok=True)
     (tmp_path / name).write_text("{}")
@@ -145,10 +148,14 @@ def test_a_folder_with_other_files_is_refused(tmp_path, name):
     assert refusal(tmp_path / name).endswith("it is not a folder")
 
 
-def test_subfolders_hidden_files_and_an_interrupted_creation_are_tolerated(tmp_path):
-    (tmp_path / "lost+found").mkdir()
-    for name in (".gitignore", "lock", "store.json.new"):
-        (tmp_path / name).touch()
+@pytest.mark.parametrize("staged", [b"", bytes(512), encode_index({})[:40]], ids=len)
+def test_other_stores_empty_folders_and_an_interrupted_creation_are_tolerated(tmp_path, staged):
+    for name in ("lost+found", "gate"):
+        (tmp_path / name).mkdir()
+    load(tmp_path / "variants" / "Broken" / "without-lemmas")
+    for folder in (tmp_path, tmp_path / "variants" / "Broken"):
+        (folder / "lock").touch()
+        (folder / "store.json.new").write_bytes(staged)
     assert load(tmp_path) is None
 
 
