@@ -71,6 +71,7 @@ class _MutationPlan:
     mutations: tuple[Mutation, ...]
     floor: int | None
     cutoff: Reason | None
+    limits: Limits
 
 
 @dataclass(frozen=True)
@@ -102,7 +103,7 @@ def mutate(
         (number, begin): _Batch(
             each.target,
             each.parameters,
-            request.limits,
+            each.limits,
             each.mutations[begin : begin + _BATCH_SIZE],
         )
         for number, each in enumerate(plans)
@@ -118,15 +119,20 @@ def mutate(
             continue
         keys = [key for key in batches if key[0] == number]
         while any(key not in results for key in keys):
+            observer(sum(len(each) for each, _ in results.values()), total)
             index, batch_result = next(done)
             results[[*batches][index]] = batch_result
-            observer(sum(len(each) for each, _ in results.values()), total)
         mutants = tuple(mutant for key in keys for mutant in results[key][0])
         seconds = sum(results[key][1] for key in keys)
         if plan.cutoff is not None:
             request.on_note(
                 f"the check of {plan.spec} itself is "
                 f"incomplete: {inconclusive_reason_text(plan.cutoff)}"
+            )
+        bound = None if request.limits.states else plan.limits.states
+        if bound and any(each.status is MutantStatus.UNDECIDED for each in mutants):
+            request.on_note(
+                f"a mutant is undecided after {bound:,} states; `--max-states` sets this limit"
             )
         yield MutationResult(
             plan.spec,
@@ -155,11 +161,11 @@ def _check_and_plan(target: Target, request: MutateRequest) -> _MutationPlan:
     floor = request.floor
     if floor is None and manifest_path(target.path).exists():
         floor = read_manifest(target.path).min_mutation_score
-    cutoff = check_baseline(spec, request.limits)
+    cutoff, limits = check_baseline(spec, request.limits)
     module, source = spec.loaded.module, spec.loaded.file.source
     mutations = find_mutations(module, source)
     return _MutationPlan(
-        spec.spec, target, spec.parameters, module, source, mutations, floor, cutoff
+        spec.spec, target, spec.parameters, module, source, mutations, floor, cutoff, limits
     )
 
 

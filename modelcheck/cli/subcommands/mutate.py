@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+import time
 from typing import TYPE_CHECKING
 
 import click
@@ -35,7 +36,8 @@ Examples:
   mc mutate specs --quiet                     the score of each spec
 
 A mutant drops a guard, shifts a threshold, swaps `all` and `any`, skips an assignment, loses a
-message, or returns early.  Limits apply to each mutant.
+message, or returns early.  Limits apply to each mutant; by default, it is searched for 100 times
+the states of the original, and at least 10,000.
 
 Exit codes: 0 enough mutants killed, 2 usage error, 14 too few killed, 20 limit reached or
 interrupted, 150 invalid spec; as for `mc check` if the unmodified spec fails.
@@ -92,12 +94,18 @@ def command(
     from modelcheck.report.no_verdict import NoVerdict, NoVerdictReason
 
     limits = Limits(max_states, max_depth, seconds, memory)
-    request = MutateRequest(spec, parameters, limits, model, floor, processes, print_note)
-    progress = ProgressLine(sys.stderr)
+    progress, start = ProgressLine(sys.stderr), time.monotonic()
+
+    def show_progress(done: int, total: int) -> None:
+        progress.show_or_log(f"{done} of {total} mutants", time.monotonic() - start)
+
+    def show_note(text: str) -> None:
+        progress.clear()
+        print_note(text)
+
+    request = MutateRequest(spec, parameters, limits, model, floor, processes, show_note)
     codes: list[int] = []
-    for result in mutate(
-        request, lambda done, total: progress.show_text(f"{done} of {total} mutants")
-    ):
+    for result in mutate(request, show_progress):
         progress.clear()
         codes.append(result.exit_code)
         if isinstance(result, RejectedSpec):

@@ -50,16 +50,24 @@ if TYPE_CHECKING:
 
 _ENGINE_OPTIONS: Final = EngineOptions(workers=1, cross_check=0)
 
+_STATE_LIMIT_FACTOR: Final = 100
+"""By default, a mutant is searched for this many times the states of the original."""
+_MIN_STATE_LIMIT: Final = 10_000
 
-def check_baseline(spec: PreparedSpec, limits: Limits) -> Reason | None:
-    """Check the spec without any mutation, and return the limit that cut this short, if any.
 
+def check_baseline(spec: PreparedSpec, limits: Limits) -> tuple[Reason | None, Limits]:
+    """Check the spec without any mutation.
+
+    Return the limit that cut this short, if any, and the limits of each mutant.  A mutant of a
+    finite spec may be infinite, so these always include a number of states.
     Raises: `BaselineError` (MC395) if the spec fails.
     """
     result = _check_interruptibly(spec, limits)
     _, reason, exit_code = spec_status(result)
     if exit_code in {ExitCode.HOLDS, ExitCode.INCONCLUSIVE}:
-        return None if result.cutoff is Reason.CONSTRAINT else result.cutoff
+        cutoff = None if result.cutoff is Reason.CONSTRAINT else result.cutoff
+        bound = max(_MIN_STATE_LIMIT, _STATE_LIMIT_FACTOR * result.statistics.distinct)
+        return cutoff, replace(limits, states=limits.states or bound)
     module, names = spec.loaded.module, _killed_by(result)
     failure = f"fails ({reason})" if reason else "violates " + ", ".join(f"`{n}`" for n in names)
     spans = (each.span for name, each in module.evaluated_claims().items() if name in names)

@@ -1,4 +1,4 @@
-"""A progress line on stderr, redrawn in place; a sharded search also writes to logs."""
+"""A progress line on stderr, redrawn in place; long work also writes to logs."""
 
 from __future__ import annotations
 
@@ -57,10 +57,13 @@ class ProgressLine:
         parts += [f"{format_size(size)} {name}" for name, size in sizes if size is not None]
         if checkpoint_age_s is not None:
             parts.append(f"checkpoint {checkpoint_age_s:.0f} s ago")
-        line = ", ".join([*parts, f"{seconds:.0f} s"])
+        self.show_or_log(", ".join([*parts, f"{seconds:.0f} s"]), seconds)
+
+    def show_or_log(self, line: str, seconds: float) -> None:
+        """Show `line`; without a terminal, print it at most once in each minute of `seconds`."""
         if self._enabled:
             self.show_text(self._fit(line))
-        else:
+        elif seconds >= self._logged_s + _LOG_INTERVAL_S:
             self._logged_s = seconds - seconds % _LOG_INTERVAL_S
             self._write(f"progress: {line}\n")
 

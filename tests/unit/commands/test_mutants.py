@@ -294,3 +294,31 @@ def test_a_mutant_edits_the_python_that_was_written_and_not_what_lowering_genera
     mutations = find_mutations(lower(file, "Plain").module, file.source)
     lines = [diff_lines(file.source, each.span, each.text)[1][0].strip() for each in mutations]
     assert lines == expected
+
+
+COUNTER_SPEC = """
+from modelcheck import Spec, action, final, require
+
+class Sender(Spec):
+    sent: int = 0
+
+    @action
+    def send(self) -> None:
+        require(self.sent < 3)
+        self.sent += 1
+
+    @final
+    def done(self) -> bool:
+        return True
+"""
+
+
+def test_an_infinite_mutant_of_a_finite_spec_is_undecided(tmp_path: Path) -> None:
+    (path := tmp_path / "sender.py").write_text(COUNTER_SPEC, encoding="utf-8")
+    notes, progress = [], []
+    request = MutateRequest(str(path), processes=1, on_note=notes.append)
+    (result,) = mutate(request, lambda *counts: progress.append(counts))
+    (mutant,) = result.with_status(MutantStatus.UNDECIDED)
+    assert mutated_line(result, mutant) == "require(True)"
+    assert notes == ["a mutant is undecided after 10,000 states; `--max-states` sets this limit"]
+    assert progress[0] == (0, len(result.mutants))
