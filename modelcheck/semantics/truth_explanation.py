@@ -32,7 +32,12 @@ from modelcheck.ir.free_variables import free_variables
 from modelcheck.ir.stmt import For, If, Return, Stmt
 from modelcheck.ir.traversal import children, is_expr
 from modelcheck.semantics.interpreter.environment import Env, EvaluationError
-from modelcheck.semantics.interpreter.expressions import evaluate, evaluate_bool, iterate
+from modelcheck.semantics.interpreter.expressions import (
+    evaluate,
+    evaluate_bool,
+    is_long_range,
+    iterate,
+)
 from modelcheck.semantics.interpreter.statements import Completion, Jump, callee_env, execute
 from modelcheck.semantics.interpreter.transition_system import claim_env, claim_holds
 
@@ -161,7 +166,7 @@ def _explain_leaf(expr: Expr, env: Env) -> Fact:
         case Compare(_, left, right):
             operands = (left, right)
         case Membership(element, container):
-            operands = (element, container)
+            operands = (element,) if is_long_range(container, env) else (element, container)
         case IsInstance(operand):
             operands = (operand,)
         case _:
@@ -260,7 +265,8 @@ def _explain_failed_operation(expr: Expr, env: Env) -> ErrorExplanation:
     values: list[tuple[Expr, Value]] = []
     for operand in filter(is_expr, children(expr)):
         try:
-            values.append((operand, evaluate(operand, env)))
+            if not is_long_range(operand, env):
+                values.append((operand, evaluate(operand, env)))
         except EvaluationError:  # it uses a comprehension variable
             continue
     return ErrorExplanation(expr, names, tuple(values))

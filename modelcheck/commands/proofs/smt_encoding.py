@@ -17,6 +17,7 @@ from modelcheck.ir.module import NormalModule
 from modelcheck.ir.monotonic import sorts_in
 from modelcheck.passes.normal_form import normalise
 from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.span import NO_SPAN
 from modelcheck.symbolic.encoding.encoder import NO_SYMBOLIC_PARAMETERS, encode_system
 from modelcheck.symbolic.encoding.finite_fields import (
     UnboundedFieldError,
@@ -85,13 +86,14 @@ def encode_spec(
 
 def not_encodable(error: EncodingError | TooWideError, spec: PreparedSpec) -> ConfigError:
     """Return the error MC356 for a failure to encode `spec`."""
-    diagnostic = NotEncodable(str(error), spec.spec)
+    span = error.span if isinstance(error, EncodingError) else NO_SPAN
+    diagnostic = NotEncodable(str(error), spec.spec, span=span)
     if isinstance(error, UnboundedFieldError):
         advice = _BOUNDS_ADVICE
         if sorts := sorts_in(error.field.type):
             name = sorts[0].name
             advice = f"keep `{name}` out of sets and dict keys, or use `mc check` instead"
-        diagnostic = replace(diagnostic, advice=advice, span=error.field.span)
+        diagnostic = replace(diagnostic, advice=advice)
     return ConfigError(diagnostic)
 
 

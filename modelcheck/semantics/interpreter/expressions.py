@@ -1,7 +1,7 @@
 """Big-step evaluation of IR expressions, in CPython's evaluation order.
 
 Iterables evaluate to tuples; an unordered one is sorted canonically, keeping duplicates.  Sets and
-maps are iterated in canonical order.
+maps are iterated in canonical order.  A range is listed only where its value is stored.
 """
 
 from __future__ import annotations
@@ -76,7 +76,7 @@ from modelcheck.ir.expr import (
     TupleItem,
     UniqueElement,
 )
-from modelcheck.ir.types import IterableType, Type
+from modelcheck.ir.types import IterableType, ListType, Type
 from modelcheck.ir.values import (
     BagValue,
     MapValue,
@@ -99,6 +99,8 @@ from modelcheck.semantics.interpreter.environment import ActionDisabled, Env, Ev
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
+
+_MAX_SHOWN_RANGE = 4096
 
 
 def evaluate(expr: Expr, env: Env) -> Value:  # noqa: PLR0915  # one case per node
@@ -125,7 +127,7 @@ def evaluate(expr: Expr, env: Env) -> Value:  # noqa: PLR0915  # one case per no
                     collection, evaluate(key, env), _lazy_description(operand, env)
                 )
             case Size(operand):
-                return operations.size(evaluate(operand, env))
+                return _evaluate_size(operand, env)
             case Arith(op, left, right):
                 return operations.arithmetic(
                     op, _evaluate_int(left, env), _evaluate_int(right, env)
@@ -230,9 +232,8 @@ def evaluate(expr: Expr, env: Env) -> Value:  # noqa: PLR0915  # one case per no
                 )
             case Items(operand):
                 return _evaluate_map(operand, env).items
-            case Range(start, stop, step):
-                low, high = _evaluate_int(start, env), _evaluate_int(stop, env)
-                return operations.range_values(low, high, _evaluate_int(step, env))
+            case Range():
+                return _list_range(expr, env)
             case Sorted(operand, descending):
                 return sort(iterate(operand, env), descending=descending)
             case Reversed(operand):
@@ -277,8 +278,10 @@ def iterate(expr: Expr, env: Env) -> Iterator[Value]:
     """Iterate over the elements of `expr`.
 
     As in CPython, a generator expression evaluates its first iterable immediately and the rest
-    lazily; any other expression is evaluated eagerly.
+    lazily, and a range is lazy; any other expression is evaluated eagerly.
     """
+    if (numbers := _as_range(expr, env)) is not None:
+        return iter(numbers)
     if isinstance(expr, ListComprehension) and isinstance(expr.type, IterableType):
         return _list_items(expr, env)
     value = evaluate(expr, env)
@@ -286,6 +289,30 @@ def iterate(expr: Expr, env: Env) -> Iterator[Value]:
         return iter(operations.elements(value))
     except OperationError as error:
         raise EvaluationError(str(error), expr.span) from None
+
+
+def is_long_range(expr: Expr, env: Env) -> bool:
+    """Return whether `expr` is a range that is too long to show; raises as `evaluate` does."""
+    numbers = _as_range(expr, env)
+    return numbers is not None and bool(numbers[_MAX_SHOWN_RANGE:])
+
+
+def _as_range(expr: Expr, env: Env) -> range | None:
+    """Evaluate `expr` if it is a range, possibly reversed or listed; else return `None`."""
+    match expr:
+        case Range(start, stop, step):
+            try:
+                low, high = _evaluate_int(start, env), _evaluate_int(stop, env)
+                return operations.range_values(low, high, _evaluate_int(step, env))
+            except OperationError as error:
+                raise EvaluationError(str(error), expr.span, (expr, env)) from None
+        case Reversed(operand):
+            numbers = _as_range(operand, env)
+            return None if numbers is None else numbers[::-1]
+        case Convert(operand, ListType()):
+            return _as_range(operand, env)
+        case _:
+            return None
 
 
 def comprehension_envs(generators: tuple[Generator, ...], env: Env) -> Iterator[Env]:
@@ -424,8 +451,19 @@ def _type_error(value: Value, expected: str) -> OperationError:
     return OperationError(f"{format_value(value)} is not {expected}")
 
 
+def _list_range(expr: Range, env: Env) -> tuple[Value, ...]:
+    return tuple(iterate(expr, env))
+
+
+def _evaluate_size(operand: Expr, env: Env) -> int:
+    numbers = _as_range(operand, env)
+    return operations.size(evaluate(operand, env)) if numbers is None else len(numbers)
+
+
 def _evaluate_membership(element: Expr, container: Expr, env: Env) -> bool:
     needle = evaluate(element, env)
+    if isinstance(needle, int) and (numbers := _as_range(container, env)) is not None:
+        return needle in numbers
     if isinstance(container.type, IterableType):
         return any(equal(each, needle) for each in iterate(container, env))
     return operations.contains(evaluate(container, env), needle)
@@ -479,7 +517,11 @@ def _evaluate_unique_element(expr: UniqueElement, env: Env) -> Value:
 
 
 def _evaluate_choice(expr: OneOf, env: Env) -> Value:
-    options = sorted_canonically(dict.fromkeys(iterate(expr.options, env)))
+    options: Sequence[Value]
+    if (numbers := _as_range(expr.options, env)) is None:
+        options = sorted_canonically(dict.fromkeys(iterate(expr.options, env)))
+    else:
+        options = numbers if numbers.step > 0 else numbers[::-1]
     if not options:
         raise ActionDisabled
     if env.choices is None:

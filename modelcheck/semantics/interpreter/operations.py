@@ -244,15 +244,15 @@ def subsets(
     )
 
 
-def range_values(start: int, stop: int, step: int) -> tuple[int, ...]:
-    """Return the elements of `range(start, stop, step)`.
+def range_values(start: int, stop: int, step: int) -> range:
+    """Return `range(start, stop, step)`.
 
     Raises: `OperationError` if `step` is 0.
     """
     if step == 0:
         message = f"range({start}, {stop}, 0) makes no steps"
         raise OperationError(message)
-    return tuple(range(start, stop, step))
+    return range(start, stop, step)
 
 
 def convert(value: Value, type_: SetType | ListType | MapType | BagType) -> Value:

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable, Mapping
+from collections.abc import Generator, Iterable, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from itertools import chain, product
 from math import prod
@@ -14,6 +15,7 @@ from modelcheck.ir.module import (
     Bind,
     Claim,
     FailIf,
+    Field,
     Guard,
     GuardedCommand,
     NormalClaim,
@@ -25,6 +27,7 @@ from modelcheck.ir.types import EnumType, SortType, Type
 from modelcheck.ir.values import Value
 from modelcheck.semantics.interpreter.domains import enumerate_type, is_instance
 from modelcheck.semantics.trace import State
+from modelcheck.source.span import Span
 from modelcheck.symbolic.encoding.action_predicates import ActionPredicates
 from modelcheck.symbolic.encoding.environment import (
     ActionOracle,
@@ -162,6 +165,20 @@ def _make_algebra(
     return Algebra.for_types(numbers, of_atoms, check_cancelled)
 
 
+@contextmanager
+def _located(span: Span) -> Generator[None]:
+    try:
+        yield
+    except EncodingError as error:
+        error.locate(span)
+        raise
+
+
+def _field_leaves(field: Field, type_: Type) -> tuple[Leaf, ...]:
+    with _located(field.span):
+        return type_leaves(type_, field.name)
+
+
 class _Encoder:
     """Encodes the state variables, transitions and claims of one spec."""
 
@@ -189,10 +206,7 @@ class _Encoder:
         self.types = tuple(
             erase_int_bounds(each) if self.has_parameters else each for each in types
         )
-        self.leaves = tuple(
-            tuple(type_leaves(type_, each.name))
-            for type_, each in zip(self.types, self.module.fields, strict=True)
-        )
+        self.leaves = tuple(map(_field_leaves, self.module.fields, self.types))
         self.now, self.current_leaves = self._declare_state("")
         self.then, self.primed_leaves = self._declare_state("'")
         self.origins = Origins()
@@ -367,7 +381,8 @@ class _Encoder:
     def encode_action(self, step: GuardedCommand) -> list[Transition]:
         """Return one transition per parameter binding, or a single one if there are too many."""
         if prod(cardinality(each.type) for each in step.parameters) > self.max_bindings:
-            return [self._encode_with_free_parameters(step)]
+            with _located(step.span):
+                return [self._encode_with_free_parameters(step)]
         bindings = product(*(key_domain(each.type) for each in step.parameters))
         transitions = [self._encode_with_arguments(step, values) for values in bindings]
         return [

@@ -86,6 +86,8 @@ class SymbolicEnv:
     path: Formula = True
     oracle: ActionOracle | None = None
     """Available only while evaluating claims."""
+    copies: int = 1
+    """The product of the lengths of the constant ranges of the enclosing loops."""
 
     def assuming(self, test: Formula) -> SymbolicEnv:
         """Return the environment with `test` added to the path condition."""
@@ -108,7 +110,7 @@ class SymbolicEnv:
 
     def _copy_with(self, local_values: Mapping[str, Symbolic], path: Formula) -> SymbolicEnv:
         shared = self.algebra, self.constants, self.fields, self.side_conditions, self.before
-        return SymbolicEnv(*shared, local_values, path, self.oracle)
+        return SymbolicEnv(*shared, local_values, path, self.oracle, self.copies)
 
     def raise_if(self, test: Formula, *, is_table_miss: bool = False) -> None:
         """Record that CPython raises on this path if `test` is true."""

@@ -7,9 +7,10 @@ its path condition, and a loop is unrolled over every element that it might visi
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TypeAlias, assert_never
 
+from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.expr import (
     And,
     Arith,
@@ -86,7 +87,13 @@ from modelcheck.symbolic.encoding.environment import ActionOracle, GuardedChoice
 from modelcheck.symbolic.smt.integers import SymbolicInt, balanced_sum, concrete
 from modelcheck.symbolic.smt.terms import Formula, conj, conj_all, disj, disj_all, neg
 from modelcheck.symbolic.values import collections, lists
-from modelcheck.symbolic.values.algebra import EncodingError
+from modelcheck.symbolic.values.algebra import (
+    MAX_CASES,
+    MAX_COPIES,
+    MAX_UNROLLED,
+    EncodingError,
+    check_unrollable,
+)
 from modelcheck.symbolic.values.types import (
     PartialValue,
     Stream,
@@ -118,184 +125,195 @@ def evaluate(expr: Expr, env: SymbolicEnv) -> Symbolic:  # noqa: PLR0915  # a ca
     numbers = algebra.numbers
     # Hot path: cases are tried in order, so the commonest come first.  There are no closures, since
     # Python would allocate their cells on every call.
-    match expr:
-        case Local(name):
-            return env.locals[name]
-        case Compare(op, left, right):
-            return SymbolicBool(
-                operators.encode_comparison(op, evaluate(left, env), evaluate(right, env), env)
-            )
-        case Attribute(operand, name):
-            return _unwrap_partial(
-                collections.get_attribute(evaluate(operand, env), name, algebra), expr, env
-            )
-        case Narrow(operand, type_):
-            return operators.narrow(evaluate(operand, env), type_, env)
-        case And(operands):
-            return SymbolicBool(_evaluate_and(operands, env))
-        case FieldRead(name, old):
-            return ((env.before or {}) if old else env.fields)[name]
-        case IsInstance(operand, kinds):
-            return SymbolicBool(operators.is_instance(evaluate(operand, env), kinds))
-        case Literal(value):
-            return lift(value)
-        case Lookup(operand, key) | Index(operand, key):
-            held = evaluate(operand, env)
-            return _unwrap_partial(collections.lookup(held, evaluate(key, env), algebra), expr, env)
-        case Constant(name, value):
-            return env.constants[name] if name in env.constants else lift(value)
-        case Domain(domain_type):
-            return Stream(tuple((True, lift(each)) for each in enumerate_type(domain_type)))
-        case MakeRecord(values, type_):
-            names = tuple(name for name, _ in type_.fields)
-            return SymbolicRecord(type_.name, names, _evaluate_all(values, env))
-        case Not(operand):
-            return SymbolicBool(neg(evaluate_bool(operand, env)))
-        case Or(operands):
-            return SymbolicBool(_evaluate_or(operands, env))
-        case Conditional(test, then, otherwise):
-            return _evaluate_conditional(evaluate_bool(test, env), then, otherwise, env)
-        case Membership(element, container):
-            return SymbolicBool(_evaluate_membership(element, container, env))
-        case CoverageProbe(operand):
-            return evaluate(operand, env)
-        case Arith(op, left, right):
-            return operators.encode_arithmetic(
-                op, evaluate_int(left, env), evaluate_int(right, env), env
-            )
-        case Negate(operand):
-            return numbers.minus(concrete(0), evaluate_int(operand, env))
-        case SetBinary(op, left, right):
-            return collections.set_operation(op, evaluate(left, env), evaluate(right, env))
-        case BagBinary(op, left, right):
-            left_value, right_value = evaluate(left, env), evaluate(right, env)
-            return collections.bag_operation(op, left_value, right_value, algebra)
-        case Merge(left, right):
-            left_value, right_value = evaluate(left, env), evaluate(right, env)
-            return collections.merge_maps(left_value, right_value, algebra)
-        case Concat(left, right):
-            left_value, right_value = evaluate(left, env), evaluate(right, env)
-            return lists.concatenate(left_value, right_value, algebra)
-        case Size(operand):
-            return algebra.size(evaluate(operand, env))
-        case Total(operand):
-            bag = evaluate(operand, env)
-            if not isinstance(bag, SymbolicBag):
-                raise EncodingError(f"the total of {type_tag(bag)[0]}")  # noqa: EM102, TRY003  # short
-            return balanced_sum(numbers, list(bag.counts.values()))
-        case GetOr(operand, key, default):
-            held, key_value = evaluate(operand, env), evaluate(key, env)
-            return collections.get_or_default(held, key_value, evaluate(default, env), algebra)
-        case Slice(operand, start, stop):
-            held = evaluate(operand, env)
-            low = None if start is None else evaluate_int(start, env)
-            return lists.slice_list(
-                held, low, None if stop is None else evaluate_int(stop, env), algebra
-            )
-        case CountOf(operand, element):
-            held = evaluate(operand, env)
-            return collections.count_occurrences(held, evaluate(element, env), algebra)
-        case IndexOf(operand, element):
-            held = evaluate(operand, env)
-            return _unwrap_partial(lists.index_of(held, evaluate(element, env), algebra), expr, env)
-        case SetLiteral(elements):
-            return collections.make_set(
-                [(True, each) for each in _evaluate_all(elements, env)], algebra
-            )
-        case ListLiteral(elements):
-            return SymbolicList({len(elements): (True, _evaluate_all(elements, env))})
-        case MakeTuple(elements):
-            return SymbolicTuple(_evaluate_all(elements, env))
-        case MapLiteral(items):
-            return collections.make_map(_evaluate_map_items(items, env), algebra)
-        case SetComprehension(element, generators):
-            return collections.make_set(_evaluate_comprehension(element, generators, env), algebra)
-        case ListComprehension(element, generators, type_):
-            evaluated = (
-                _evaluate_first(expr, env)
-                if expr.first_only
-                else _evaluate_comprehension(element, generators, env)
-            )
-            return (
-                Stream(tuple(evaluated))
-                if isinstance(type_, IterableType)
-                else lists.make_list(evaluated, algebra)
-            )
-        case MapComprehension():
-            return collections.make_map(_evaluate_map_comprehension(expr, env), algebra)
-        case Quantified(quantifier, body, generators):
-            return SymbolicBool(_evaluate_quantifier(quantifier, body, generators, env))
-        case Sum(operand):
-            return operators.encode_sum(evaluate_iterable(operand, env), env)
-        case MinMax():
-            return _evaluate_min_max(expr, env)
-        case UniqueElement():
-            return _evaluate_unique_element(expr, env)
-        case Keys(operand):
-            return Stream(algebra.elements(evaluate(operand, env)))
-        case MapValues(operand):
-            return Stream(tuple(collections.as_map(evaluate(operand, env)).entries.values()))
-        case Items(operand):
-            entries = collections.as_map(evaluate(operand, env)).entries.items()
-            return Stream(
-                tuple(
-                    (present, SymbolicTuple((lift(k), container)))
-                    for k, (present, container) in entries
+    try:
+        match expr:
+            case Local(name):
+                return env.locals[name]
+            case Compare(op, left, right):
+                return SymbolicBool(
+                    operators.encode_comparison(op, evaluate(left, env), evaluate(right, env), env)
                 )
-            )
-        case Range(start, stop, step):
-            return operators.encode_range(
-                evaluate_int(start, env),
-                evaluate_int(stop, env),
-                evaluate_int(step, env),
-                env,
-            )
-        case Sorted(operand, descending):
-            unordered = list(algebra.elements(evaluate_iterable(operand, env)))
-            return lists.sort_list(unordered, algebra, descending=descending)
-        case Reversed(operand):
-            return lists.reverse_list(evaluate(operand, env))
-        case Convert(operand, type_):
-            return collections.convert_collection(evaluate(operand, env), type_, algebra)
-        case Store(operand, key, value):
-            held, key_value = evaluate(operand, env), evaluate(key, env)
-            return _unwrap_partial(
-                collections.store(held, key_value, evaluate(value, env), algebra), expr, env
-            )
-        case Removed(operand, key):
-            held = evaluate(operand, env)
-            return _unwrap_partial(
-                collections.remove_key(held, evaluate(key, env), algebra), expr, env
-            )
-        case OneOf(options_):
-            chosen = _encode_choice(options_, expr.type, env)
-            env.side_conditions.chosen.append(GuardedChoice(env.path, chosen))
-            return chosen
-        case Subsets(operand, minimum, maximum):
-            members = algebra.elements(evaluate_iterable(operand, env))
-            min_size = evaluate_int(minimum, env)
-            max_size = None if maximum is None else evaluate_int(maximum, env)
-            return collections.enumerate_subsets(members, min_size, max_size, algebra)
-        case Let(name, value, body):
-            return evaluate(body, env.with_local(name, evaluate(value, env)))
-        case Fold():
-            return _evaluate_fold(expr, env)
-        case TupleItem(operand, index):
-            return collections.unpack(evaluate(operand, env), algebra)[index]
-        case Happened(action, arguments):
-            evaluated = tuple(evaluate(each, env) for each in arguments)
-            return SymbolicBool(_action_predicates(env).happened(action, evaluated))
-        case Possible(action, arguments, old):
-            evaluated = tuple(evaluate(each, env) for each in arguments)
-            is_after = env.before is not None and not old
-            return SymbolicBool(
-                _action_predicates(env).possible(action, evaluated, is_after=is_after)
-            )
-        case Call(function):
-            message = f"the helper {function.name}, which is not inlined"
-            raise EncodingError(message)
-        case _:
-            assert_never(expr)
+            case Attribute(operand, name):
+                return _unwrap_partial(
+                    collections.get_attribute(evaluate(operand, env), name, algebra), expr, env
+                )
+            case Narrow(operand, type_):
+                return operators.narrow(evaluate(operand, env), type_, env)
+            case And(operands):
+                return SymbolicBool(_evaluate_and(operands, env))
+            case FieldRead(name, old):
+                return ((env.before or {}) if old else env.fields)[name]
+            case IsInstance(operand, kinds):
+                return SymbolicBool(operators.is_instance(evaluate(operand, env), kinds))
+            case Literal(value):
+                return lift(value)
+            case Lookup(operand, key) | Index(operand, key):
+                held = evaluate(operand, env)
+                return _unwrap_partial(
+                    collections.lookup(held, evaluate(key, env), algebra), expr, env
+                )
+            case Constant(name, value):
+                return env.constants[name] if name in env.constants else lift(value)
+            case Domain(domain_type):
+                check_unrollable(cardinality(domain_type), "values of a type")
+                return Stream(tuple((True, lift(each)) for each in enumerate_type(domain_type)))
+            case MakeRecord(values, type_):
+                names = tuple(name for name, _ in type_.fields)
+                return SymbolicRecord(type_.name, names, _evaluate_all(values, env))
+            case Not(operand):
+                return SymbolicBool(neg(evaluate_bool(operand, env)))
+            case Or(operands):
+                return SymbolicBool(_evaluate_or(operands, env))
+            case Conditional(test, then, otherwise):
+                return _evaluate_conditional(evaluate_bool(test, env), then, otherwise, env)
+            case Membership(element, container):
+                return SymbolicBool(_evaluate_membership(element, container, env))
+            case CoverageProbe(operand):
+                return evaluate(operand, env)
+            case Arith(op, left, right):
+                return operators.encode_arithmetic(
+                    op, evaluate_int(left, env), evaluate_int(right, env), env
+                )
+            case Negate(operand):
+                return numbers.minus(concrete(0), evaluate_int(operand, env))
+            case SetBinary(op, left, right):
+                return collections.set_operation(op, evaluate(left, env), evaluate(right, env))
+            case BagBinary(op, left, right):
+                left_value, right_value = evaluate(left, env), evaluate(right, env)
+                return collections.bag_operation(op, left_value, right_value, algebra)
+            case Merge(left, right):
+                left_value, right_value = evaluate(left, env), evaluate(right, env)
+                return collections.merge_maps(left_value, right_value, algebra)
+            case Concat(left, right):
+                left_value, right_value = evaluate(left, env), evaluate(right, env)
+                return lists.concatenate(left_value, right_value, algebra)
+            case Size(operand):
+                return algebra.size(evaluate(operand, env))
+            case Total(operand):
+                bag = evaluate(operand, env)
+                if not isinstance(bag, SymbolicBag):
+                    raise EncodingError(f"the total of {type_tag(bag)[0]}")  # noqa: EM102, TRY003, TRY301  # short
+                return balanced_sum(numbers, list(bag.counts.values()))
+            case GetOr(operand, key, default):
+                held, key_value = evaluate(operand, env), evaluate(key, env)
+                return collections.get_or_default(held, key_value, evaluate(default, env), algebra)
+            case Slice(operand, start, stop):
+                held = evaluate(operand, env)
+                low = None if start is None else evaluate_int(start, env)
+                return lists.slice_list(
+                    held, low, None if stop is None else evaluate_int(stop, env), algebra
+                )
+            case CountOf(operand, element):
+                held = evaluate(operand, env)
+                return collections.count_occurrences(held, evaluate(element, env), algebra)
+            case IndexOf(operand, element):
+                held = evaluate(operand, env)
+                return _unwrap_partial(
+                    lists.index_of(held, evaluate(element, env), algebra), expr, env
+                )
+            case SetLiteral(elements):
+                return collections.make_set(
+                    [(True, each) for each in _evaluate_all(elements, env)], algebra
+                )
+            case ListLiteral(elements):
+                return SymbolicList({len(elements): (True, _evaluate_all(elements, env))})
+            case MakeTuple(elements):
+                return SymbolicTuple(_evaluate_all(elements, env))
+            case MapLiteral(items):
+                return collections.make_map(_evaluate_map_items(items, env), algebra)
+            case SetComprehension(element, generators):
+                return collections.make_set(
+                    _evaluate_comprehension(element, generators, env), algebra
+                )
+            case ListComprehension(element, generators, type_):
+                evaluated = (
+                    _evaluate_first(expr, env)
+                    if expr.first_only
+                    else _evaluate_comprehension(element, generators, env)
+                )
+                return (
+                    Stream(tuple(evaluated))
+                    if isinstance(type_, IterableType)
+                    else lists.make_list(evaluated, algebra)
+                )
+            case MapComprehension():
+                return collections.make_map(_evaluate_map_comprehension(expr, env), algebra)
+            case Quantified(quantifier, body, generators):
+                return SymbolicBool(_evaluate_quantifier(quantifier, body, generators, env))
+            case Sum(operand):
+                return operators.encode_sum(evaluate_iterable(operand, env), env)
+            case MinMax():
+                return _evaluate_min_max(expr, env)
+            case UniqueElement():
+                return _evaluate_unique_element(expr, env)
+            case Keys(operand):
+                return Stream(algebra.elements(evaluate(operand, env)))
+            case MapValues(operand):
+                return Stream(tuple(collections.as_map(evaluate(operand, env)).entries.values()))
+            case Items(operand):
+                entries = collections.as_map(evaluate(operand, env)).entries.items()
+                return Stream(
+                    tuple(
+                        (present, SymbolicTuple((lift(k), container)))
+                        for k, (present, container) in entries
+                    )
+                )
+            case Range(start, stop, step):
+                return operators.encode_range(
+                    evaluate_int(start, env),
+                    evaluate_int(stop, env),
+                    evaluate_int(step, env),
+                    env,
+                )
+            case Sorted(operand, descending):
+                unordered = list(algebra.elements(evaluate_iterable(operand, env)))
+                return lists.sort_list(unordered, algebra, descending=descending)
+            case Reversed(operand):
+                return lists.reverse_list(evaluate(operand, env))
+            case Convert(operand, type_):
+                return collections.convert_collection(evaluate(operand, env), type_, algebra)
+            case Store(operand, key, value):
+                held, key_value = evaluate(operand, env), evaluate(key, env)
+                return _unwrap_partial(
+                    collections.store(held, key_value, evaluate(value, env), algebra), expr, env
+                )
+            case Removed(operand, key):
+                held = evaluate(operand, env)
+                return _unwrap_partial(
+                    collections.remove_key(held, evaluate(key, env), algebra), expr, env
+                )
+            case OneOf(options_):
+                chosen = _encode_choice(options_, expr.type, env)
+                env.side_conditions.chosen.append(GuardedChoice(env.path, chosen))
+                return chosen
+            case Subsets(operand, minimum, maximum):
+                members = algebra.elements(evaluate_iterable(operand, env))
+                min_size = evaluate_int(minimum, env)
+                max_size = None if maximum is None else evaluate_int(maximum, env)
+                return collections.enumerate_subsets(members, min_size, max_size, algebra)
+            case Let(name, value, body):
+                return evaluate(body, env.with_local(name, evaluate(value, env)))
+            case Fold():
+                return _evaluate_fold(expr, env)
+            case TupleItem(operand, index):
+                return collections.unpack(evaluate(operand, env), algebra)[index]
+            case Happened(action, arguments):
+                evaluated = tuple(evaluate(each, env) for each in arguments)
+                return SymbolicBool(_action_predicates(env).happened(action, evaluated))
+            case Possible(action, arguments, old):
+                evaluated = tuple(evaluate(each, env) for each in arguments)
+                is_after = env.before is not None and not old
+                return SymbolicBool(
+                    _action_predicates(env).possible(action, evaluated, is_after=is_after)
+                )
+            case Call(function):
+                message = f"the helper {function.name}, which is not inlined"
+                raise EncodingError(message)  # noqa: TRY301  # to be located
+            case _:
+                assert_never(expr)
+    except EncodingError as error:
+        error.locate(expr.span)
+        raise
 
 
 def _unwrap_partial(result: PartialValue, expr: Expr, env: SymbolicEnv) -> Symbolic:
@@ -371,6 +389,11 @@ def _evaluate_membership(element: Expr, container: Expr, env: SymbolicEnv) -> Fo
         # Do not build a set: the elements may be unbounded integers.
         values = _evaluate_all(container.elements, env)
         return disj_all(env.algebra.equal(each, wanted) for each in values)
+    is_long = operators.constant_length(container) > MAX_UNROLLED
+    if is_long and isinstance(container, Range) and isinstance(wanted, SymbolicInt):
+        ends = SymbolicRange(evaluate_int(container.start, env), evaluate_int(container.stop, env))
+        if evaluate_int(container.step, env).concrete_value == 1:
+            return env.algebra.contains(ends, wanted)
     if isinstance(container, ListComprehension) and isinstance(container.type, IterableType):
         continues = _ContinueFlag()
         result: Formula = False
@@ -410,7 +433,14 @@ def _unroll_generators(
         elements = _loop_elements(source, env, continues)
     else:
         elements = env.algebra.elements(evaluate_iterable(source, env))
-    return _unroll_elements(elements, generators, env, continues)
+    return _unroll_elements(elements, generators, _inside_loop(source, env), continues)
+
+
+def _inside_loop(iterable: Expr, env: SymbolicEnv) -> SymbolicEnv:
+    """Return the environment of a loop's body; raise `EncodingError` if it is copied too often."""
+    copies = env.copies * max(1, operators.constant_length(iterable))
+    check_unrollable(copies, "iterations of a loop", MAX_COPIES)
+    return env if copies == env.copies else replace(env, copies=copies)
 
 
 def _unroll_elements(
@@ -505,6 +535,7 @@ def _evaluate_unique_element(expr: UniqueElement, env: SymbolicEnv) -> Symbolic:
         if each[0] is not False
     ]
     default = None if expr.default is None else evaluate(expr.default, env)
+    check_unrollable(len(items), "candidates in `the(...)`", MAX_CASES)
     is_ambiguous = disj_all(
         conj(guard, other_guard, neg(algebra.equal(first, second)))
         for index, (guard, first) in enumerate(items)
@@ -520,11 +551,13 @@ def _evaluate_fold(expr: Fold, env: SymbolicEnv) -> Symbolic:
     algebra = env.algebra
     accumulators = _evaluate_all(expr.initial, env)
     continues = _ContinueFlag(_continue_condition(expr, accumulators, continues=True, env=env))
+    # A loop that can exit, such as a `while`, may run far less often than its range allows.
+    inner = _inside_loop(expr.iterable, env) if expr.until is None else env
     for guard, element in _loop_elements(expr.iterable, env, continues):
         runs = conj(continues.condition, guard)
         if runs is False:
             continue
-        body_env = env.assuming(runs).with_locals(expr.names, accumulators)
+        body_env = inner.assuming(runs).with_locals(expr.names, accumulators)
         after = evaluate(
             expr.step, body_env.bind_targets(expr.targets, element, unpack=expr.unpack)
         )

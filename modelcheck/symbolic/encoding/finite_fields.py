@@ -19,13 +19,14 @@ from modelcheck.semantics.interpreter.guarded_commands import (
 )
 from modelcheck.semantics.trace import State, Step
 from modelcheck.symbolic.encoding.encoder import encode_system
+from modelcheck.symbolic.encoding.operators import constant_ranges
 from modelcheck.symbolic.encoding.transition_system import TransitionSystem
 from modelcheck.symbolic.encoding.unrolling import Unrolling
 from modelcheck.symbolic.smt.cancellation import CancellationCheck, CancelledError
 from modelcheck.symbolic.smt.integers import BitVectorEncoding, UnboundedIntEncoding
 from modelcheck.symbolic.smt.solver import Deadline, Sat, Solver, Unknown
 from modelcheck.symbolic.smt.terms import conj, disj_all, neg
-from modelcheck.symbolic.values.algebra import EncodingError
+from modelcheck.symbolic.values.algebra import EncodingError, check_unrollable
 from modelcheck.symbolic.values.inferred_bounds import infer_bounds
 
 _MAX_ROUNDS: Final = 8
@@ -41,7 +42,9 @@ class UnboundedFieldError(EncodingError):
 
     def __init__(self, field: Field) -> None:
         """Record the field that has the collection."""
-        super().__init__(f"the field `{field.name}`, which has no bound that every step preserves")
+        super().__init__(
+            f"the field `{field.name}`, which has no bound that every step preserves", field.span
+        )
         self.field = field
 
 
@@ -77,6 +80,8 @@ class FiniteFields:
         """Return bounds that suffice for every initial state."""
         if not self.inferred:
             return self
+        for length, span in constant_ranges(self.declared.init):  # It runs before it is encoded.
+            check_unrollable(length, "numbers in a range", span=span)
         return self._with_targets(normal_initial_states(self.declared), check_cancelled)
 
     def with_successors(

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from typing import assert_never
 
-from modelcheck.ir.expr import ArithOp, Relation
+from modelcheck.ir.expr import ArithOp, Constant, Expr, Literal, Range, Relation
+from modelcheck.ir.module import GuardedCommand
+from modelcheck.ir.traversal import walk
 from modelcheck.ir.types import (
     BagType,
     BoolType,
@@ -22,10 +24,11 @@ from modelcheck.ir.types import (
     Type,
     UnionType,
 )
+from modelcheck.source.span import Span
 from modelcheck.symbolic.encoding.environment import SymbolicEnv
 from modelcheck.symbolic.smt.integers import SymbolicInt, balanced_sum, concrete
 from modelcheck.symbolic.smt.terms import Formula, conj, disj_all, neg
-from modelcheck.symbolic.values.algebra import guarded_alternatives
+from modelcheck.symbolic.values.algebra import MAX_UNROLLED, check_unrollable, guarded_alternatives
 from modelcheck.symbolic.values.case_splitting import case_split
 from modelcheck.symbolic.values.types import (
     Stream,
@@ -158,6 +161,27 @@ def unwrap_or(
     return default if value is None else env.algebra.ite(present, value, default)
 
 
+def constant_length(node: Expr) -> int:
+    """Return the length of `node` if it is a range with constant arguments, or else 0."""
+    match node:
+        case Range(
+            Literal(value=int(start)) | Constant(value=int(start)),
+            Literal(value=int(stop)) | Constant(value=int(stop)),
+            Literal(value=int(step)) | Constant(value=int(step)),
+        ) if step:
+            return max(0, -((start - stop) // step))
+        case _:
+            return 0
+
+
+def constant_ranges(step: GuardedCommand) -> list[tuple[int, Span]]:
+    """Return the length and location of each non-empty constant range of a step."""
+    domains = (each.domain for each in step.parameters if each.domain is not None)
+    roots = (*domains, *step.clauses, *(value for _, value in step.updates))
+    nodes = (each for root in roots for each in walk(root) if isinstance(each, Range))
+    return [(length, each.span) for each in nodes if (length := constant_length(each))]
+
+
 def encode_range(
     start: SymbolicInt, stop: SymbolicInt, step: SymbolicInt, env: SymbolicEnv
 ) -> Symbolic:
@@ -165,17 +189,21 @@ def encode_range(
     algebra = env.algebra
     env.raise_if(algebra.numbers.equal(step, concrete(0)))
     if step.concrete_value == 1:
-        if start.concrete_value is not None and stop.concrete_value is not None:
-            return Stream(
-                tuple((True, concrete(n)) for n in range(start.concrete_value, stop.concrete_value))
-            )
+        low, high = start.concrete_value, stop.concrete_value
+        if low is not None and high is not None:
+            check_unrollable(high - low, "numbers in a range")
+            return Stream(tuple((True, concrete(n)) for n in range(low, high)))
         return SymbolicRange(start, stop)
+    firsts, lasts, strides = (case_split(each, algebra) for each in (start, stop, step))
+    check_unrollable(len(firsts) * len(lasts) * len(strides), "cases for the ends of a range")
     ranges = [
         (conj(first, last, stride), range(low, high, by))
-        for first, low in case_split(start, algebra)
-        for last, high in case_split(stop, algebra)
-        for stride, by in case_split(step, algebra)
+        for first, low in firsts
+        for last, high in lasts
+        for stride, by in strides
         if isinstance(low, int) and isinstance(high, int) and isinstance(by, int) and by
     ]
+    # The slice keeps `len` from overflowing.
+    check_unrollable(sum(len(each[: MAX_UNROLLED + 1]) for _, each in ranges), "numbers in a range")
     items = [(guard, concrete(n)) for guard, numbers in ranges for n in numbers]
     return Stream(tuple((guard, each) for guard, each in items if guard is not False))

@@ -16,7 +16,12 @@ from modelcheck.symbolic.smt.terms import (
     subterms_with_op,
     z3,
 )
-from modelcheck.symbolic.values.algebra import Algebra, EncodingError
+from modelcheck.symbolic.values.algebra import (
+    MAX_UNROLLED,
+    Algebra,
+    EncodingError,
+    check_unrollable,
+)
 from modelcheck.symbolic.values.flattening import BoolLeaf
 
 MAX_ASSIGNMENTS: Final = 4096
@@ -35,7 +40,7 @@ def expand_exists(formula: Formula, inputs: tuple[Input, ...], algebra: Algebra)
     relevant = [item for item in inputs if item.term.get_id() in used]
     if not relevant:
         return formula
-    values = [domain_of(item, algebra.numbers) for item in relevant]
+    values = [domain_of(item, algebra.numbers, MAX_ASSIGNMENTS) for item in relevant]
     if prod(map(len, values)) > MAX_ASSIGNMENTS:
         message = "a step with so many arguments and choices"
         raise EncodingError(message)
@@ -57,14 +62,15 @@ def _simplify_deterministically(term: Term) -> Term:
     return z3.simplify(term, sort_disjunctions=False, bv_sort_ac=False)
 
 
-def domain_of(variable: Input, numbers: IntEncoding) -> list[Term]:
-    """Return every value of an input; raise `EncodingError` if it is unbounded."""
+def domain_of(variable: Input, numbers: IntEncoding, limit: int = MAX_UNROLLED) -> list[Term]:
+    """Return every value of an input; raise `EncodingError` if there are more than `limit`."""
     leaf = variable.leaf
     if isinstance(leaf, BoolLeaf):
         return [z3.BoolVal(False), z3.BoolVal(True)]  # `z3.BoolVal` is positional
     if leaf.low is None or leaf.high is None:
         message = f"all values of {leaf.name}"
         raise EncodingError(message)
+    check_unrollable(leaf.high - leaf.low + 1, f"values of {leaf.name}", limit)
     integers = range(leaf.low, leaf.high + 1)
     return [numbers.to_variable_sort(concrete(value), leaf.low, leaf.high) for value in integers]
 

@@ -66,7 +66,7 @@ def _candidate_values(formula: Term, variable: Input, numbers: IntEncoding) -> l
     try:
         return domain_of(variable, numbers)
     except EncodingError:
-        return list(_test_points(formula, variable.term))
+        return list(_test_points(formula, variable.term)) if z3.is_int(variable.term) else []
 
 
 def _test_points(formula: Term, variable: Term) -> Iterator[Term]:

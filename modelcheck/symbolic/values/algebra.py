@@ -10,6 +10,7 @@ from typing import Final
 from modelcheck.ir.types import EnumType, SortType
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
 from modelcheck.semantics.interpreter.domains import enumerate_type
+from modelcheck.source.span import NO_SPAN, Span
 from modelcheck.symbolic.smt.cancellation import CancellationCheck, never_cancel
 from modelcheck.symbolic.smt.integers import (
     IntEncoding,
@@ -41,14 +42,35 @@ from modelcheck.symbolic.values.types import (
 MAX_CASES: Final = 4096
 """The limit on the number of cases in a case split."""
 
+MAX_UNROLLED: Final = 1 << 20
+"""The limit on the values of a range or type that are listed."""
+
+MAX_COPIES: Final = 1 << 24
+"""The limit on the copies of one term, as of the body of nested loops."""
+
 
 class EncodingError(Exception):
-    """A construct cannot be encoded as a formula; `why` describes it."""
+    """A construct cannot be encoded as a formula; `why` describes it, and `span` locates it."""
 
-    def __init__(self, why: str) -> None:
+    def __init__(self, why: str, span: Span = NO_SPAN) -> None:
         """Record the description of the construct."""
         super().__init__(why)
         self.why = why
+        self.span = span
+
+    def locate(self, span: Span) -> None:
+        """Set the location, unless a narrower one is known."""
+        if self.span == NO_SPAN:
+            self.span = span
+
+
+def check_unrollable(
+    count: int, what: str, limit: int = MAX_UNROLLED, span: Span = NO_SPAN
+) -> None:
+    """Raise `EncodingError` if there are more than `limit` of `what`."""
+    if count > limit:
+        message = f"more than {limit:,} {what}"
+        raise EncodingError(message, span)
 
 
 @dataclass(frozen=True)
@@ -460,9 +482,7 @@ class Algebra:
         if start.low is None or stop.high is None:
             message = "a loop over an unbounded range"
             raise EncodingError(message)
-        if stop.high - start.low > MAX_CASES:
-            message = f"a range of more than {MAX_CASES} numbers"
-            raise EncodingError(message)
+        check_unrollable(stop.high - start.low, "numbers in a range", MAX_CASES)
         return tuple(
             (
                 conj(

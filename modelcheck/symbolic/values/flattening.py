@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cache
 from itertools import islice, product
+from math import isqrt
 from typing import Final, TypeAlias
 
 from modelcheck.ir.bit_width import cardinality
@@ -34,7 +35,13 @@ from modelcheck.ir.values import BagValue, MapValue, Record, Value, format_value
 from modelcheck.semantics.interpreter.domains import enumerate_type
 from modelcheck.symbolic.smt.integers import SymbolicInt, concrete, less_or_equal
 from modelcheck.symbolic.smt.terms import Formula, conj, conj_all, disj_all, ite, neg
-from modelcheck.symbolic.values.algebra import Algebra, EncodingError, guarded_alternatives
+from modelcheck.symbolic.values.algebra import (
+    MAX_COPIES,
+    Algebra,
+    EncodingError,
+    check_unrollable,
+    guarded_alternatives,
+)
 from modelcheck.symbolic.values.types import (
     Symbolic,
     SymbolicBag,
@@ -122,6 +129,8 @@ def _generate_leaves(type_: Type, name: str) -> Iterator[Leaf]:
                 yield BoolLeaf(f"{format_value(key)} in {name}")
                 yield from _generate_leaves(value_type, f"{name}[{format_value(key)}]")
         case ListType(element, int(capacity)):
+            # The value has a prefix for each length.
+            check_unrollable(capacity, "elements in a list", isqrt(2 * MAX_COPIES))
             yield IntLeaf(f"len({name})", 0, capacity)
             for position in range(capacity):
                 yield from _generate_leaves(element, f"{name}[{position}]")
