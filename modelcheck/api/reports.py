@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from typing import TYPE_CHECKING
 
 from modelcheck.report.formats import join_reports, render_outcome
@@ -17,4 +18,9 @@ if TYPE_CHECKING:
 def render_report(outcome: Outcome, form: str, names: Collection[str] | None = None) -> str:
     """Render `outcome` as a report file; `names` selects claims and covers."""
     selected = outcome if names is None else filter_outcome(outcome, names)
-    return join_reports([render_outcome(selected, form, RenderOptions())], form, outcome.spec)
+    max_digits = sys.get_int_max_str_digits()
+    sys.set_int_max_str_digits(0)  # as in the process that ran the check
+    try:
+        return join_reports([render_outcome(selected, form, RenderOptions())], form, outcome.spec)
+    finally:
+        sys.set_int_max_str_digits(max_digits)

@@ -48,6 +48,10 @@ def classify_exception(error: BaseException) -> Failure:
             return _resource_failure(description)
         case MemoryError():
             return _resource_failure("Cannot allocate memory")
+        case RecursionError():
+            hint = "replace a long `elif` chain with a dict lookup; if nothing is nested, report it"
+            diagnostic = NoResult("the spec is nested too deeply for this command", hint)
+            return Failure(NoVerdictReason.REFUSED, ExitCode.REJECTED, (diagnostic,))
         case FileNotFoundError() if not _cwd_exists():
             reason = "the working directory no longer exists"
             return Failure(

@@ -34,7 +34,7 @@ from modelcheck.frontend.pipeline import LoadedSpec, lower
 from modelcheck.frontend.syntax.language_imports import import_hint
 from modelcheck.frontend.syntax.missing_imports import text_with_imports, with_missing_imports
 from modelcheck.frontend.syntax.parsed_module import cached_ast
-from modelcheck.frontend.syntax.parser import read_source
+from modelcheck.frontend.syntax.parser import read_source, reporting_deep_nesting
 from modelcheck.lang.monotonic import is_monotonic
 from modelcheck.source.diagnostic import (
     ConfigError,
@@ -63,6 +63,11 @@ def select_tier(file: LoadedFile, name: str) -> LoadedSpec:
     Raises: `SpecError` with all errors, and without the compiler's limits; `ConfigError` if there
     is no such class.
     """
+    with reporting_deep_nesting(file.source):
+        return _lower_or_declare(file, name)
+
+
+def _lower_or_declare(file: LoadedFile, name: str) -> LoadedSpec:
     try:
         return lower(file, name)
     except SpecError as error:
@@ -162,7 +167,7 @@ def _with_later_errors(
     from modelcheck.frontend.lints.driver import lint_file
 
     errors = [*first]
-    with suppress(ModelcheckError):
+    with suppress(ModelcheckError, RecursionError):
         if all(isinstance(x, DuplicateName | NestedSpec | DecoratorOutsideClass) for x in first):
             file = load_spec_file(path, parameters, text=text, checks_definitions=False)
             later = (x for x in _spec_errors(file, name) if not isinstance(x, NoInit | NoActions))

@@ -1,4 +1,4 @@
-"""Tune CPython's garbage-collection threshold and GIL switch interval."""
+"""Tune CPython's garbage-collection threshold, GIL switch interval and limit on digits."""
 
 from __future__ import annotations
 
@@ -21,3 +21,4 @@ def tune_runtime() -> None:
     gc.freeze()  # Scanning a forked parent's objects would copy their pages.
     gc.set_threshold(_GC_THRESHOLD, *gc.get_threshold()[1:])  # Restoring it would trigger a GC.
     sys.setswitchinterval(_GIL_SWITCH_INTERVAL_S)
+    sys.set_int_max_str_digits(0)  # Reports, digests and formulas print a spec's integers.

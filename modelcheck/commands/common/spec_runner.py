@@ -36,6 +36,7 @@ from modelcheck.explicit.limits import (
     TimeLimitExceeded,
 )
 from modelcheck.frontend.loader.loader import LoadedFile, SpecClass
+from modelcheck.frontend.syntax.parser import reporting_deep_nesting
 from modelcheck.host.supervisor import ProgressCallback
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.ir.module import Module
@@ -170,7 +171,9 @@ def run_on_target(
         try:
             applicable = applicable_parameters(parameters, spec, request.parameters)
             limits = request.limits
-            yield from work(SpecContext(target, applicable, file, spec, limits, start, on_progress))
+            context = SpecContext(target, applicable, file, spec, limits, start, on_progress)
+            with reporting_deep_nesting(file.source):
+                yield from work(context)
         except (SpecError, ConfigError) as error:
             yield RejectedSpec(f"{target.path}::{spec.name}", error)
         start = time.perf_counter()

@@ -39,7 +39,12 @@ from modelcheck.frontend.syntax.parameters import (
     substitute_parameters,
 )
 from modelcheck.frontend.syntax.parsed_module import cached_ast, cached_code
-from modelcheck.frontend.syntax.parser import compile_tree, parse, read_source
+from modelcheck.frontend.syntax.parser import (
+    compile_tree,
+    parse,
+    read_source,
+    reporting_deep_nesting,
+)
 from modelcheck.host.supervisor import flush_and_exit
 from modelcheck.host.watchdog import LimitExceeded
 from modelcheck.lang.sorts import SizeError, size_limit
@@ -124,7 +129,8 @@ class ModuleRunner:
 
         Raises: `SpecError` if that fails or takes longer than `limit_s` seconds.
         """
-        code = self._compile(values)
+        with reporting_deep_nesting(self.source):
+            code = self._compile(values)
         module = ModuleType(self.name)
         vars(module).update(self.instrumentation.globals)
         module.__file__ = str(self.path)

@@ -14,7 +14,7 @@ from modelcheck.frontend.syntax.canonical_iteration import canonicalise_iteratio
 from modelcheck.frontend.syntax.declaration_checks import check_declarations
 from modelcheck.frontend.syntax.language_imports import check_api_names, find_api_imports
 from modelcheck.frontend.syntax.parameters import Declarations, find_parameters
-from modelcheck.frontend.syntax.parser import compile_tree, parse
+from modelcheck.frontend.syntax.parser import compile_tree, parse, reporting_deep_nesting
 from modelcheck.frontend.syntax.traversal import module_classes
 from modelcheck.source.diagnostic import Diagnostic, SpecError
 from modelcheck.source.span import SourceFile, Span
@@ -67,9 +67,10 @@ def parse_module(source: SourceFile) -> ParsedModule:
     if not tree.body:
         span = Span(source.path, 0, 0, 0, 0)
         raise SpecError(NoSpec(source.path, "is empty", span=span))
-    if diagnostics := check_api_names(tree, source) + check_declarations(tree, source):
-        raise SpecError(*diagnostics)
-    declarations = find_parameters(tree, source)
+    with reporting_deep_nesting(source):
+        if diagnostics := check_api_names(tree, source) + check_declarations(tree, source):
+            raise SpecError(*diagnostics)
+        declarations = find_parameters(tree, source)
     return ParsedModule(tree, declarations, abstract_spec_modules(tree, declarations))
 
 

@@ -6,6 +6,7 @@ import ast
 import io
 import tokenize
 import warnings
+from contextlib import contextmanager, suppress
 from types import CodeType
 from typing import TYPE_CHECKING
 
@@ -15,10 +16,11 @@ from modelcheck.source.span import SourceFile, Span, char_column
 from modelcheck.source.spelling import did_you_mean
 
 if TYPE_CHECKING:
+    from collections.abc import Generator
     from pathlib import Path
 
 _TOO_DEEP = "it is nested too deeply"
-_NESTING_HINT = "write it in several statements"
+_NESTING_HINT = "write it in several statements, or replace a long `elif` chain with a dict lookup"
 
 
 def read_source(path: Path, display_path: str) -> SourceFile:
@@ -185,5 +187,22 @@ def _describe_decode_error(error: Exception, data: bytes) -> str:
             return str(error)
 
 
+@contextmanager
+def reporting_deep_nesting(source: SourceFile) -> Generator[None]:
+    """Raise `SpecError` (MC104) if a pass over `source` runs out of stack."""
+    try:
+        yield
+    except RecursionError:
+        raise SpecError(_nesting_diagnostic(source)) from None
+
+
 def _nesting_diagnostic(source: SourceFile) -> InvalidSyntax:
-    return InvalidSyntax(_TOO_DEEP, _NESTING_HINT, span=Span(source.path, 0, 0, 0, 0))
+    """Return MC104 at the most deeply nested line, if the parser can find it."""
+    span = Span(source.path, 0, 0, 0, 0)
+    with suppress(SyntaxError, RecursionError, MemoryError), warnings.catch_warnings():
+        warnings.simplefilter("ignore")
+        for node in ast.walk(ast.parse(source.text)):  # breadth first
+            if isinstance(node, ast.stmt | ast.expr):
+                column = char_column(source.line(node.lineno), node.col_offset)
+                span = Span(source.path, node.lineno, column, node.lineno, column + 1)
+    return InvalidSyntax(_TOO_DEEP, _NESTING_HINT, span=span)
