@@ -38,6 +38,7 @@ from modelcheck.explicit.limits import (
 from modelcheck.frontend.loader.loader import LoadedFile, SpecClass
 from modelcheck.host.overrun import SUPERVISION, enforced
 from modelcheck.host.supervisor import ProgressCallback, keep
+from modelcheck.frontend.syntax.parser import reporting_deep_nesting
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.ir.module import Module
 from modelcheck.manifests.parameters import RawParameters
@@ -181,7 +182,9 @@ def run_on_target(
         try:
             applicable = applicable_parameters(parameters, spec, request.parameters)
             limits = request.limits
-            yield from work(SpecContext(target, applicable, file, spec, limits, start, on_progress))
+            context = SpecContext(target, applicable, file, spec, limits, start, on_progress)
+            with reporting_deep_nesting(file.source):
+                yield from work(context)
         except (SpecError, ConfigError) as error:
             yield RejectedSpec(f"{target.path}::{spec.name}", error)
         start = time.perf_counter()

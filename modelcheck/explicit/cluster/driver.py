@@ -26,7 +26,6 @@ from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 from modelcheck.explicit.cluster.actor import NodeActor, NodeError
 from modelcheck.explicit.cluster.address import Address, LocalAddress
 from modelcheck.explicit.cluster.driver_process import ClusterFailure, Member, kill_session
-from modelcheck.explicit.cluster.embedded import start_node
 from modelcheck.explicit.cluster.errors import INSTALL_ADVICE, cluster_error
 from modelcheck.source.diagnostic import ConfigError
 
@@ -49,6 +48,8 @@ class Driver:
         self._address = address
         try:
             if isinstance(address, LocalAddress):
+                from modelcheck.explicit.cluster.embedded import start_node  # uses private classes
+
                 head_address = start_node(cpus).gcs_address
                 for _ in range(1, address.node_count):
                     start_node(cpus, head_address)
@@ -166,10 +167,11 @@ def _connection_error(address: Address, error: Exception) -> ConfigError:
             "this machine is not one of its nodes",
             f"run `mc` on the head node, or join with `ray start --address {address} --num-cpus 0`",
         )
-    return cluster_error(
+    return cluster_error(  # Older releases of Ray report a wrong token as a failure to connect.
         address,
-        "the port is open, but Ray does not answer there",
-        "use the `HOST:PORT` that `ray start --head` printed; the default port is 6379",
+        "the port is open, but Ray does not answer there, or rejects the token",
+        "use the `HOST:PORT` that `ray start --head` printed, by default with port 6379, and the "
+        "`RAY_AUTH_MODE` and `RAY_AUTH_TOKEN` of the cluster",
     )
 
 
