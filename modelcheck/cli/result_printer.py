@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import TYPE_CHECKING, Final
 
@@ -16,15 +16,15 @@ from modelcheck.cli.output import (
     print_note,
 )
 from modelcheck.commands.common.exit_status import worst_exit_code
-from modelcheck.commands.common.progress_log import show_sharded_progress
+from modelcheck.commands.common.progress_log import PythonTierStart, show_sharded_progress
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.report.dead_stores import DeadStore, dead_stores
 from modelcheck.report.formats import join_reports, render_outcome
 from modelcheck.report.no_verdict import NoVerdict, NoVerdictReason
-from modelcheck.report.python_tier import python_tier_note
+from modelcheck.report.python_tier import PythonTierNote, python_tier_note
 from modelcheck.report.sharding import resume_note
 from modelcheck.report.slowdowns import result_notes
-from modelcheck.report.terminal.layout import RenderOptions
+from modelcheck.report.terminal.layout import RenderOptions, wrap_words
 from modelcheck.report.terminal.progress import ProgressLine
 from modelcheck.report.text.check import unused_parameters_text, verdict_line
 from modelcheck.report.text.variants import variant_table
@@ -72,6 +72,9 @@ class Reporter:
 
     def show_search_progress(self, progress: Progress) -> None:
         """Update the progress line of an explicit-state search."""
+        if isinstance(progress, PythonTierStart):
+            self._print_blockers(progress.spec, progress.tier_note)
+            return
         if progress.note is not None:
             self._progress.clear()
             self._print_note_once(progress.note)
@@ -164,6 +167,17 @@ class Reporter:
             self._printed_notes.add(note)
             print_error(f"note: {note}")
 
+    def _print_blockers(self, name: str, note: PythonTierNote) -> None:
+        """Print why the spec `name` is not compiled, except for the reasons already shown."""
+        if reasons := tuple(each for each in note.reasons if each not in self._explained):
+            self._explained.update(reasons)
+            self._progress.clear()
+            texts = [f"{name} is {note.summary}", *replace(note, reasons=reasons).blockers]
+            width = self.writer.render_options.width - len("note: ")
+            print_note(
+                "\n      ".join(x for each in texts for x in wrap_words(each, width, "", "  "))
+            )
+
     def _print_warnings(self, outcome: Outcome) -> None:
         """Print a spec's warnings, except those already printed for a spec that shares its code."""
         if warnings := tuple(
@@ -174,22 +188,15 @@ class Reporter:
 
     def _print_outcome(self, outcome: Outcome) -> None:
         is_abbreviated = outcome.exit_code == 0 and (self.brief or outcome.declared is not None)
-        note = python_tier_note(outcome)
-        if note is not None and self.writer.stdout_format == "text" and not is_abbreviated:
-            self._explained.add(note.reason)  # by the text report
-        elif note is not None and note.reason not in self._explained:
-            self._explained.add(note.reason)
-            lines = [
-                note.summary,
-                note.cause,
-                note.fix,
-                note.skipped and f"not run: {note.skipped}",
-            ]
-            print_note(f"{outcome.module.name} is " + "\n      ".join(filter(None, lines)))
+        if (note := python_tier_note(outcome)) is not None:
+            self._print_blockers(outcome.module.name, note)  # in case no search has started
+            if note.skipped and (is_abbreviated or self.writer.stdout_format != "text"):
+                self._print_note_once(f"not run on the Python engine: {note.skipped}")
         match self.writer.stdout_format:
             case "text" if not is_abbreviated:
+                options = replace(self.writer.render_options, lists_blockers=False)
                 self._print_separated(
-                    self._render_outcome(outcome, "text", self.writer.render_options),
+                    self._render_outcome(outcome, "text", options),
                     _LastOutput.BLOCK,
                 )
             case "text" if outcome.declared is not None:

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import TYPE_CHECKING
 
 from modelcheck.frontend.checks.alias_analysis import ALIAS_DIAGNOSTICS
 from modelcheck.frontend.checks.driver import ORDER_DIAGNOSTICS, run_checks
+from modelcheck.frontend.errors.checks import FieldReadBeforeSet, FieldsUnset
 from modelcheck.frontend.loader.abstract_spec import check_parameters_match, load_abstract_module
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.frontend.lowering.core.component_instances import Instance
@@ -46,11 +48,12 @@ from modelcheck.frontend.references.record_updates import eliminate_record_place
 from modelcheck.frontend.search_sites import find_search_sites
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module, Refinement, Typed
+from modelcheck.ir.stmt import Function
 from modelcheck.ir.string_pool import resolve_strings, string_pool
 from modelcheck.ir.types import Type
 from modelcheck.lang import Spec
 from modelcheck.lang.components import Wiring
-from modelcheck.lang.marks import Mark, Role
+from modelcheck.lang.marks import NO_INIT, Mark, Role
 from modelcheck.source.diagnostic import Diagnostic, NotCompilable, SpecError
 from modelcheck.source.span import SourceFile, Span
 
@@ -85,6 +88,12 @@ class LoadedSpec:
     """The loops that the class runs to their end, each with its function and location."""
 
 
+class _PartlyLoweredError(SpecError):
+    """Lowering has left out some statements; `later` returns the limits that the others meet."""
+
+    later: Callable[[], list[Diagnostic]]
+
+
 def lower(
     loaded: LoadedFile,
     name: str,
@@ -98,7 +107,7 @@ def lower(
     skipped.  `field_types` replaces the declared types of some fields.
     Raises: `SpecError` with all diagnostics; `ConfigError` if there is no such class.
     """
-    errors: list[SpecError] = []
+    attempts: list[tuple[SpecError, SpecError]] = []
     shapes: DictShapes | None = find_dict_shapes(loaded)
     compiles_undeclared = True
     while shapes is not None:
@@ -110,11 +119,14 @@ def lower(
             if is_rejected and compiles_undeclared and inference.has_undeclared_components:
                 compiles_undeclared = False  # the Python tier has fewer rules for components
                 continue
-            errors.append(_as_notes(error) if shapes.classes else error)
+            attempts.append((_as_notes(error) if shapes.classes else error, error))
         shapes = shapes.next_attempt(inference.record_fields)
-    if not any(each.rejects for each in errors[0].diagnostics):
-        errors.reverse()  # on a tie, report what remains once dicts are records
-    raise min(errors, key=lambda each: len(each.diagnostics))
+    if not any(each.rejects for each in attempts[0][0].diagnostics):
+        attempts.reverse()  # on a tie, report what remains once dicts are records
+    best, cause = min(attempts, key=lambda each: len(each[0].diagnostics))
+    if isinstance(cause, _PartlyLoweredError) and not any(x.rejects for x in best.diagnostics):
+        raise SpecError(*best.diagnostics, *cause.later())
+    raise best
 
 
 def _as_notes(error: SpecError) -> SpecError:
@@ -164,29 +176,36 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
     check_unused_helpers(members, context)
     check_inferred_fields(context, spec.span)
     uncalled = find_unused_methods(members, context)
-    if context.diagnostics or init is None:
-        raise SpecError(*at_users_lines(context.diagnostics, context), *uncalled)
-    usage = analyse_parameter_usage(loaded, spec.cls)
-    parameters = [(each.name, each.value) for each in (*loaded.parameters, *usage.imported)]
     module = Typed(
         Module(
             name=name,
             path=loaded.path,
             doc=ast.get_docstring(spec.node) or "",
             named=tuple(context.named_types.values()),
-            constants=declared_constants(context),
-            parameters=convert_named_constants(parameters, context),
+            constants=(),
+            parameters=(),
             fields=members.fields,
-            init=init,
+            init=init or Function(NO_INIT, (), (), None, span=spec.span),
             actions=actions,
             claims=claims,
             refinements=tuple(refinement for refinement, _ in refined),
             temporal=temporal,
             fair=fair,
-            unused_parameters=usage.unused,
-            fixed=convert_named_constants(usage.fixed, context),
             span=spec.span,
         )
+    )
+    if context.diagnostics or init is None:
+        error = _PartlyLoweredError(*at_users_lines(context.diagnostics, context), *uncalled)
+        error.later = partial(_remaining_limits, module, context)
+        raise error
+    usage = analyse_parameter_usage(loaded, spec.cls)
+    parameters = [(each.name, each.value) for each in (*loaded.parameters, *usage.imported)]
+    module = replace(
+        module,
+        constants=declared_constants(context),
+        parameters=convert_named_constants(parameters, context),
+        unused_parameters=usage.unused,
+        fixed=convert_named_constants(usage.fixed, context),
     )
     module, violations = _check(module, context)
     if any(each.ghost for each in members.fields):
@@ -213,6 +232,20 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
         folded=context.inference.folded,
         searches=searches,
     )
+
+
+def _remaining_limits(module: Typed, context: LoweringContext) -> list[Diagnostic]:
+    """Return the compiler's limits that the static checks find in a partly lowered module."""
+    try:
+        _, violations = _check(module, context)
+    except Exception:  # noqa: BLE001  # The checks may rely on a statement that is missing.
+        return []
+    # A missing statement may be the one that assigns a field.
+    return [
+        each
+        for each in at_users_lines(violations, context)
+        if not each.rejects and not isinstance(each, FieldsUnset | FieldReadBeforeSet)
+    ]
 
 
 def _check(module: Typed, context: LoweringContext) -> tuple[Typed, tuple[Diagnostic, ...]]:

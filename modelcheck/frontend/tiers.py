@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import ast
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from keyword import iskeyword
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -30,6 +33,7 @@ from modelcheck.frontend.errors.typing import (
     UnknownAttribute,
 )
 from modelcheck.frontend.loader.loader import LoadedFile, load_spec_file
+from modelcheck.frontend.loader.user_modules import is_component_module
 from modelcheck.frontend.pipeline import LoadedSpec, lower
 from modelcheck.frontend.syntax.language_imports import import_hint
 from modelcheck.frontend.syntax.missing_imports import text_with_imports, with_missing_imports
@@ -84,6 +88,7 @@ def select_tier(file: LoadedFile, name: str) -> LoadedSpec:
     diagnostics = _without_doubtful_mistakes(diagnostics, source)
     errors = _merge_errors(diagnostics, (*lint_spec(source), *check_ghost_flow(file, name)))
     limits = sorted((each for each in diagnostics if not each.rejects), key=lambda each: each.span)
+    limits = _without_generated_names(limits, file)
     if limits and (sort := _monotonic_sort(file)):
         span = file.get_spec(name).span
         errors = errors or [*limits, MonotonicNotCompiled(sort, name, _lines(limits), span=span)]
@@ -101,6 +106,28 @@ def select_tier(file: LoadedFile, name: str) -> LoadedSpec:
             if not errors:
                 return declared
     raise SpecError(*_with_imports(errors, file))
+
+
+def _without_generated_names(limits: Sequence[Diagnostic], file: LoadedFile) -> list[Diagnostic]:
+    """Hide the variables that only the IR has; drop such a limit if its lines have another."""
+    trees = (each.tree for each in file.local_modules() if not is_component_module(each.name))
+    nodes = (node for each in trees for node in ast.walk(each) if type(node) is not ast.Constant)
+    known = {x for node in nodes for _, x in ast.iter_fields(node) if isinstance(x, str)}
+
+    def generated_names(limit: Diagnostic) -> tuple[str, ...]:
+        names = (getattr(limit, each, "") for each in ("name", "other", "changed", "sort", "what"))
+        roots = (re.match(r"(?!\d)\w+", each) for each in names if f"`{each}`" in limit.message)
+        return tuple(x.string for x in roots if x and x[0] not in known and not iskeyword(x[0]))
+
+    plain = [_line(each) for each in limits if not generated_names(each)]
+    kept: list[Diagnostic] = []
+    for each in limits:
+        span, names = each.span, generated_names(each)
+        if not names or not isinstance(each, NotCompilable):
+            kept.append(each)
+        elif not any(path == span.path and span.line <= n <= span.end_line for path, n in plain):
+            kept.append(replace(each, generated_names=names))
+    return kept
 
 
 def _monotonic_sort(file: LoadedFile) -> str | None:

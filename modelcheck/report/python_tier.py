@@ -8,11 +8,13 @@ from typing import TYPE_CHECKING, Final
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.types import SortType
 from modelcheck.semantics.results.verdict import Method
+from modelcheck.source.diagnostic import NotCompilable
 from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from modelcheck.ir.module import Module
     from modelcheck.report.results.outcome import Outcome
     from modelcheck.source.diagnostic import Diagnostic
 
@@ -27,37 +29,39 @@ _VACUITY_CHECKS: Final = {
 
 @dataclass(frozen=True)
 class PythonTierNote:
-    """Why a spec is not compiled (`reason` is the first cause), and what the check lacks."""
+    """Why a spec is not compiled, and what the check lacks.  `reasons` has one for each line."""
 
-    reason: Diagnostic
-    other_lines: int
+    reasons: tuple[Diagnostic, ...]
     is_symmetry_off: bool = False
     skipped_checks: tuple[str, ...] = ()
 
     @classmethod
-    def from_reasons(cls, reasons: Sequence[Diagnostic]) -> PythonTierNote:
-        """Return the note on the first of `reasons`, which counts the lines of the others."""
-        return cls(reasons[0], len({(each.span.path, each.span.line) for each in reasons}) - 1)
+    def from_reasons(
+        cls, reasons: Sequence[Diagnostic], searched: Module | None = None
+    ) -> PythonTierNote:
+        """Return the note on `reasons`; `searched` is the spec, if its search is exhaustive."""
+        first = {(each.span.path, each.span.line): each for each in reversed(reasons)}
+        types = () if searched is None else (each.type for each in searched.named)
+        return cls(
+            tuple(each for each in reasons if each in first.values()),
+            any(isinstance(each, SortType) and each.symmetric and each.size > 1 for each in types),
+        )
 
     @property
-    def cause(self) -> str:
-        """The place, the construct and its code."""
-        span = self.reason.span
-        return (
-            f"{escape_controls(span.path)}:{span.line}: {self.reason.message} [{self.reason.code}]"
-        )
+    def blockers(self) -> list[str]:
+        """The place, construct and code of each reason, and its help unless that is a repeat."""
+        lines: list[str] = []
+        for each in self.reasons:
+            place = f"{escape_controls(each.span.path)}:{each.span.line}"
+            lines.append(f"{place}: {each.message} [{each.code}]")
+            if advice := each.advice if isinstance(each, NotCompilable) else each.help:
+                lines.append(f"help: {advice}")
+        return [*dict.fromkeys(lines)]
 
     @property
     def summary(self) -> str:
         symmetry = ", without symmetry reduction" if self.is_symmetry_off else ""
         return f"not compiled, so checked by the slower Python engine{symmetry}"
-
-    @property
-    def fix(self) -> str:
-        """What to write for full speed, and how to see the other causes."""
-        count = f"{self.other_lines} more line{'s' if self.other_lines > 1 else ''}"
-        others = f"; `mc check --engine native` lists {count}" if self.other_lines else ""
-        return f"for full speed: {self.reason.help}{others}"
 
     @property
     def skipped(self) -> str:
@@ -69,18 +73,18 @@ class PythonTierNote:
     def text(self) -> str:
         """The whole note, on one line."""
         skipped = f"; not run: {self.skipped}" if self.skipped else ""
-        return f"{self.summary}: {self.cause}; {self.fix}{skipped}"
+        return f"{self.summary}: {'; '.join(self.blockers)}{skipped}"
 
 
 def python_tier_note(outcome: Outcome) -> PythonTierNote | None:
     """Return the note for a spec on the Python tier, or `None` if it was compiled."""
     if not outcome.not_compiled:
         return None
-    sorts = (each.type for each in outcome.module.named if isinstance(each.type, SortType))
     is_exhaustive = outcome.result.method is Method.EXHAUSTIVE
     return replace(
-        PythonTierNote.from_reasons(outcome.not_compiled),
-        is_symmetry_off=is_exhaustive and any(each.symmetric and each.size > 1 for each in sorts),
+        PythonTierNote.from_reasons(
+            outcome.not_compiled, outcome.module if is_exhaustive else None
+        ),
         skipped_checks=tuple(_skipped_checks(outcome)) if is_exhaustive else (),
     )
 

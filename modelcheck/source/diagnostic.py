@@ -68,11 +68,37 @@ class Diagnostic(_LazyDataclass):
 class NotCompilable(Diagnostic):
     """Valid Python outside the compiled subset: the spec is checked by the Python engine.
 
-    The message names the construct, and the help says what to write for full speed.
+    The message names the construct.  Following a help must not change the verdict of a spec that
+    can be checked, so the help is only shown for a mistake, or if it `keeps_meaning`.
     """
+
+    help_template: ClassVar[str] = ""
 
     is_mistake: bool = field(default=False, kw_only=True)
     """Whether this occurrence is certainly a mistake, which rejects the spec."""
+    keeps_meaning: bool = field(default=False, kw_only=True, compare=False, repr=False)
+    """Whether the help leaves every step and claim as it is, unless that raises an exception."""
+    generated_names: tuple[str, ...] = field(default=(), kw_only=True, repr=False)
+    """The quoted names in the message that the compiler made up."""
+
+    @property
+    def message(self) -> str:
+        """The formatted one-line message, without generated names."""
+        text = super().message
+        for name in self.generated_names:
+            text = text.replace(f"`{name}`", "an intermediate value")
+        return text
+
+    @property
+    def advice(self) -> str:
+        """The help, or "" if none is known to be safe."""
+        is_safe = self.is_mistake or (self.keeps_meaning and not self.generated_names)
+        return super().help if is_safe else ""
+
+    @property
+    def help(self) -> str:
+        """The advice, or where to read about the limit."""
+        return self.advice or f"no equivalent rewrite is known; see `mc explain {self.code}`"
 
     @property
     def rejects(self) -> bool:
@@ -81,7 +107,14 @@ class NotCompilable(Diagnostic):
 
 
 @dataclass(frozen=True)
-class LikelyMistake(NotCompilable):
+class Rewritable(NotCompilable):
+    """A limit whose help is an equivalent rewrite, or only states the cause."""
+
+    keeps_meaning: bool = field(default=True, kw_only=True, compare=False, repr=False)
+
+
+@dataclass(frozen=True)
+class LikelyMistake(Rewritable):
     """An error, unless the place that reports it knows that CPython may run the code."""
 
     is_mistake: bool = field(default=True, kw_only=True)

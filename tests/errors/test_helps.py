@@ -1,9 +1,12 @@
-"""Pasting the code of a help, with its imports, gives a spec that compiles.
+"""Pasting the code of a help, with its imports, gives a spec that compiles and means the same.
 
 `test_pages.py` applies one help for every code.  `helps.txt` has the others, as paragraphs:
 
     ? write `add`                    a part of the help
     self.seen.«append→add»(a)        the code, before and after following the help
+
+A paragraph that starts with `!` shows a tempting rewrite that changes the behaviour.  Its heading is
+the cause that the help states instead, or the code of a diagnostic that has no help of its own.
 
 A line belongs to an action, or with `>` to the class, or with `^` to the module; `⏎` starts another
 line of the same kind.  A case gets the imports that it needs before the change, and afterwards also
@@ -16,6 +19,7 @@ import re
 from pathlib import Path
 
 import pytest
+from support.behaviour import NO_REWRITE, behaviour
 
 from modelcheck.commands.common.loader import prepare_single_spec
 from modelcheck.frontend.syntax.language_imports import import_statement
@@ -138,13 +142,37 @@ def test_the_code_in_a_help_compiles_in_place_of_the_marked_code(
     assert diagnostics("\n".join([*diagnostic.imports, fixed]), tmp_path) == ()
 
 
-@pytest.mark.parametrize("case", CASES, ids=[each.split("\n")[0][2:] for each in CASES])
-def test_following_a_help_gives_a_spec_that_compiles(case: str, tmp_path: Path) -> None:
-    heading, code = case.split("\n", 1)
-    before = case_spec(code, is_fixed=False)
-    names = sorted(set(re.findall(r"(?<![\w.])\w+", before)))
+def with_imports(code: str, *, is_fixed: bool, helps: str = "") -> str:
+    names = sorted(set(re.findall(r"(?<![\w.])\w+", case_spec(code, is_fixed=False))))
     imports = [*filter(None, map(import_statement, names))]
-    helps = [each.help for each in diagnostics("\n".join([*imports, before]), tmp_path)]
-    assert any(heading.removeprefix("? ") in each for each in helps), helps
-    imports += re.findall(r"`((?:from \S+ )?import [^`]+)`", " ".join(helps))
-    assert diagnostics("\n".join([*imports, case_spec(code, is_fixed=True)]), tmp_path) == ()
+    imports += re.findall(r"`((?:from \S+ )?import [^`]+)`", helps)
+    return "\n".join([*imports, case_spec(code, is_fixed=is_fixed)])
+
+
+def cases(mark: str) -> list[object]:
+    parts = (each[2:].split("\n", 1) for each in CASES if each.startswith(mark))
+    return [pytest.param(heading, code, id=heading) for heading, code in parts]
+
+
+@pytest.mark.parametrize(("heading", "code"), cases("?"))
+def test_following_a_help_gives_a_compiled_spec_with_the_same_verdicts_and_states(
+    heading: str, code: str, tmp_path: Path
+) -> None:
+    helps = [each.help for each in diagnostics(with_imports(code, is_fixed=False), tmp_path)]
+    assert any(heading in each for each in helps), helps
+    before = behaviour(tmp_path / "spec.py")
+    assert diagnostics(with_imports(code, is_fixed=True, helps=" ".join(helps)), tmp_path) == ()
+    assert before is None or behaviour(tmp_path / "spec.py") == before
+
+
+@pytest.mark.parametrize(("heading", "code"), cases("!"))
+def test_a_rewrite_that_changes_the_behaviour_is_not_proposed(
+    heading: str, code: str, tmp_path: Path
+) -> None:
+    reasons = diagnostics(with_imports(code, is_fixed=False), tmp_path)
+    shown = {each.code if each.help.startswith(NO_REWRITE) else each.help for each in reasons}
+    assert shown == {heading}
+    before = behaviour(tmp_path / "spec.py")
+    (tmp_path / "spec.py").write_text(with_imports(code, is_fixed=True), encoding="utf-8")
+    assert before is not None
+    assert behaviour(tmp_path / "spec.py") != before

@@ -4,7 +4,8 @@ A `console` block is a session whose commands are run and compared.  If a comman
 output, only its exit code is compared.  Any other fenced block is written to `spec.py`, or to the
 file named by `title="..."`.  The last section, `## Fixed`, contains replacement files, a diff of
 `spec.py`, or commands.  If it has no command, the page's first command must accept and compile
-it.  `pytest tests/errors --update-golden` regenerates the output.
+it.  If the help proposes a rewrite of a spec that can be checked, the fixed spec must have the same
+verdicts and states.  `pytest tests/errors --update-golden` regenerates the output.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from support.behaviour import behaviour
 
 from modelcheck.cli.main import run
 from modelcheck.commands.explain import ALL_DIAGNOSTICS, RETIRED_CODES
@@ -28,6 +30,8 @@ from modelcheck.frontend.loader import import_hooks
 
 PAGES = Path(__file__).parents[2] / "docs" / "errors"
 REJECTION_EXIT_CODES = (2, 150, 255)
+ONLY_THE_CAUSE = ("MC136", "MC203")
+"""The pages whose help proposes no rewrite."""
 CODES = sorted(each.code for each in ALL_DIAGNOSTICS)
 SEVERITIES = {each.code: each.severity for each in ALL_DIAGNOSTICS}
 
@@ -86,7 +90,11 @@ def rerun_page(page: str) -> str:
     """Run the page's examples in the current folder; return the page with the actual output."""
     commands: list[str] = []
     fix_has_command = False
+    is_advice = re.search(r" \[MC\d+\]\n +help: ", page) and page[2:7] not in ONLY_THE_CAUSE
+    before = None
     for block in parse_blocks(page):
+        if block.language == "console" and is_advice and not commands:
+            before = behaviour(Path("spec.py"))
         if block.language == "console":
             actual = rerun_session(block.text)
             commands += [each[1] for each in _COMMAND.finditer(block.text)]
@@ -103,6 +111,7 @@ def rerun_page(page: str) -> str:
         output, code = run_mc(commands[0])
         assert code not in REJECTION_EXIT_CODES, f"the fixed spec is rejected:\n{output}"
         assert "not compiled, so" not in output, f"the fixed spec is not compiled:\n{output}"
+    assert before is None or behaviour(Path("spec.py")) == before
     return page
 
 

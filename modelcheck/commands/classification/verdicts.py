@@ -120,7 +120,7 @@ def _notes(outcome: Outcome) -> Iterator[str]:
         options = " ".join(f"--within {each.name}" for each in constraints)
         yield f"to accept the constraints as bounds, add `{options}`"
     if (note := python_tier_note(outcome)) is not None:
-        yield f"{note.summary}: {note.cause}"
+        yield f"{note.summary}: {note.blockers[0]}"
     yield from slowdown_notes(outcome)
     yield from cross_check_notes(result)
 

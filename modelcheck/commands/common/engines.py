@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.commands.common.errors import NoNativeEngine
+from modelcheck.commands.common.progress_log import announce_python_tier
 from modelcheck.explicit.limits import STOP_EXCEPTIONS, Progress, ProgressObserver, stop_reason
 from modelcheck.explicit.store.memory import Region
 from modelcheck.host.build_id import build_id
@@ -105,6 +106,7 @@ def run_simulation(
 
     from modelcheck.explicit.engines.simulation import simulate  # slow to load
 
+    announce_python_tier(spec, observer, is_exhaustive=False)
     if options.runs * options.max_length < _MIN_NATIVE_SIMULATION_STEPS or spec.loaded.reasons:
         return simulate(program, remaining(), observer)
     if refined := [e for e in program.module.refinements if names is None or e.name in names]:
@@ -199,6 +201,7 @@ def _explore_with_fallback(
         from modelcheck.frontend.tiers import require_compiled  # slow to load
 
         require_compiled(spec.loaded, "`--engine native`")
+    announce_python_tier(spec, observer, is_exhaustive=True)
     if spec.loaded.reasons and engine_options.is_sharded:
         return _not_sharded(spec, options, observer)
     if engine_options.engine is Engine.PYTHON or spec.loaded.reasons:

@@ -1,18 +1,40 @@
-"""Show the progress of a sharded search, on a status line or as plain lines of a log."""
+"""Report progress: the start of a search on the Python tier, and the state of a sharded one."""
 
 from __future__ import annotations
 
 import io
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from modelcheck.explicit.limits import Progress
+from modelcheck.report.python_tier import PythonTierNote
 from modelcheck.report.sharding import resume_note
 from modelcheck.report.terminal.progress import ProgressLine
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from modelcheck.explicit.limits import Progress
+    from modelcheck.commands.common.loader import PreparedSpec
+    from modelcheck.explicit.limits import ProgressObserver
     from modelcheck.semantics.results.verdict import Sharding
+
+
+@dataclass(frozen=True, kw_only=True)
+class PythonTierStart(Progress):
+    """The report that precedes the search of a spec that is not compiled."""
+
+    spec: str
+    tier_note: PythonTierNote
+
+
+def announce_python_tier(
+    spec: PreparedSpec, observer: ProgressObserver | None, *, is_exhaustive: bool
+) -> None:
+    """Tell `observer` why `spec` is not compiled, if it is not."""
+    module, reasons = spec.loaded.module, spec.loaded.reasons
+    if reasons and observer is not None:
+        note = PythonTierNote.from_reasons(reasons, module if is_exhaustive else None)
+        observer(PythonTierStart(0, 0, 0, 0, 0.0, spec=module.name, tier_note=note))
 
 
 def show_sharded_progress(line: ProgressLine, progress: Progress, sharding: Sharding) -> None:

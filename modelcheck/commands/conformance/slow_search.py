@@ -23,4 +23,4 @@ def slow_search_note(loaded: LoadedLog) -> tuple[str, ...]:
 
     note = PythonTierNote.from_reasons(loaded.not_compiled)
     cost = "not compiled, so time and memory may grow with the square of the log's length"
-    return cost, note.cause, note.fix
+    return cost, *note.blockers

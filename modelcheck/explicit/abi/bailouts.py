@@ -23,16 +23,16 @@ class Bailout(Enum):
 
     BOUNDS = (
         "an intermediate value is outside the bounds of its type",
-        "compute it in a local variable and assign the field last, or widen the bounds",
+        "compute it in a local variable and assign the field last",
     )
-    OVERFLOW = "an integer exceeds the 64 bits of compiled code", "use smaller numbers"
+    OVERFLOW = "an integer exceeds the 64 bits of compiled code", None
     ARENA = (
         "the collections that one step or claim builds exceed the memory of compiled code",
-        "use smaller collections, and build each with one comprehension instead of a loop",
+        "build each collection with one comprehension instead of a loop",
     )
     CHOICES = (
         f"a step makes more than {MAX_CHOICES} choices",
-        "split the step, or call `oneof` only where there are several options",
+        "call `oneof` only where there are several options",
     )
     SUBSETS = (
         f"`subsets` is applied to more than {MAX_SUBSET_ELEMENTS} elements",
@@ -40,11 +40,11 @@ class Bailout(Enum):
     )
     ITERATIONS = (
         "a loop or a bitwise operation exceeds the iteration limit of compiled code",
-        "write a `for` loop over a `range` that is long enough, or use smaller numbers",
+        "write a `for` loop over a `range` that is long enough",
     )
     DISABLED = (
         "a `oneof` without options disables the step inside an unordered `any`, `all` or `in`",
-        "make the choice before the expression, or test first that it has options",
+        "make the choice in a statement of its own, if it is evaluated in every case",
     )
     KEY = f"a key is missing {_NOT_SKIPPED}", "test for the key first, as in `k in d and d[k]`"
     INDEX = (

@@ -190,7 +190,7 @@ class NativeStepper:
         ((index, _),) = Counter(each for each, _ in successors).most_common(1)
         action = self._system.program.module.actions[index]
         reason = f"a state has {_MAX_SUCCESSORS:,} successors or more"
-        return Cause(reason, "split the choices over several steps", action.function.span)
+        return Cause(reason, None, action.function.span)
 
     def _log_claims(self, state: _PackedState, *claimed: _PackedState) -> None:
         """Log the step from `state`, on which the claims about the states `claimed` bail out."""

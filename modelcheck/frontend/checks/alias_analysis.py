@@ -109,8 +109,8 @@ ALIAS_DIAGNOSTICS = (
     StaleAlias,
 )
 
-_LAZY_ARGUMENT_HINT: Final = "pass a list: write `list(...)` around the generator"
-_SORT_KEY_HINT: Final = "a list is empty while `sort` calls the key: assign `sorted(...)` instead"
+_LAZY_ARGUMENT_HINT: Final = "a generator reads it while it is being changed"
+_SORT_KEY_HINT: Final = "a list is empty while `sort` calls the key"
 
 _RESULT = Root("result", "return")
 """Holds the current helper's return values on the paths that have returned."""
@@ -287,8 +287,7 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
         points_to = state[self._loop_root(loop)]
         change = points_to.stale
         if change is not None and change.level == 0:
-            hint = "iterate over a copy: add `.copy()` to the collection in the `for`"
-            diagnostic = ChangedWhileIterated(change.name, loop.span.line, hint, span=change.span)
+            diagnostic = ChangedWhileIterated(change.name, loop.span.line, span=change.span)
             self.diagnostics.append(diagnostic)
             change = None
         element = PointsTo(element_shape(points_to.shape), loop.span, change)
@@ -378,9 +377,7 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
                 late = points_to.bound_at if root.kind == "local" else state[other].bound_at
                 others.append((other.name, max(late, points_to.bound_at)))
         for name, since in others:
-            diagnostic = SharedObjectChanged(
-                root.name, name, since.line, _copy_hint(level), span=span
-            )
+            diagnostic = SharedObjectChanged(root.name, name, since.line, span=span)
             self.diagnostics.append(diagnostic)
         if others:  # one diagnostic is enough
             return state
@@ -395,10 +392,7 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
         return same_frame and isinstance(key, Local) and key.name in self.keys.get(loop, ())
 
     def _report_stale(self, name: str, points_to: PointsTo, stale: Mutation, span: Span) -> None:
-        copy = _copy_hint(stale.level)
-        diagnostic = StaleAlias(
-            name, stale.name, stale.span.line, points_to.bound_at.line, copy, span=span
-        )
+        diagnostic = StaleAlias(name, stale.name, stale.span.line, span=span)
         self.diagnostics.append(diagnostic)
 
     def _evaluate_shape(self, expr: Expr, state: AliasState) -> Shape:
@@ -453,7 +447,7 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
             if change is not None:
                 since = end.get(replace(root, name=change.name), end[root]).bound_at
                 diagnostic = SharedObjectChanged(
-                    change.name, root.name, since.line, _copy_hint(change.level), span=change.span
+                    change.name, root.name, since.line, span=change.span
                 )
                 self.diagnostics.append(diagnostic)
         result = end[_RESULT].shape if _RESULT in end else EMPTY_SHAPE
@@ -526,13 +520,6 @@ def _pre_state_shape(name: str, shape: Shape) -> Shape:
     return tuple(Level(frozenset({Region(owner, level)})) for level in range(len(shape)))
 
 
-def _copy_hint(level: int) -> str:
-    """Return the hint for copying a container down to nesting `level`."""
-    if level == 0:
-        return "`.copy()`"
-    return "of a dict, `{k: v.copy() for k, v in ....items()}`"
-
-
 def _check_field_aliases(end: AliasState, mutations: _FieldMutations) -> Iterator[Diagnostic]:
     """Report fields that alias at the end of a step, if some body mutates the object."""
     fields = {root: points_to for root, points_to in end.items() if root.kind == "field"}
@@ -544,9 +531,8 @@ def _check_field_aliases(end: AliasState, mutations: _FieldMutations) -> Iterato
                 yield SharedEntries(root.name, span=points_to.bound_at)
             for owner in sorted(_read_only_roots(each.objects)):
                 if mutation_span is not None:
-                    copy = _copy_hint(level)
                     yield SharedFields(
-                        root.name, owner, mutation_span.line, copy, span=points_to.bound_at
+                        root.name, owner, mutation_span.line, span=points_to.bound_at
                     )
     for first, second in _sharing_pairs(fields):
         first_points_to, second_points_to = fields[first], fields[second]
@@ -565,9 +551,7 @@ def _check_field_aliases(end: AliasState, mutations: _FieldMutations) -> Iterato
                     else (second, first)
                 )
                 span = max(first_points_to.bound_at, second_points_to.bound_at)
-                yield SharedFields(
-                    late.name, early.name, mutation_span.line, _copy_hint(level), span=span
-                )
+                yield SharedFields(late.name, early.name, mutation_span.line, span=span)
                 break
 
 

@@ -31,10 +31,8 @@ from modelcheck.ir.types import (
 )
 from modelcheck.source.diagnostic import Diagnostic
 
-_IDENTITY_HINT = (
-    "its instances are compared by identity here: make it a `@dataclass`, or compare a field"
-)
-_VIEW_HINT = "wrap it in `set(...)` or `list(...)` before comparing it"
+_IDENTITY_HINT = "its instances are compared by identity here"
+_VIEW_HINT = "views and ranges are not compared like sets or lists"
 
 
 def check_identity(module: Module, call_graph: CallGraph) -> Iterator[Diagnostic]:

@@ -30,14 +30,12 @@ from modelcheck.ir.expr import (
     Expr,
     Generator,
     Items,
-    Keys,
     ListComprehension,
     ListLiteral,
     Literal,
     Local,
     MakeRecord,
     MapComprehension,
-    MapValues,
     Membership,
     MinMax,
     Narrow,
@@ -55,11 +53,8 @@ from modelcheck.ir.iteration_order import has_defined_order
 from modelcheck.ir.module import Module
 from modelcheck.ir.stmt import Assign, For, KeyPlace, LocalPlace
 from modelcheck.ir.traversal import Node, children, is_expr, walk
-from modelcheck.ir.type_relations.accessors import try_element_type
-from modelcheck.ir.type_relations.ordering import unorderable_component
 from modelcheck.ir.types import (
     BagType,
-    EnumType,
     ListType,
     MapType,
     SetType,
@@ -217,27 +212,8 @@ def _find_leaks_in_generators(
 def _report_unordered_iterable(expr: Expr, iterables: list[Expr]) -> Iterator[Diagnostic]:
     for iterable in iterables:
         if not has_defined_order(iterable):
-            yield OrderDependentList(
-                _describe_iterable(iterable), _ordering_hint(iterable), span=expr.span
-            )
+            yield OrderDependentList(_describe_iterable(iterable), span=expr.span)
             return
-
-
-def _ordering_hint(iterable: Expr) -> str:
-    element = try_element_type(iterable.type)
-    advice = "choose with `oneof(...)`, or keep a set"
-    match iterable:
-        case Keys(table) | MapValues(table) | Items(table):
-            key = try_element_type(table.type)
-            if isinstance(key, EnumType) and unorderable_component(key) is not None:
-                return f"iterate over `{key.name}` and look up each key, or {advice}"
-            if key is not None and unorderable_component(key) is None:
-                return f"iterate over `sorted(...)` of the keys, or {advice}"
-        case _ if element is not None and unorderable_component(element) is None:
-            return f"write `sorted(...)`, or {advice}"
-        case _:
-            pass
-    return f"{advice}: these elements have no order"
 
 
 def _describe_iterable(iterable: Expr) -> str:

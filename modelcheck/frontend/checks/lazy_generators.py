@@ -63,7 +63,7 @@ def check_lazy_loop(loop: For, call_graph: CallGraph) -> Iterator[ChangedWhileIt
     for node in (each for statement in loop.body for each in walk(statement)):
         for name, span in _written_variables(node, rebindable, call_graph):
             if name in read:
-                hint = "iterate over a list: write `list(...)` around the generator"
+                hint = "a generator is lazy, so it sees the changes that the loop makes"
                 yield ChangedWhileIterated(name, loop.span.line, hint, span=span)
 
 

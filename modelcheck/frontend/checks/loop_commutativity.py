@@ -209,13 +209,6 @@ def _names_unpacked_in_body(loop: For) -> tuple[str, ...]:
     return ()
 
 
-def _format_iteration_key(loop: For) -> str:
-    """Format the key that identifies an iteration, as the user would write it."""
-    if parts := _names_unpacked_in_body(loop):
-        return ", ".join(parts)
-    return loop.targets[0] if isinstance(loop.iterable, Items) else ", ".join(loop.targets)
-
-
 def _locals_in_key(key: Expr, place: tuple[int, ...] = ()) -> Iterator[tuple[str, tuple[int, ...]]]:
     """Yield the locals of which a key is built, each with its index path."""
     match key:
@@ -387,8 +380,7 @@ class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
             if before is not None:
                 patterns &= before.patterns
             if is_field and not patterns:
-                hint = self._write_hint(place, value, loop)
-                written = SymmetricLoopWrite(root.name, _format_iterable(loop), hint, span=span)
+                written = SymmetricLoopWrite(root.name, _format_iterable(loop), span=span)
                 self.diagnostics.append(written)
                 after.pop(key, None)
                 continue
@@ -399,13 +391,6 @@ class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
             is_carried = before is not None and before.carried
             after[key] = WriteSummary(patterns, is_carried, frozenset(selectors))
         return after
-
-    def _write_hint(self, place: Place, value: Expr | None, loop: For) -> str:
-        keys = (*key_path(place), value and changed_key(place, value))
-        is_keyed = any(key and any(self._element_positions_in_key(key, loop)) for key in keys)
-        if is_keyed and not all(has_distinct_places(each.type) for each in steps(place)):
-            return "iterate over `sorted(...)`, since the indexes of a list may overlap or move"
-        return f"write under the key `[{_format_iteration_key(loop)}]`, add to a set"
 
     def _record_overwrite(
         self, root: Root, state: WriteSummaries, value: Expr | None = None
@@ -525,8 +510,7 @@ class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
 
     def _report_read(self, root: Root, loop: For, span: Span) -> None:
         iterable = _format_iterable(loop)
-        hint = f"read it before the loop, or only under `[{_format_iteration_key(loop)}]`"
-        self.diagnostics.append(SymmetricLoopRead(root.name, iterable, hint, span=span))
+        self.diagnostics.append(SymmetricLoopRead(root.name, iterable, span=span))
 
     def _analyse_callee(
         self, call: Call, state: WriteSummaries, shadowed: frozenset[str] = frozenset()

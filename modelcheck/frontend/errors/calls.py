@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from modelcheck.source.diagnostic import Diagnostic, NotCompilable
+from modelcheck.source.diagnostic import Diagnostic, NotCompilable, Rewritable
 
 
-class RecursiveHelper(NotCompilable):
+class RecursiveHelper(Rewritable):
     """A helper calls itself, directly or through others."""
 
     code: ClassVar[str] = "MC123"
@@ -30,7 +30,7 @@ class UnknownMethod(NotCompilable):
     suggestion: str
 
 
-class UnsupportedBuiltin(NotCompilable):
+class UnsupportedBuiltin(Rewritable):
     """A call to an unsupported Python builtin."""
 
     code: ClassVar[str] = "MC140"
@@ -41,7 +41,7 @@ class UnsupportedBuiltin(NotCompilable):
     instead: str
 
 
-class UnsupportedCall(NotCompilable):
+class UnsupportedCall(Rewritable):
     """A call to something other than a helper or an intrinsic."""
 
     code: ClassVar[str] = "MC141"
@@ -52,15 +52,17 @@ class UnsupportedCall(NotCompilable):
     instead: str = "rewrite it with builtins, or define it as a function in this file"
 
 
-class StarredArgument(NotCompilable):
+class StarredArgument(Rewritable):
     """Argument unpacking or a starred assignment target."""
 
     code: ClassVar[str] = "MC142"
     message_template: ClassVar[str] = "cannot compile `*` or `**` unpacking here"
-    help_template: ClassVar[str] = "list the arguments or targets individually"
+    help_template: ClassVar[str] = (
+        "if their number is fixed, list the arguments or targets individually"
+    )
 
 
-class MutationInExpression(NotCompilable):
+class MutationInExpression(Rewritable):
     """A collection is mutated inside an expression."""
 
     code: ClassVar[str] = "MC151"
@@ -84,7 +86,7 @@ class InvalidOldArgument(Diagnostic):
     example: str
 
 
-class UnsupportedSuper(NotCompilable):
+class UnsupportedSuper(Rewritable):
     """`super()` is used for something other than calling a method."""
 
     code: ClassVar[str] = "MC155"
@@ -95,7 +97,7 @@ class UnsupportedSuper(NotCompilable):
     instead: str
 
 
-class ImpureCallInExpression(NotCompilable):
+class ImpureCallInExpression(Rewritable):
     """A helper that writes state or has a guard is called inside an expression."""
 
     code: ClassVar[str] = "MC156"
@@ -103,30 +105,32 @@ class ImpureCallInExpression(NotCompilable):
         "cannot compile `{name}`, which {does}, inside this expression"
     )
     help_template: ClassVar[str] = (
-        "call it in a separate statement, as `{name}(...)` or `x = {name}(...)`"
+        "write the expression as statements, with `x = {name}(...)` in its `if` or loop"
     )
 
     name: str
     does: str
 
 
-class InvalidBuiltinArguments(NotCompilable):
+class InvalidBuiltinArguments(Rewritable):
     """An intrinsic or builtin is called with the wrong arguments."""
 
     code: ClassVar[str] = "MC159"
     message_template: ClassVar[str] = "unsupported arguments to `{word}`"
-    help_template: ClassVar[str] = "write {takes}"
+    help_template: ClassVar[str] = "the supported form is {takes}"
 
     word: str
     takes: str
 
 
-class NotAFunction(NotCompilable):
+class NotAFunction(Rewritable):
     """A name is used as a helper but its definition is not a plain function."""
 
     code: ClassVar[str] = "MC174"
     message_template: ClassVar[str] = "cannot compile `{name}`, which is not a plain function"
-    help_template: ClassVar[str] = "define it with `def`, without decorators"
+    help_template: ClassVar[str] = (
+        "define it with `def`, and write what its decorators do into its body"
+    )
 
     name: str
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from modelcheck.source.diagnostic import Diagnostic, NotCompilable
+from modelcheck.source.diagnostic import Diagnostic, NotCompilable, Rewritable
 from modelcheck.source.span import Span
 
 
@@ -15,14 +15,10 @@ class SharedObjectChanged(NotCompilable):
     message_template: ClassVar[str] = (
         "mutating `{name}` also mutates `{other}`, its alias since line {line}"
     )
-    help_template: ClassVar[str] = (
-        "mutate `{other}` directly, or make a copy on line {line}: {copy}"
-    )
 
     name: str
     other: str
     line: int
-    copy: str
 
 
 class StaleAlias(NotCompilable):
@@ -32,18 +28,13 @@ class StaleAlias(NotCompilable):
     message_template: ClassVar[str] = (
         "`{name}` is read after its alias `{changed}` was mutated on line {line}"
     )
-    help_template: ClassVar[str] = (
-        "read it before the mutation, or make a copy on line {since}: {copy}"
-    )
 
     name: str
     changed: str
     line: int
-    since: int
-    copy: str
 
 
-class ChangedWhileIterated(NotCompilable):
+class ChangedWhileIterated(Rewritable):
     """A loop's body mutates the collection that it iterates over."""
 
     code: ClassVar[str] = "MC182"
@@ -54,7 +45,7 @@ class ChangedWhileIterated(NotCompilable):
 
     name: str
     line: int
-    instead: str
+    instead: str = ""
 
 
 class SharedEntries(NotCompilable):
@@ -62,9 +53,6 @@ class SharedEntries(NotCompilable):
 
     code: ClassVar[str] = "MC183"
     message_template: ClassVar[str] = "several entries of `{name}` may refer to the same object"
-    help_template: ClassVar[str] = (
-        "create a separate object for each entry, as `set()` or `.copy()` do"
-    )
 
     name: str
 
@@ -76,12 +64,10 @@ class SharedFields(NotCompilable):
     message_template: ClassVar[str] = (
         "`{name}` and `{other}` refer to the same object, which is mutated on line {line}"
     )
-    help_template: ClassVar[str] = "assign a copy: {copy}"
 
     name: str
     other: str
     line: int
-    copy: str
 
 
 class SymmetricElement(NotCompilable):
@@ -90,9 +76,6 @@ class SymmetricElement(NotCompilable):
     code: ClassVar[str] = "MC185"
     message_template: ClassVar[str] = (
         "`{element}` singles out an element of the symmetric sort `{sort}`"
-    )
-    help_template: ClassVar[str] = (
-        "pass the element explicitly, from a parameter or a constant `X: Final = one({sort})`"
     )
 
     element: str
@@ -104,12 +87,11 @@ class DefaultInsertion(NotCompilable):
 
     code: ClassVar[str] = "MC231"
     message_template: ClassVar[str] = "this read may insert into a `defaultdict`, and {problem}"
-    help_template: ClassVar[str] = "write `.get(key, default)`, which does not insert"
 
     problem: str
 
 
-class OrderDependentList(NotCompilable):
+class OrderDependentList(Rewritable):
     """A list is built from an unordered collection."""
 
     code: ClassVar[str] = "MC186"
@@ -117,7 +99,7 @@ class OrderDependentList(NotCompilable):
     help_template: ClassVar[str] = "{instead}"
 
     what: str
-    instead: str
+    instead: str = ""
 
 
 def hidden_search(span: Span) -> OrderDependentList:
@@ -134,11 +116,9 @@ class SymmetricLoopWrite(NotCompilable):
     message_template: ClassVar[str] = (
         "every iteration over `{sort}` writes `{name}`, so the result may depend on the order"
     )
-    help_template: ClassVar[str] = "{instead}, or compute the value in one expression"
 
     name: str
     sort: str
-    instead: str
 
 
 class SymmetricLoopRead(NotCompilable):
@@ -148,14 +128,12 @@ class SymmetricLoopRead(NotCompilable):
     message_template: ClassVar[str] = (
         "`{name}` is read here, but other iterations over `{sort}` may have changed it"
     )
-    help_template: ClassVar[str] = "{instead}"
 
     name: str
     sort: str
-    instead: str
 
 
-class UnorderedLoopEarlyExit(NotCompilable):
+class UnorderedLoopEarlyExit(Rewritable):
     """An unordered loop is exited early."""
 
     code: ClassVar[str] = "MC189"
@@ -163,7 +141,7 @@ class UnorderedLoopEarlyExit(NotCompilable):
         "`{word}` exits the loop over `{sort}`, so the result may depend on the order"
     )
     help_template: ClassVar[str] = (
-        "use `all(...)`, `any(...)` or `oneof(...)` over `{sort}` instead"
+        "if the loop only tests a condition, write `any(...)` or `all(...)`"
     )
 
     word: str
@@ -177,14 +155,11 @@ class CollidingKeys(NotCompilable):
     message_template: ClassVar[str] = (
         "a key may occur twice, so the result may depend on the iteration order of {what}"
     )
-    help_template: ClassVar[str] = (
-        "use the loop variable as the key, or sort the elements if they are ordered"
-    )
 
     what: str
 
 
-class ChoiceInUnordered(NotCompilable):
+class ChoiceInUnordered(Rewritable):
     """A comprehension over an unordered collection makes a nondeterministic choice."""
 
     code: ClassVar[str] = "MC191"
@@ -192,7 +167,7 @@ class ChoiceInUnordered(NotCompilable):
         "cannot compile a choice for each element of {what}, which is unordered"
     )
     help_template: ClassVar[str] = (
-        "write `set(oneof(subsets(...)))`, or iterate over the sort and filter with `if`"
+        "if the elements are of a sort, iterate over the sort and filter with `if`"
     )
 
     what: str
@@ -216,13 +191,12 @@ class ZeroCountObserved(NotCompilable):
 
     code: ClassVar[str] = "MC193"
     message_template: ClassVar[str] = "`{name}` may have a key with count 0 since line {line}"
-    help_template: ClassVar[str] = "test `{name}[x] > 0`, or read the keys before decrementing"
 
     name: str
     line: int
 
 
-class FieldsUnset(NotCompilable):
+class FieldsUnset(Rewritable):
     """`@init` may leave a field unassigned."""
 
     code: ClassVar[str] = "MC194"
@@ -233,7 +207,7 @@ class FieldsUnset(NotCompilable):
     fields: str
 
 
-class FieldReadBeforeSet(NotCompilable):
+class FieldReadBeforeSet(Rewritable):
     """`@init` reads a field that may be unassigned."""
 
     code: ClassVar[str] = "MC195"

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from modelcheck.source.diagnostic import Diagnostic, LikelyMistake, NotCompilable
+from modelcheck.source.diagnostic import Diagnostic, LikelyMistake, NotCompilable, Rewritable
 
 
-class UnboundedParameter(NotCompilable):
+class UnboundedParameter(Rewritable):
     """A parameter has neither a finite type nor a guard that bounds it."""
 
     code: ClassVar[str] = "MC161"
@@ -88,7 +88,7 @@ class NoActions(Diagnostic):
     spec: str
 
 
-class ClassAttribute(NotCompilable):
+class ClassAttribute(Rewritable):
     """A spec class has a member that is neither a field nor a method."""
 
     code: ClassVar[str] = "MC169"
@@ -134,7 +134,7 @@ class UnknownActor(Diagnostic):
     action: str
 
 
-class SourceNotFound(NotCompilable):
+class SourceNotFound(Rewritable):
     """The source of a method cannot be found where it was defined."""
 
     code: ClassVar[str] = "MC173"
@@ -157,7 +157,7 @@ class DuplicateName(Diagnostic):
     instead: str
 
 
-class NonSpecBase(NotCompilable):
+class NonSpecBase(Rewritable):
     """A spec derives from a class that is not a spec."""
 
     code: ClassVar[str] = "MC179"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from modelcheck.source.diagnostic import Diagnostic, NotCompilable
+from modelcheck.source.diagnostic import Diagnostic, Rewritable
 
 
 class ComponentNotInstantiated(Diagnostic):
@@ -32,7 +32,7 @@ class InvalidComponentArgument(Diagnostic):
     instead: str
 
 
-class ComponentAsValue(NotCompilable):
+class ComponentAsValue(Rewritable):
     """A component is used as if it were a value."""
 
     code: ClassVar[str] = "MC292"

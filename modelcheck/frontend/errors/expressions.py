@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from modelcheck.source.diagnostic import Diagnostic, LikelyMistake, NotCompilable
+from modelcheck.source.diagnostic import Diagnostic, LikelyMistake, NotCompilable, Rewritable
 
 
-class LambdaExpression(NotCompilable):
+class LambdaExpression(Rewritable):
     """A `lambda` outside a temporal formula."""
 
     code: ClassVar[str] = "MC127"
@@ -15,14 +15,16 @@ class LambdaExpression(NotCompilable):
     help_template: ClassVar[str] = "call a method or function directly, or use a comprehension"
 
 
-class WalrusExpression(NotCompilable):
+class WalrusExpression(Rewritable):
     """An assignment expression (`:=`)."""
 
     code: ClassVar[str] = "MC133"
     message_template: ClassVar[str] = (
         "cannot compile `:=` inside a comprehension, a lambda or a `case` guard"
     )
-    help_template: ClassVar[str] = "assign the variable in a separate statement first"
+    help_template: ClassVar[str] = (
+        "write it as a loop or an `if`, and assign the variable in a separate statement"
+    )
 
 
 class StringValue(NotCompilable):
@@ -30,7 +32,6 @@ class StringValue(NotCompilable):
 
     code: ClassVar[str] = "MC134"
     message_template: ClassVar[str] = "cannot compile {operation}: too many strings are possible"
-    help_template: ClassVar[str] = "keep the parts in a tuple or record instead of in one string"
 
     operation: str
 
@@ -40,12 +41,11 @@ class UnsupportedLiteral(NotCompilable):
 
     code: ClassVar[str] = "MC135"
     message_template: ClassVar[str] = "cannot compile the literal `{text}`"
-    help_template: ClassVar[str] = "use an integer, scaled if necessary, or a string"
 
     text: str
 
 
-class UnsupportedOperator(NotCompilable):
+class UnsupportedOperator(Rewritable):
     """An unsupported operator."""
 
     code: ClassVar[str] = "MC136"
@@ -89,7 +89,7 @@ class UnknownField(LikelyMistake):
     suggestion: str
 
 
-class SelfAsValue(NotCompilable):
+class SelfAsValue(Rewritable):
     """The spec itself is used as a value."""
 
     code: ClassVar[str] = "MC153"
@@ -106,9 +106,6 @@ class UnsupportedConstant(NotCompilable):
 
     code: ClassVar[str] = "MC158"
     message_template: ClassVar[str] = "cannot compile the constant `{name}` of type `{type}`"
-    help_template: ClassVar[str] = (
-        "use integers, strings, enum members, sort elements, records or collections of these"
-    )
 
     name: str
     type: str
@@ -118,8 +115,7 @@ class SliceStep(NotCompilable):
     """A slice has a step."""
 
     code: ClassVar[str] = "MC160"
-    message_template: ClassVar[str] = "cannot compile this slice step"
-    help_template: ClassVar[str] = "use a constant step"
+    message_template: ClassVar[str] = "cannot compile this slice step: it must be a constant"
 
 
 class NotAValue(NotCompilable):

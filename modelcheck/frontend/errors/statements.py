@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from modelcheck.source.diagnostic import Diagnostic, NotCompilable
+from modelcheck.source.diagnostic import Diagnostic, NotCompilable, Rewritable
 
 
-class WhileLoop(NotCompilable):
+class WhileLoop(Rewritable):
     """A `while` loop may run for more iterations than a solver unrolls."""
 
     code: ClassVar[str] = "MC120"
@@ -17,7 +17,7 @@ class WhileLoop(NotCompilable):
     )
 
 
-class LoopElse(NotCompilable):
+class LoopElse(Rewritable):
     """The `else` of a `while` loop leaves an enclosing loop."""
 
     code: ClassVar[str] = "MC122"
@@ -27,7 +27,7 @@ class LoopElse(NotCompilable):
     word: str
 
 
-class TryStatement(NotCompilable):
+class TryStatement(Rewritable):
     """A `try` statement."""
 
     code: ClassVar[str] = "MC124"
@@ -35,15 +35,15 @@ class TryStatement(NotCompilable):
     help_template: ClassVar[str] = "test for the failing case first, as in `if key in self.table:`"
 
 
-class WithStatement(NotCompilable):
+class WithStatement(Rewritable):
     """A `with` statement."""
 
     code: ClassVar[str] = "MC125"
     message_template: ClassVar[str] = "cannot compile a `with` statement"
-    help_template: ClassVar[str] = "remove it and keep its body: a step is already atomic"
+    help_template: ClassVar[str] = "if it only holds a lock, keep just its body: a step is atomic"
 
 
-class NestedDefinition(NotCompilable):
+class NestedDefinition(Rewritable):
     """A function or class is defined inside a method."""
 
     code: ClassVar[str] = "MC126"
@@ -64,7 +64,7 @@ class GlobalStatement(NotCompilable):
     instead: str = "declare it as a field of the spec instead"
 
 
-class ImportInBody(NotCompilable):
+class ImportInBody(Rewritable):
     """An `import` inside a method."""
 
     code: ClassVar[str] = "MC129"
@@ -72,13 +72,14 @@ class ImportInBody(NotCompilable):
     help_template: ClassVar[str] = "move it to the top of the file"
 
 
-class RaiseStatement(NotCompilable):
+class RaiseStatement(Rewritable):
     """A `raise` statement."""
 
     code: ClassVar[str] = "MC130"
     message_template: ClassVar[str] = "cannot compile this `raise` statement"
     help_template: ClassVar[str] = (
-        'write `fail("message")` for an error, or `require(...)` for a guard'
+        "write `require(...)` in place of `raise Disabled`,"
+        ' and `fail("message")` in place of an error that nothing catches'
     )
 
 
@@ -104,7 +105,7 @@ class ExpressionWithoutEffect(NotCompilable):
     instead: str
 
 
-class UnpackMismatch(NotCompilable):
+class UnpackMismatch(Rewritable):
     """A value is unpacked into the wrong number of names."""
 
     code: ClassVar[str] = "MC145"
@@ -115,7 +116,7 @@ class UnpackMismatch(NotCompilable):
     what: str
 
 
-class ParameterReassigned(NotCompilable):
+class ParameterReassigned(Rewritable):
     """A method assigns to one of its parameters."""
 
     code: ClassVar[str] = "MC147"
@@ -125,7 +126,7 @@ class ParameterReassigned(NotCompilable):
     name: str
 
 
-class InvalidAssignmentTarget(NotCompilable):
+class InvalidAssignmentTarget(Rewritable):
     """The target of an assignment or `del` is not an lvalue."""
 
     code: ClassVar[str] = "MC148"
@@ -138,7 +139,7 @@ class InvalidAssignmentTarget(NotCompilable):
     )
 
 
-class UnexpectedReturnValue(NotCompilable):
+class UnexpectedReturnValue(Rewritable):
     """An action, or a helper without a result, returns a value."""
 
     code: ClassVar[str] = "MC149"
@@ -159,7 +160,7 @@ class MissingReturn(NotCompilable):
     name: str
 
 
-class UnsupportedPattern(NotCompilable):
+class UnsupportedPattern(Rewritable):
     """An unsupported `match` pattern."""
 
     code: ClassVar[str] = "MC154"
@@ -170,7 +171,7 @@ class UnsupportedPattern(NotCompilable):
     instead: str = "match records by class, enum members, `None`, integers and `_`"
 
 
-class FailWithoutMessage(NotCompilable):
+class FailWithoutMessage(Rewritable):
     """`fail` is called without a string literal."""
 
     code: ClassVar[str] = "MC162"

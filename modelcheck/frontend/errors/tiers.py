@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from modelcheck.source.diagnostic import Diagnostic, NotCompilable
+from modelcheck.source.diagnostic import Diagnostic, Rewritable
 
 
-class CompilerFailure(NotCompilable):
+class CompilerFailure(Rewritable):
     """The compiler ran out of stack, or failed with an internal error."""
 
     code: ClassVar[str] = "MC298"
@@ -25,7 +25,7 @@ class CompiledSpecRequired(Diagnostic):
     code: ClassVar[str] = "MC299"
     message_template: ClassVar[str] = "{what} requires `{spec}` to be within the compiled subset"
     help_template: ClassVar[str] = (
-        "rewrite {lines} as shown, or use plain `mc check`, which falls back to the Python engine"
+        "rewrite {lines}, or use plain `mc check`, which falls back to the Python engine"
     )
 
     what: str

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from typing import ClassVar
+from dataclasses import field
+from typing import ClassVar, Final
 
-from modelcheck.source.diagnostic import Diagnostic, LikelyMistake, NotCompilable
+from modelcheck.source.diagnostic import Diagnostic, LikelyMistake, NotCompilable, Rewritable
 
 
-class UnsupportedType(NotCompilable):
+class UnsupportedType(Rewritable):
     """An annotation names an unsupported type."""
 
     code: ClassVar[str] = "MC203"
@@ -16,6 +17,10 @@ class UnsupportedType(NotCompilable):
 
     type: str
     instead: str
+
+
+HASHED_ROLES: Final = ("a member of a set", "a key", "an element of a Counter")
+"""The places where CPython rejects a mutable value too."""
 
 
 class NestedMutableType(NotCompilable):
@@ -37,11 +42,9 @@ class OverlappingRecords(NotCompilable):
     message_template: ClassVar[str] = (
         "`{left}` and `{right}` can compare equal, because a `NamedTuple` ignores its class"
     )
-    help_template: ClassVar[str] = "{instead}"
 
     left: str
     right: str
-    instead: str
 
 
 class OverlappingUnion(NotCompilable):
@@ -49,12 +52,10 @@ class OverlappingUnion(NotCompilable):
 
     code: ClassVar[str] = "MC206"
     message_template: ClassVar[str] = "`{left}` and `{right}` {where} have values in common"
-    help_template: ClassVar[str] = "{instead}"
 
     left: str
     right: str
     where: str = "in this union"
-    instead: str = "use disjoint types, such as records, enums, sorts and `None`"
 
 
 class InvalidBounds(Diagnostic):
@@ -113,9 +114,10 @@ class NonOverlappingComparison(LikelyMistake):
     left: str
     right: str
     instead: str = "compare values of the same type"
+    keeps_meaning: bool = field(default=False, kw_only=True, compare=False, repr=False)
 
 
-class NotIterable(NotCompilable):
+class NotIterable(Rewritable):
     """Iteration or a membership test on a type that is not a collection."""
 
     code: ClassVar[str] = "MC213"
@@ -125,12 +127,12 @@ class NotIterable(NotCompilable):
     type: str
 
 
-class NotACondition(NotCompilable):
+class NotACondition(Rewritable):
     """A condition is not a `bool`."""
 
     code: ClassVar[str] = "MC214"
     message_template: ClassVar[str] = "cannot compile {type} as a condition"
-    help_template: ClassVar[str] = "compare it explicitly: `{instead}`"
+    help_template: ClassVar[str] = "{instead}"
 
     type: str
     instead: str
@@ -148,7 +150,7 @@ class UnknownAttribute(NotCompilable):
     suggestion: str
 
 
-class NotNarrowed(NotCompilable):
+class NotNarrowed(Rewritable):
     """A value of a union type is used without narrowing."""
 
     code: ClassVar[str] = "MC216"
@@ -161,7 +163,7 @@ class NotNarrowed(NotCompilable):
     what: str
 
 
-class NotIndexable(NotCompilable):
+class NotIndexable(Rewritable):
     """A subscript on a type that cannot be indexed."""
 
     code: ClassVar[str] = "MC217"
@@ -172,7 +174,7 @@ class NotIndexable(NotCompilable):
     instead: str = "index lists by position, dicts by key, Counters by element"
 
 
-class NeedsAnnotation(NotCompilable):
+class NeedsAnnotation(Rewritable):
     """The element type of an empty collection cannot be inferred."""
 
     code: ClassVar[str] = "MC218"
@@ -194,7 +196,7 @@ class WrongArguments(LikelyMistake):
     takes: str
 
 
-class LocalChangesType(NotCompilable):
+class LocalChangesType(Rewritable):
     """A local is assigned values of different types."""
 
     code: ClassVar[str] = "MC220"
@@ -206,7 +208,7 @@ class LocalChangesType(NotCompilable):
     after: str
 
 
-class BoolAsInt(NotCompilable):
+class BoolAsInt(Rewritable):
     """A `bool` is used as an integer."""
 
     code: ClassVar[str] = "MC221"
@@ -214,7 +216,7 @@ class BoolAsInt(NotCompilable):
     help_template: ClassVar[str] = "write `1 if ... else 0`"
 
 
-class PossiblyUndefined(NotCompilable):
+class PossiblyUndefined(Rewritable):
     """A local is read before it is assigned on some path."""
 
     code: ClassVar[str] = "MC222"
@@ -225,7 +227,7 @@ class PossiblyUndefined(NotCompilable):
     instead: str = "assign it first, on every path"
 
 
-class UnsupportedParameter(NotCompilable):
+class UnsupportedParameter(Rewritable):
     """A parameter of an action or claim has a type whose values cannot be enumerated."""
 
     code: ClassVar[str] = "MC223"
@@ -254,7 +256,6 @@ class RecursiveType(NotCompilable):
 
     code: ClassVar[str] = "MC225"
     message_template: ClassVar[str] = "cannot compile the recursive type `{type}`"
-    help_template: ClassVar[str] = "refer to other records by a key, such as an element of a sort"
 
     type: str
 
@@ -264,14 +265,12 @@ class ElementByNumber(NotCompilable):
 
     code: ClassVar[str] = "MC226"
     message_template: ClassVar[str] = "cannot compile access to {what} of `{sort}` by index"
-    help_template: ClassVar[str] = "{instead}"
 
     what: str
     sort: str
-    instead: str
 
 
-class UnsupportedOperandTypes(NotCompilable):
+class UnsupportedOperandTypes(Rewritable):
     """An operator does not support its operand types."""
 
     code: ClassVar[str] = "MC227"
@@ -286,7 +285,7 @@ class UnsupportedOperandTypes(NotCompilable):
     instead: str
 
 
-class VoidResultUsed(NotCompilable):
+class VoidResultUsed(Rewritable):
     """The result of a call that returns nothing is used."""
 
     code: ClassVar[str] = "MC228"

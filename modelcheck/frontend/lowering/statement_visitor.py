@@ -301,7 +301,7 @@ def _lower_return(node: ast.Return, value: ast.expr | None, scope: Scope) -> tup
             return (Return(None, span=span),)
         if not isinstance(value, ast.Call):
             dispatch.lower_expr(value, scope)
-        hint = "use a bare `return`; to disable the step, use `require(...)`"
+        hint = "end with a bare `return`: the value is ignored, and does not disable the step"
         if scope.function_kind is FunctionKind.HELPER:
             hint = "add a return annotation"
         raise LoweringError(

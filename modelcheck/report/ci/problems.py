@@ -92,7 +92,7 @@ def _python_tier_problems(outcome: Outcome) -> Iterator[Problem]:
     """Yield the note on a spec that is not compiled; its variants would only repeat it."""
     note = python_tier_note(outcome)
     if note is not None and outcome.declared is None:
-        problem = problem_from_diagnostic(outcome.spec, note.reason)
+        problem = problem_from_diagnostic(outcome.spec, note.reasons[0])
         yield replace(problem, message=note.text, is_viable=True)
 
 

@@ -46,6 +46,8 @@ class RenderOptions:
     paint: Styler = no_color
     selected: frozenset[str] = frozenset()
     is_full: bool = False
+    lists_blockers: bool = True
+    """Whether to say why a spec is not compiled; the command line has done so on stderr."""
 
     def for_file(self) -> RenderOptions:
         """Return these options with the default width and without color."""

@@ -78,18 +78,19 @@ def text_report(outcome: Outcome, options: RenderOptions) -> str:
     add_statistics(footer, outcome)
     for label, text in sharding_rows(result):
         footer.add_wrapped(label, text)
-    _add_python_tier_note(footer, outcome)
+    _add_python_tier_note(footer, outcome, options)
     for name, depth in () if result.is_refuted else violated:
         footer.add_lines("look", debug_command_lines(outcome, name, depth))
     _add_cover_commands(footer, outcome, options)
     return "\n\n".join([*walk_sections(outcome, options), *parts, footer.text()])
 
 
-def _add_python_tier_note(rows: LabeledRows, outcome: Outcome) -> None:
+def _add_python_tier_note(rows: LabeledRows, outcome: Outcome, options: RenderOptions) -> None:
     if (note := python_tier_note(outcome)) is not None:
-        rows.add_wrapped("note", note.summary, Style.OPEN)
-        rows.add_wrapped("", note.cause)
-        rows.add_wrapped("", note.fix)
+        if options.lists_blockers:
+            rows.add_wrapped("note", note.summary, Style.OPEN)
+            for line in note.blockers:
+                rows.add_wrapped("", line)
         rows.add_wrapped("not run", note.skipped)
 
 

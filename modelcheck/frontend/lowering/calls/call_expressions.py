@@ -225,5 +225,9 @@ def _lower_global_call(node: ast.Call, callee: object, scope: Scope, expected: T
         getattr(callee, "__self__", None), "__module__", ""
     )
     if library in _STDLIB_HINTS:
-        raise LoweringError(UnsupportedCall(name, _STDLIB_HINTS[library], span=scope.span(node)))
+        hint, span = _STDLIB_HINTS[library], scope.span(node)
+        # A seeded generator is deterministic.
+        raise LoweringError(
+            UnsupportedCall(name, hint, span=span, keeps_meaning=library != "random")
+        )
     raise LoweringError(UnsupportedCall(name, span=scope.span(node)))

@@ -104,10 +104,8 @@ def mutation_in_expression_error(node: ast.Call, scope: Scope) -> LoweringError:
         return LoweringError(None)
     text = ast.unparse(node)
     hint = f"write it as a separate statement: `{text}`"
-    if function.attr == "pop":
-        hint = f"assign the result in a separate statement first: `x = {text}`"
-    if function.attr == "setdefault":
-        hint = f"write `{text}` as a separate statement first, and then read the key"
+    if function.attr in _VALUE_RETURNING_METHODS:
+        hint = f"write the expression as statements, with `x = {text}` in its `if` or loop"
     receiver = ast.unparse(function.value)
     span = scope.attribute_span(function)
     diagnostic = MutationInExpression(function.attr, receiver, hint, span=span)
@@ -189,7 +187,6 @@ def unknown_method_error(type_: Type, function: ast.Attribute, scope: Scope) -> 
 
 
 _METHOD_HINTS: Final[Mapping[tuple[str, str], str]] = {
-    ("dict", "popitem"): "choose a key with `oneof(...)`, then `pop` it",
     ("set", "append"): "write `add`, or declare a `list`",
     ("list", "add"): "write `append`, or declare a `set`",
     ("list", "push"): "write `append`",

@@ -295,12 +295,12 @@ class _SequentialClass:
         may_share = any(collection_kind(a) == collection_kind(b) for a, b in combinations(types, 2))
         hint, span = None, self.span
         if is_nondeterministic(code):
-            hint = f"remove the `oneof` from `{name}`"
+            hint = f"`{name}` makes a choice"
         for each in _walk_with_callees(code):
             if isinstance(each, Require):
-                hint, span = f"move each `require` to the start of `{name}`", each.span
+                hint, span = f"`{name}` has a `require` that is not at its start", each.span
             elif may_share and any(map(_may_be_alias, _stored_values(each))):
-                hint, span = "store a new collection in each field, such as a copy", each.span
+                hint, span = "two fields may share a collection", each.span
         if hint is not None:
             raise LoweringError(UnsupportedType(self.record.name, hint, span=span))
 

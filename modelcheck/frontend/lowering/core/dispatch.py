@@ -48,7 +48,6 @@ from modelcheck.ir.types import (
     BoolType,
     EnumType,
     IntType,
-    IterableType,
     ListType,
     MapType,
     NoneType,
@@ -169,8 +168,13 @@ def _lower_non_boolean_and_or(node: ast.BoolOp, first: Expr, scope: Scope) -> Ex
 
 
 def _not_a_condition_error(value: Expr, node: ast.expr) -> LoweringError:
-    text = _suggest_explicit_test(node, value.type)
-    return LoweringError(NotACondition(format_type(value.type), text, span=value.span))
+    hint = ""
+    match node, value.type:
+        case ast.Subscript(slice=ast.Constant(str())), UnionType():
+            hint = "if the dict is a record, give each key its own type in a `typing.TypedDict`"
+        case _:
+            pass
+    return LoweringError(NotACondition(format_type(value.type), hint, span=value.span))
 
 
 def truth_test(value: Expr) -> Expr | None:
@@ -238,25 +242,6 @@ def _is_always_truthy(type_: Type) -> bool:
             return by_class or bool(fields)
         case _:
             return isinstance(type_, SortType)
-
-
-def _suggest_explicit_test(node: ast.expr, type_: Type) -> str:
-    text = ast.unparse(node)
-    match type_:
-        case IntType():
-            return f"{text} != 0"
-        case SetType() | MapType() | ListType():
-            return f"len({text}) > 0"
-        case IterableType(element=BoolType()):
-            return f"all{text}" if isinstance(node, ast.GeneratorExp) else f"all({text})"
-        case IterableType():
-            return f"len(list({text})) > 0"
-        case BagType():
-            return f"{text}.total() > 0"
-        case UnionType() | NoneType():
-            return f"{text} is not None"
-        case _:
-            return f"{text} == ..."
 
 
 def check_type(expr: Expr, type_: Type) -> Expr:

@@ -27,7 +27,7 @@ def reject_iterator(value: Expr) -> None:
             reject_iterator(otherwise)
         case ListComprehension() | Reversed() if isinstance(value.type, IterableType):
             element = try_element_type(value.type) or NEVER
-            hint = "convert it to a list: `[... for ...]`, or `list(...)`"
+            hint = "a list could be read again, but an iterator is used up"
             description = "a single-use iterator"
             raise LoweringError(
                 TypeMismatch(format_type(ListType(element)), description, hint, span=value.span)

@@ -15,7 +15,7 @@ from operator import itemgetter
 from typing import Final
 
 from modelcheck.frontend.errors.calls import StarredArgument
-from modelcheck.frontend.errors.typing import NestedMutableType
+from modelcheck.frontend.errors.typing import HASHED_ROLES, NestedMutableType
 from modelcheck.frontend.lowering.core import dispatch
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.scope import Scope
@@ -136,7 +136,11 @@ def check_hashable(type_: Type, role: str, expr: Expr) -> None:
     mutable = next((each for each in union_members(type_) if is_mutable(each)), None)
     if mutable is not None:
         hint = _HASHABLE_HINTS.get(collection_name(mutable), _FROZEN_RECORD_HINT)
-        raise LoweringError(NestedMutableType(format_type(type_), role, hint, span=expr.span))
+        raise LoweringError(
+            NestedMutableType(
+                format_type(type_), role, hint, span=expr.span, keeps_meaning=role in HASHED_ROLES
+            )
+        )
 
 
 _HASHABLE_HINTS: Final = {

@@ -1,4 +1,4 @@
-"""Rewrite comparisons that call a special method, or compare tuples of mutable items."""
+"""Rewrite comparisons that call a special method, or compare tuples or quotients."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from modelcheck.frontend.lowering.core.special_methods import (
     has_special_methods,
     method_call,
 )
-from modelcheck.ir.types import RecordType
+from modelcheck.ir.types import IntType, RecordType
 from modelcheck.passes.expr_properties import is_total
 
 
@@ -65,3 +65,21 @@ def compare_items(node: ast.Compare, scope: Scope) -> ast.expr | None:
             return ast.copy_location(joined, node)
         case _:
             return None
+
+
+def without_quotient(node: ast.Compare, scope: Scope) -> ast.Compare | None:
+    """Return `2 * a >= n` for `a >= n / 2`, with integers and a positive literal as the divisor."""
+    sides = [node.left, *node.comparators]
+    if len(node.ops) > 1 or isinstance(node.ops[0], ast.In | ast.NotIn | ast.Is | ast.IsNot):
+        return None
+    for index, side in enumerate(sides):
+        match side:
+            case ast.BinOp(dividend, ast.Div(), ast.Constant(int(value)) as divisor) if value > 0:
+                other = sides[1 - index]
+                types = (dispatch.lower_expr(each, scope).type for each in (dividend, other))
+                if all(isinstance(each, IntType) for each in types):
+                    sides[index], sides[1 - index] = dividend, ast.BinOp(divisor, ast.Mult(), other)
+                    return ast.Compare(sides[0], node.ops, sides[1:])
+            case _:
+                pass
+    return None

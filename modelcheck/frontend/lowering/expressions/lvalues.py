@@ -208,7 +208,7 @@ def _invalid_target_error(node: ast.expr, scope: Scope, verb: str) -> LoweringEr
                 )
         case ast.Subscript(value=value):
             text = ast.unparse(value)
-            hint = f"build a new list, as `{text} = {text}[:i] + [x] + {text}[j:]`"
+            hint = f"if it has no alias, write `{text} = {text}[:i] + [x] + {text}[j:]`"
             return LoweringError(InvalidAssignmentTarget(verb, hint, span=span))
         case _:
             pass

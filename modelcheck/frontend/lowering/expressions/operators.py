@@ -44,6 +44,7 @@ from modelcheck.frontend.lowering.expressions.collection_literals import check_h
 from modelcheck.frontend.lowering.expressions.comparison_rewrites import (
     as_method_call,
     compare_items,
+    without_quotient,
 )
 from modelcheck.frontend.lowering.expressions.comprehensions import (
     as_iterable,
@@ -139,8 +140,8 @@ _IDENTITY_AS_EQUALITY: Final[Mapping[type[ast.cmpop], ast.cmpop]] = {
 }
 """Enum members are singletons, so identity and equality agree on them."""
 _UNSUPPORTED_OPERATORS: Final[Mapping[type[ast.AST], tuple[str, str]]] = {
-    ast.Div: ("/", "use integer division, `//`"),
-    ast.MatMult: ("@", "write the sum of the products"),
+    ast.Div: ("/", "its result is a float, and compiled numbers are integers"),
+    ast.MatMult: ("@", ""),
 }
 
 
@@ -186,7 +187,7 @@ def build_binary_op(
             if kind in _ARITH_OPS:
                 return Arith(_ARITH_OPS[kind], as_int(left), as_int(right), span=span)
             if kind is ast.Pow and (literal_int(right) or 0) < 0:
-                hint = "a negative exponent gives a float; scale the numbers to integers"
+                hint = "a negative exponent gives a float"
                 raise LoweringError(UnsupportedOperator("**", hint, span=span))
             if (number := build_integer_op(left, op, right, span)) is not None:
                 return number
@@ -266,6 +267,9 @@ def lower_compare(node: ast.Compare, scope: Scope) -> Expr:
     """
     if (rewritten := as_method_call(node, scope) or compare_items(node, scope)) is not None:
         return dispatch.lower_as(rewritten, scope, BOOL)
+    if (exact := without_quotient(node, scope)) is not None:
+        hint = f"multiply both sides: `{ast.unparse(exact)}`"
+        raise LoweringError(UnsupportedOperator("/", hint, span=scope.span(node)))
     left = dispatch.lower_expr(node.left, scope)
     comparisons: list[Expr] = []
     for index, (op, right_node) in enumerate(zip(node.ops, node.comparators, strict=True)):
@@ -282,7 +286,7 @@ def lower_compare(node: ast.Compare, scope: Scope) -> Expr:
         else:
             right = dispatch.lower_expr(right_node, scope, hint_type)
         if index and is_nondeterministic(left):
-            hint = "assign the choice to a local first"
+            hint = "split the chain into `if` statements, and assign the choice to a local"
             raise LoweringError(
                 UnsupportedOperator("oneof in a chained comparison", hint, span=left.span)
             )
@@ -414,6 +418,7 @@ def _reject_iterator_equality(left: Expr, right: Expr) -> None:
                     format_type(side.type),
                     _WRAP_IN_SET_HINT,
                     span=side.span,
+                    keeps_meaning=True,
                 )
             )
         if isinstance(side, Keys | Items) and isinstance(other, Domain | Range):
@@ -508,5 +513,11 @@ def check_orderable(type_: Type, expr: Expr) -> None:
     # Tuples are compared lexicographically, so CPython may never reach an unordered item.
     is_mistake = isinstance(type_, SortType)
     raise LoweringError(
-        NotOrdered(format_type(unorderable), hint, span=expr.span, is_mistake=is_mistake)
+        NotOrdered(
+            format_type(unorderable),
+            hint,
+            span=expr.span,
+            is_mistake=is_mistake,
+            keeps_meaning=isinstance(type_, EnumType),
+        )
     )

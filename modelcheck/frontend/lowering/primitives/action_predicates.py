@@ -13,11 +13,13 @@ from modelcheck.frontend.lowering.core.arguments import signature_error
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.scope import FunctionKind, Scope
 from modelcheck.frontend.lowering.resolution.annotation_evaluation import evaluated_annotations
+from modelcheck.frontend.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.frontend.lowering.resolution.source_lookup import annotation_spans, find_definition
 from modelcheck.frontend.lowering.resolution.type_analysis import analyse_annotation
 from modelcheck.ir.expr import Expr, Happened, Possible
 from modelcheck.ir.type_relations.bounds import erase_bounds
 from modelcheck.ir.types import Type
+from modelcheck.lang import eventually
 from modelcheck.lang.marks import MARK, Mark, Role
 from modelcheck.source.spelling import did_you_mean
 
@@ -68,6 +70,11 @@ def lower_possible(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     return Possible(action, arguments, span=scope.span(node))
 
 
+def _is_formula(node: ast.expr, scope: Scope) -> bool:
+    callee = lookup_qualified(node.func, scope) if isinstance(node, ast.Call) else None
+    return isinstance(node, ast.Lambda) or callee is eventually
+
+
 def _resolve_action(node: ast.Call, intrinsic: str, scope: Scope) -> tuple[str, tuple[Expr, ...]]:
     """Return the action's qualified name and its leading arguments."""
     usage = f"{intrinsic}(self.action, ...)"
@@ -82,6 +89,10 @@ def _resolve_action(node: ast.Call, intrinsic: str, scope: Scope) -> tuple[str, 
     )
     if instance is None or not isinstance(action_node, ast.Attribute):
         hint = f"pass the action without calling it: `{usage}`"
+        if intrinsic == "possible" and _is_formula(action_node, scope):
+            hint = (
+                "to claim that a condition can always become true, make it a `@recoverable` method"
+            )
         raise LoweringError(NotAnAction(intrinsic, ast.unparse(action_node), hint, span=span))
     function = getattr(instance.cls, action_node.attr, None)
     mark = getattr(function, MARK, None)

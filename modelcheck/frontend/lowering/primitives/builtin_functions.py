@@ -145,7 +145,7 @@ def _all_any_lowering(quantifier: Quantifier) -> CallLowering:
         body = dispatch.truth_test(Local("each", element_type(iterable.type), span=iterable.span))
         if body is None:
             type_ = format_type(element_type(iterable.type))
-            raise LoweringError(NotACondition(type_, f"{usage}", span=iterable.span))
+            raise LoweringError(NotACondition(type_, "", span=iterable.span))
         return Quantified(quantifier, body, (generator,), span=span)
 
     return lower
@@ -449,22 +449,13 @@ BUILTINS: Final[tuple[tuple[object, CallLowering], ...]] = (
 """The supported builtins and their lowerings."""
 
 UNSUPPORTED_BUILTINS: Final[tuple[tuple[object, str], ...]] = (
-    (float, "use `int`"),
-    (print, "call it as a statement, with no `file`"),
-    (iter, "write `the(...)` for the only element, `oneof(...)` for any"),
-    (type, "write `isinstance(...)` or `match`"),
-    (hash, "compare the values themselves"),
-    (id, "compare with `==`"),
-    (round, "integers need no rounding"),
+    *((each, "") for each in (float, iter, type, hash, id, round, hasattr, callable, vars, dir)),
+    (print, "call it as a statement, with no `file` if that only goes to a log"),
     (input, "make it a parameter of an action: every value is explored"),
     (open, "make the input a parameter of an action"),
     (getattr, "name the field: `self.field`"),
     (setattr, "name the field: `self.field = ...`"),
-    (hasattr, "declare the field as `T | None` and compare with `None`"),
-    (callable, "call the function directly"),
     (eval, "write the expression itself"),
     (exec, "write the statements themselves"),
-    (vars, "name the field: `self.field`"),
-    (dir, "name the field: `self.field`"),
 )
-"""Unsupported builtins and their hints."""
+"""Unsupported builtins and their hints, which are empty if no equivalent is known."""

@@ -150,7 +150,7 @@ def _reject_formula_as_value(node: ast.Call, scope: Scope, expected: Type | None
 
 
 _MISPLACED_HINTS: Final = {
-    "require": "write it as a separate statement, before the code that it guards",
+    "require": "write it as a separate statement, under the conditions that it has here",
     "fail": "write it as a separate statement, under an `if`",
     "one": "define a module-level constant: `NAME: Final = one(...)`",
     "each": "define a module-level constant: `NAME: Final = each(..., (...))`",

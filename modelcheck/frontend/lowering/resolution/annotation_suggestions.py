@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import re
-import sys
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Mapping
-from dataclasses import is_dataclass, replace
+from dataclasses import replace
 from enum import Enum
 from types import FunctionType
 from typing import (
@@ -16,9 +15,7 @@ from typing import (
     Literal,
     NewType,
     TypeVar,
-    cast,
     get_origin,
-    is_typeddict,
 )
 
 from modelcheck.ir.types import (
@@ -32,9 +29,9 @@ from modelcheck.ir.types import (
 from modelcheck.lang import Map
 
 _REPLACEMENTS: Final[Mapping[object, str]] = {
-    float: "use `int`, scaled if necessary",
-    complex: "use `int`",
-    bytes: "use `tuple[int, ...]`",
+    float: "compiled numbers are integers",
+    complex: "compiled numbers are integers",
+    bytes: "",
     object: "use a concrete type",
     tuple: "add the type arguments: `tuple[T, U]`, or `tuple[T, ...]` for any number",
     deque: "add the type arguments: `deque[T]`",
@@ -70,31 +67,20 @@ def suggest_annotation(annotation: object) -> str:
         return _enum_hint(annotation)
     if isinstance(annotation, NewType):
         return f"write `{annotation.__name__} = ...` with the underlying type, without `NewType`"
-    if isinstance(annotation, type) and _is_dataclass_or_typeddict(
-        cast("type[object]", annotation)
-    ):
-        return "write `@dataclass(frozen=True)`, or `class Name(NamedTuple):` with the same fields"
     for unsupported, hint in _REPLACEMENTS.items():
         if annotation is unsupported:
             return hint
-    if isinstance(annotation, type) and annotation.__module__ not in sys.modules:
-        # A user class: the spec's modules are not left in `sys.modules`.
-        return "make it a `@dataclass`, or a sort: `class Name(Symmetric, size=2)`"
-    return "use `bool`, `int`, `str`, enums, sorts, dataclasses, or unions and collections of these"
-
-
-def _is_dataclass_or_typeddict(cls: type[object]) -> bool:
-    return is_dataclass(cls) or is_typeddict(cls)
+    return "only `bool`, `int`, `str`, enums, sorts, records, unions and collections are compiled"
 
 
 def _enum_hint(enum: type[Enum]) -> str:
     aliases = [name for name, member in enum.__members__.items() if member.name != name]
     if aliases:
         first = enum[aliases[0]].name
-        return f"give each member a distinct value: `{aliases[0]}` is the same as `{first}`"
+        return f"remove the alias `{aliases[0]}`, and write `{first}` in its place"
     if not enum.__members__:
         return "add at least one member"
-    return "derive it from `Enum`, `IntEnum` or `StrEnum`, without operators; for flags, use a set"
+    return "only an `Enum`, `IntEnum` or `StrEnum` without operators is compiled"
 
 
 def suggest_immutable_type(type_: Type) -> str:

@@ -211,7 +211,9 @@ def _unknown_decorator_error(node: ast.FunctionDef, unit: SourceUnit) -> Lowerin
     name = ast.unparse(_decorator_callee(others[0]))
     diagnostic = UnknownDecorator(name, span=unit.span(others[0]))
     suggested = _DECORATOR_HINTS.get(name.rpartition(".")[2], diagnostic.instead)
-    return LoweringError(replace(diagnostic, instead=suggested))
+    return LoweringError(
+        replace(diagnostic, instead=suggested, keeps_meaning=name == "classmethod")
+    )
 
 
 def _decorator_callee(decorator: ast.expr) -> ast.expr:

@@ -166,7 +166,9 @@ def undefined_local_error(name: str, scope: Scope, span: Span) -> PossiblyUndefi
     diagnostic = PossiblyUndefined(name, span=span)
     member = suggest_self_member(name, scope)
     return (
-        replace(diagnostic, instead=f"{diagnostic.instead}, or write `{member}`")
+        replace(
+            diagnostic, instead=f"{diagnostic.instead}, or write `{member}`", keeps_meaning=False
+        )
         if member
         else diagnostic
     )

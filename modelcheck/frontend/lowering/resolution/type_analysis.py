@@ -37,6 +37,7 @@ from typing import (
 from annotated_types import Ge, GroupedMetadata, Gt, Le, Lt, MaxLen
 
 from modelcheck.frontend.errors.typing import (
+    HASHED_ROLES,
     InvalidBounds,
     NestedMutableType,
     RecursiveType,
@@ -384,7 +385,13 @@ class _TypeAnalyser:
         if mutable:
             hint = suggest_immutable_type(mutable[0])
             raise LoweringError(
-                NestedMutableType(format_annotation(annotation), role, hint, span=self.span)
+                NestedMutableType(
+                    format_annotation(annotation),
+                    role,
+                    hint,
+                    span=self.span,
+                    keeps_meaning=role in HASHED_ROLES,
+                )
             )
         return result
 
@@ -483,7 +490,7 @@ class _TypeAnalyser:
             ]
             overridden += sorted(e for e in SPECIAL_METHODS if vars(base).get(e, True) is None)
             if overridden and not is_standard_module(base.__module__):
-                hint = f"remove `{overridden[0]}`: compiled records compare field by field"
+                hint = f"it defines `{overridden[0]}`, but compiled records compare field by field"
                 raise LoweringError(UnsupportedType(cls.__name__, hint, span=self.span))
 
     def analyse_field(self, annotation: object, record: type) -> Type | None:
@@ -575,7 +582,7 @@ class _TypeAnalyser:
         assigned = assigned_fields(cls, self.context, self.span)
         hint = "assign its fields in `__init__`, with names that are no members of the class"
         if (method := unsupported_method(cls)) is not None:
-            hint = f"remove `{method}`, or make it a `@dataclass`"
+            hint = f"it defines `{method}`"
         if method or not assigned or not all(is_plain_attribute(cls, each) for each in assigned):
             raise LoweringError(UnsupportedType(cls.__name__, hint, span=self.span))
         namespace = find_source_unit(cls.__module__, self.context, "", self.span).namespace
@@ -634,15 +641,15 @@ def _unsupported_dataclass_hint(cls: type) -> str | None:
     if not is_dataclass(cls):
         return None
     if not is_record_class(cls):
-        return "remove `eq=False` and `init=False`"
+        return "it has `eq=False` or `init=False`"
     if _is_user_defined(cls.__init__) or _is_user_defined(cls.__new__):
-        return "remove `__init__` and `__new__`: give the fields defaults"
+        return "it defines `__init__` or `__new__`"
     if any(is_property(cls, each.name) for each in fields(cls)):
         return "give the property a name that no field has"
     if hasattr(cls, "__post_init__"):
-        return "remove `__post_init__`, and pass the values to the constructor"
+        return "move what `__post_init__` does to the places that construct it"
     if any(not each.init or not each.compare for each in fields(cls)):
-        return "remove `field(...)`"
+        return "it has a field with `init=False` or `compare=False`"
     return None
 
 
@@ -657,7 +664,7 @@ def _are_same_length_tuples(left: Type, right: Type) -> bool:
     return len(names) > 1 and names[0] == names[1]
 
 
-_OVERLAP_HINT: Final = "declare each as a `NamedTuple`"
+_OVERLAP_HINT: Final = "its members have values in common"
 
 
 def _flatten_metadata(metadata: Iterable[object]) -> list[object]:

@@ -50,7 +50,7 @@ def lower_slice_update(
         not (isinstance(type_, ListType) and type_.kind is ListKind.LIST and is_fixed)
         or bounds.step
     ):
-        hint = "assign a new value, built with slices and `+`"
+        hint = "only a slice of a list, without a step or a choice, can be changed"
         raise LoweringError(InvalidAssignmentTarget("changed by this slice", hint, span=span))
     if (
         start is None

@@ -189,7 +189,7 @@ def lower_delete(place: Place, scope: Scope, node: ast.stmt) -> tuple[Stmt, ...]
     """
     prelude, hoisted_place = hoist_choices(place, scope)
     if not isinstance(hoisted_place, KeyPlace) or selected_field(hoisted_place) is not None:
-        hint = "remove the `del`, or assign `None`"
+        hint = "only the items of a dict, list or Counter can be deleted"
         raise LoweringError(InvalidAssignmentTarget("deleted", hint, span=place.span))
     base, key = hoisted_place.base, hoisted_place.key
     span = scope.span(node)

@@ -129,12 +129,13 @@ def _check_capture_name(name: str, subject: Expr, pattern: ast.pattern, scope: S
     """Reject a capture pattern whose name suggests an enum member or a constant."""
     enum = subject.type
     if type(enum) is EnumType and name in enum.members:
-        hint = f"write `{enum.name}.{name}`"
+        meant = f"{enum.name}.{name}"
     elif name.isupper() and lookup_global(name, scope) is not MISSING:
-        hint = f"write `case each if each == {name}`"
+        meant = name
     else:
         return
     problem = f"`{name}` is a capture pattern, which matches every value"
+    hint = f"it does not compare with `{meant}`; to match every value, write `case _`"
     raise LoweringError(UnsupportedPattern(problem, hint, span=scope.span(pattern)))
 
 
@@ -157,7 +158,7 @@ def _compile_or_pattern(
 ) -> PatternTest:
     if any(test.captures for test in tests):
         problem = "cannot compile alternatives that bind names"
-        hint = "write one `case` for each alternative, or remove the names"
+        hint = "write one `case` for each alternative"
         raise LoweringError(UnsupportedPattern(problem, hint, span=scope.span(pattern)))
     if any(not test.conditions for test in tests):
         return PatternTest(())

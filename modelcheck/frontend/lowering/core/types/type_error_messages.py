@@ -68,6 +68,7 @@ def type_mismatch_error(expected: Type, actual: Type, span: Span) -> TypeMismatc
         _mismatch_hint(expected, actual),
         span=span,
         is_mistake=is_wrong_type(expected, actual),
+        keeps_meaning=isinstance(actual, NoneType),
     )
 
 
@@ -105,19 +106,8 @@ def missing_annotation_error(type_: Type, name: str, span: Span) -> NeedsAnnotat
 
 def element_by_index_error(type_: SortType | EnumType, span: Span) -> ElementByNumber:
     """Build the diagnostic for calling or subscripting a sort or enum to get an element."""
-    match type_:
-        case EnumType(name=name, members=members):
-            return ElementByNumber(
-                "the members", name, f"name the member: `{name}.{members[0]}`", span=span
-            )
-        case SortType(name=name, symmetric=symmetric):
-            hint = (
-                f"define a module-level constant, `FIRST: Final = one({name})`, or use "
-                f"`oneof({name})`"
-            )
-            if not symmetric:
-                hint = f"use `min({name})` or `max({name})`, or choose with `oneof({name})`"
-            return ElementByNumber("the elements", name, hint, span=span)
+    what = "the members" if isinstance(type_, EnumType) else "the elements"
+    return ElementByNumber(what, type_.name, span=span)
 
 
 def operand_types_error(
@@ -138,7 +128,7 @@ def operand_types_error(
         case "-", ListType(), _:
             hint = "filter it: `[x for x in items if ...]`"
         case "*", ListType(), _:
-            hint = "create a separate object for each element: `[x for _ in range(n)]`"
+            hint = "the copies of a repeated list share their mutable elements"
         case "+", MapType(), MapType():
             hint = "write `|` to merge dicts"
         case _, BagType(), SetType() | ListType():
@@ -161,32 +151,9 @@ def _mismatch_hint(expected: Type, actual: Type) -> str:
     )
     match [wanted, actual]:
         case _, NoneType():
-            return f"use another value, or declare the type as `{format_type(expected)} | None`"
-        case (
-            (SetType(element=element), SetType())
-            | (ListType(element=element), ListType())
-            | (BagType(element=element), BagType())
-        ) if collection_name(wanted) == collection_name(actual) != "deque":
-            return f"use elements of type {format_type(element)}"
+            return f"declare the type as `{format_type(expected)} | None`"
         case SetType(frozen=frozen), MapType(key=NeverType()):
             return f"write `{'frozenset' if frozen else 'set'}()`: `{{}}` is an empty dict"
-        case SetType(frozen=False), SetType() | ListType() | IterableType():
-            return "wrap it in `set(...)`, with elements of the expected type"
-        case SetType(frozen=True), SetType() | ListType() | IterableType():
-            return "wrap it in `frozenset(...)`, with elements of the expected type"
-        case ListType(kind=kind, maxlen=maxlen), ListType() | RecordType(by_class=False):
-            option = "" if maxlen is None else f", maxlen={maxlen}"
-            return f"wrap it in `{kind.value}(...{option})`, with elements of the expected type"
-        case ListType(), SetType() | IterableType():
-            return "write a list, such as `[x, y]`, with elements of the expected type"
-        case BagType(), _:
-            return "write `Counter(xs)`, with an iterable of elements"
-        case MapType(frozen=True), MapType(frozen=False):
-            return "wrap it in `Map(...)`"
-        case MapType(frozen=False), MapType(frozen=True):
-            return "wrap it in `dict(...)`"
-        case SortType(name=name), IterableType(element=SortType(name=other)) if name == other:
-            return f"use a single element: a parameter, a constant, or `oneof({name})`"
         case EnumType(name=name, members=members), _ if type(wanted) is EnumType:
             return f"use a member, such as `{name}.{members[0]}`"
         case _:
@@ -196,20 +163,10 @@ def _mismatch_hint(expected: Type, actual: Type) -> str:
 def overlap_error(left: Type, right: Type, span: Span, *, compared: bool = False) -> Diagnostic:
     """Build the diagnostic for a union or comparison of two types that share values."""
     if isinstance(left, RecordType) and isinstance(right, RecordType):
-        named = next((each.name for each in (left, right) if not is_tuple(each.name)), "")
-        hint = (
-            f"write both as tuples, or both as `{named}(...)`"
-            if is_tuple(left.name) or is_tuple(right.name)
-            else (
-                "declare each with `@dataclass(frozen=True)` instead of `NamedTuple`, as `class "
-                f"{named}:`"
-            )
-        )
-        return OverlappingRecords(format_type(left), format_type(right), hint, span=span)
+        return OverlappingRecords(format_type(left), format_type(right), span=span)
     if not may_compare_equal(left, right):  # `bool` and integers other than 0 and 1
         left, right = erase_bounds(left), erase_bounds(right)
     if compared:
         left_text, right_text = format_type(left), format_type(right)
-        hint = f"narrow it first: `isinstance(x, {right_text})`, or `x is not None`"
-        return OverlappingUnion(left_text, right_text, "are compared here, but", hint, span=span)
+        return OverlappingUnion(left_text, right_text, "are compared here, but", span=span)
     return OverlappingUnion(show_type(left), show_type(right), span=span)
