@@ -172,11 +172,12 @@ class Reporter:
         if reasons := tuple(each for each in note.reasons if each not in self._explained):
             self._explained.update(reasons)
             self._progress.clear()
-            texts = [f"{name} is {note.summary}", *replace(note, reasons=reasons).blockers]
-            width = self.writer.render_options.width - len("note: ")
-            print_note(
-                "\n      ".join(x for each in texts for x in wrap_words(each, width, "", "  "))
-            )
+            blockers = replace(note, reasons=reasons).blockers
+            print_note(self._wrap_note(f"{name} is {note.summary}", *blockers))
+
+    def _wrap_note(self, *texts: str) -> str:
+        width = self.writer.render_options.width - len("note: ")
+        return "\n      ".join(line for each in texts for line in wrap_words(each, width, "", "  "))
 
     def _print_warnings(self, outcome: Outcome) -> None:
         """Print a spec's warnings, except those already printed for a spec that shares its code."""
@@ -191,7 +192,7 @@ class Reporter:
         if (note := python_tier_note(outcome)) is not None:
             self._print_blockers(outcome.module.name, note)  # in case no search has started
             if note.skipped and (is_abbreviated or self.writer.stdout_format != "text"):
-                self._print_note_once(f"not run on the Python engine: {note.skipped}")
+                self._print_note_once(self._wrap_note(f"not run: {note.skipped}"))
         match self.writer.stdout_format:
             case "text" if not is_abbreviated:
                 options = replace(self.writer.render_options, lists_blockers=False)

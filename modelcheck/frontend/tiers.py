@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from keyword import iskeyword
+from keyword import kwlist
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -59,6 +59,7 @@ _RELY_ON_DECLARED_TYPES: Final = (
     UnknownMethod,
 )
 _MAX_LINES_LISTED: Final = 5
+_VARIABLE: Final = re.compile(r"""(?<![\w.'"])(?!\d)\w+""")
 
 
 def select_tier(file: LoadedFile, name: str) -> LoadedSpec:
@@ -113,11 +114,12 @@ def _without_generated_names(limits: Sequence[Diagnostic], file: LoadedFile) -> 
     trees = (each.tree for each in file.local_modules() if not is_component_module(each.name))
     nodes = (node for each in trees for node in ast.walk(each) if type(node) is not ast.Constant)
     known = {x for node in nodes for _, x in ast.iter_fields(node) if isinstance(x, str)}
+    known.update(kwlist)
 
     def generated_names(limit: Diagnostic) -> tuple[str, ...]:
         names = (getattr(limit, each, "") for each in ("name", "other", "changed", "sort", "what"))
-        roots = (re.match(r"(?!\d)\w+", each) for each in names if f"`{each}`" in limit.message)
-        return tuple(x.string for x in roots if x and x[0] not in known and not iskeyword(x[0]))
+        quoted = (each for each in names if f"`{each}`" in limit.message)
+        return tuple(each for each in quoted if not known.issuperset(_VARIABLE.findall(each)))
 
     plain = [_line(each) for each in limits if not generated_names(each)]
     kept: list[Diagnostic] = []

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -104,11 +105,61 @@ def mc(command: str, capfd: pytest.CaptureFixture[str]) -> tuple[int, str, str]:
 
 def test_a_spec_and_its_variants_get_one_note(capfd: pytest.CaptureFixture[str]) -> None:
     code, out, err = mc("check bank.py --variant all", capfd)
-    assert (code, err, out.count(PLACE), out.count("as declared")) == (0, "", 1, 3)
+    assert (code, err.count(PLACE), out.count(PLACE), out.count("as declared")) == (0, 1, 0, 3)
     assert "16 distinct" in out  # Each of two nodes is idle, asking, or has one of two loans.
-    assert "without symmetry reduction" in out
-    assert "for full speed: " in out
+    assert "without symmetry reduction" in err
     assert "unreached clauses, unused parameters, vacuous liveness" in out
+
+
+@pytest.mark.parametrize("command", ["check", "check --json", "simulate --runs 1"])
+def test_the_note_precedes_the_first_step(command: str, capfd: pytest.CaptureFixture[str]) -> None:
+    loud = SPEC.replace('"""Send a request."""', 'print("a step", file=__import__("sys").stderr)')
+    Path("bank.py").write_text(loud, encoding="utf-8")
+    _, _, err = mc(f"{command} bank.py", capfd)
+    assert err.count(PLACE) == 1
+    assert err.index(PLACE) < err.index("a step")
+
+
+def test_a_report_file_has_the_note(capfd: pytest.CaptureFixture[str]) -> None:
+    mc("check bank.py --report text -o report.txt", capfd)
+    assert PLACE in Path("report.txt").read_text(encoding="utf-8")
+
+
+BLOCKED = """\
+from modelcheck import Spec, action, invariant
+
+class Commit(Spec):
+    writes: dict[str, int] = {"a": 0, "b": 1}
+    n: int = 0
+
+    @action
+    def halve(self):
+        self.n = int(self.n > 3 / 2)
+
+    @action
+    def commit(self):
+        '''The compiler has a last_key here.'''
+        for key in self.writes:
+            if self.writes[key] > 1:
+                break
+        else:
+            for key in self.writes:
+                self.writes[key] = 1
+
+    @invariant
+    def few(self):
+        return len({v: k for k, v in self.writes.items()}) < 3
+"""
+
+
+def test_the_note_lists_the_blockers_of_every_action_and_claim_in_the_users_terms(
+    capfd: pytest.CaptureFixture[str],
+) -> None:
+    Path("commit.py").write_text(BLOCKED, encoding="utf-8")
+    code, _, err = mc("check commit.py", capfd)
+    found = re.findall(r"commit.py:(\d+): .* \[(MC\d+)\]", err)
+    assert (code, found) == (0, [("9", "MC136"), ("16", "MC189"), ("23", "MC190")])
+    assert "last_key" not in err
 
 
 def test_a_violation_quotes_the_claim_and_its_fields(capfd: pytest.CaptureFixture[str]) -> None:

@@ -95,11 +95,22 @@ FIELDS = {
     "map": "Map[Node, int] = Map()",
     "bag": "Counter[Node] = Counter()",
 }
+CHANGES = {
+    "n": "self.n = 1 + int(p == self.vote.node)",
+    "owner": "self.owner = p",
+    "seen": "self.seen.add(p)",
+    "others": "self.others.add(p)",
+    "numbers": "self.numbers.add(1 + int(p == self.vote.node))",
+    "queue": "self.queue = [2, 1]",
+}
+"""The bodies of further actions, so that a case runs on more than empty fields."""
 
 
 def case_spec(code: str, *, is_fixed: bool) -> str:
     """Return the spec for the code of a case, with the fields that it uses, without imports."""
     lines = [f">{name}: {FIELDS[name]}" for name in FIELDS if f"self.{name}" in code]
+    for name in (each for each in CHANGES if f"self.{each}" in code):
+        lines += [">@action", f">def change_{name}(self, p: Node): {CHANGES[name]}"]
     for line in re.sub("«(.*?)→(.*?)»", r"\2" if is_fixed else r"\1", code).splitlines():
         mark = line[:1] if line.startswith(("^", ">")) else ""
         lines += line.replace("⏎", f"\n{mark}").splitlines()
@@ -124,7 +135,7 @@ def diagnostics(text: str, folder: Path) -> tuple[Diagnostic, ...]:
         ("        self.safe = «max(self.certs, key=lambda c: c.view)».value", None),
         ("        job = self.jobs[0]\n        «job.done = True»", ("...", "True")),
         ("        self.n = «random.randint(0, 1)»", ("options", "(0, 1)")),
-        ("        self.n = 1 if «reversed([1])» else 0", None),
+        ("        self.n = int(«self.n > 3 / 2»)", None),
         ("    @action\n    def add(self, i: int):\n        «pass»\n        self.n = i", None),
         (
             "    @temporal\n    def f(self, i: int):\n     «pass»\n     return always(lambda: i)",

@@ -4,8 +4,9 @@ A `console` block is a session whose commands are run and compared.  If a comman
 output, only its exit code is compared.  Any other fenced block is written to `spec.py`, or to the
 file named by `title="..."`.  The last section, `## Fixed`, contains replacement files, a diff of
 `spec.py`, or commands.  If it has no command, the page's first command must accept and compile
-it.  If the help proposes a rewrite of a spec that can be checked, the fixed spec must have the same
-verdicts and states.  `pytest tests/errors --update-golden` regenerates the output.
+it.  If the Python engine can check the first spec, the fixed one must have the same verdicts and
+states, unless the page warns that it need not.
+`pytest tests/errors --update-golden` regenerates the output.
 """
 
 from __future__ import annotations
@@ -30,8 +31,7 @@ from modelcheck.frontend.loader import import_hooks
 
 PAGES = Path(__file__).parents[2] / "docs" / "errors"
 REJECTION_EXIT_CODES = (2, 150, 255)
-ONLY_THE_CAUSE = ("MC136", "MC203")
-"""The pages whose help proposes no rewrite."""
+CAVEAT = "This change is not an equivalent rewrite in general"
 CODES = sorted(each.code for each in ALL_DIAGNOSTICS)
 SEVERITIES = {each.code: each.severity for each in ALL_DIAGNOSTICS}
 
@@ -90,7 +90,7 @@ def rerun_page(page: str) -> str:
     """Run the page's examples in the current folder; return the page with the actual output."""
     commands: list[str] = []
     fix_has_command = False
-    is_advice = re.search(r" \[MC\d+\]\n +help: ", page) and page[2:7] not in ONLY_THE_CAUSE
+    is_advice = re.search("is not compiled, so|MC299", page) and CAVEAT not in page
     before = None
     for block in parse_blocks(page):
         if block.language == "console" and is_advice and not commands:

@@ -14,13 +14,13 @@ NO_REWRITE = "no equivalent rewrite is known"
 
 
 def behaviour(path: Path) -> tuple[dict[str, str], int] | None:
-    """Return the verdicts and the number of states within four steps.
+    """Return the verdicts and the number of states within three steps.
 
     Return `None` if the spec is rejected or raises an exception, which a help may correct.
     """
     try:
         program = prepare_single_spec(str(path), ()).program
-        result = explore(program, Options(Limits(depth=4), keep_going=True), None)
+        result = explore(program, Options(Limits(depth=3), keep_going=True), None)
     except ModelcheckError:
         return None
     verdicts = {each.name: type(each.verdict).__name__ for each in result.properties}

@@ -53,6 +53,7 @@ from modelcheck.ir.iteration_order import has_defined_order
 from modelcheck.ir.module import Module
 from modelcheck.ir.stmt import Assign, For, KeyPlace, LocalPlace
 from modelcheck.ir.traversal import Node, children, is_expr, walk
+from modelcheck.ir.type_relations.ordering import unorderable_component
 from modelcheck.ir.types import (
     BagType,
     ListType,
@@ -212,7 +213,11 @@ def _find_leaks_in_generators(
 def _report_unordered_iterable(expr: Expr, iterables: list[Expr]) -> Iterator[Diagnostic]:
     for iterable in iterables:
         if not has_defined_order(iterable):
-            yield OrderDependentList(_describe_iterable(iterable), span=expr.span)
+            # The Python tier rejects a dependence on the order of a set, but keeps that of a dict.
+            type_ = iterable.type
+            is_sortable = isinstance(type_, SetType) and not unorderable_component(type_.element)
+            hint = "write `sorted(...)` around the set" if is_sortable else ""
+            yield OrderDependentList(_describe_iterable(iterable), hint, span=expr.span)
             return
 
 

@@ -66,7 +66,7 @@ class MonotonicNotCompiled(Diagnostic):
         "the monotonic sort `{sort}` requires `{spec}` to be within the compiled subset"
     )
     help_template: ClassVar[str] = (
-        "rewrite {lines} as shown, or replace the class with `{sort} = int` and bound its values "
+        "rewrite {lines}, or replace the class with `{sort} = int` and bound its values "
         "with a `@constraint`"
     )
 

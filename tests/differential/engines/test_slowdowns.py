@@ -264,5 +264,5 @@ def test_the_note_the_json_and_the_api_agree(path: Path) -> None:
     ]
     assert (
         f"Phases: 2 of 8 steps (25%) took the slow path: {path}:{line}: "
-        "an integer exceeds the 64 bits of compiled code; use smaller numbers"
+        "an integer exceeds the 64 bits of compiled code"
     ) in str(result.note)

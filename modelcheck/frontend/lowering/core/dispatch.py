@@ -172,6 +172,8 @@ def _not_a_condition_error(value: Expr, node: ast.expr) -> LoweringError:
     match node, value.type:
         case ast.Subscript(slice=ast.Constant(str())), UnionType():
             hint = "if the dict is a record, give each key its own type in a `typing.TypedDict`"
+        case ast.GeneratorExp(), _:
+            hint = "a generator is always true: without `all` or `any`, no element is tested"
         case _:
             pass
     return LoweringError(NotACondition(format_type(value.type), hint, span=value.span))

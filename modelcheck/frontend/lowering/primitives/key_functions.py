@@ -19,6 +19,7 @@ from modelcheck.frontend.lowering.core.arguments import (
 )
 from modelcheck.frontend.lowering.core.context import LoweringError
 from modelcheck.frontend.lowering.core.iterable_properties import has_distinct_elements
+from modelcheck.frontend.lowering.core.scope import FunctionKind
 from modelcheck.frontend.lowering.core.types.type_error_messages import format_type_with_article
 from modelcheck.frontend.lowering.expressions.collection_literals import check_hashable
 from modelcheck.frontend.lowering.expressions.operators import check_orderable
@@ -46,12 +47,14 @@ from modelcheck.ir.expr import (
 )
 from modelcheck.ir.iteration_order import has_defined_order
 from modelcheck.ir.type_relations.accessors import element_type
+from modelcheck.ir.type_relations.ordering import unorderable_component
 from modelcheck.ir.types import (
     IterableType,
     ListType,
     RecordType,
     SetType,
     TupleType,
+    Type,
     is_mutable,
     tuple_type,
 )
@@ -122,6 +125,8 @@ def lower_key_function(items: Expr, key: ast.expr, node: ast.Call, scope: Scope)
         # The order analysis decides: the dict's insertion order may be fixed.
         return KeyedItems(items, name, value, is_ordered=True)
     hint = "two elements may have the same key, and then their order decides"
+    if isinstance(iterable.type, SetType):  # the Python tier rejects a dependence on its order
+        hint = _tie_hint(name, body, element, node, scope)
     raise LoweringError(
         OrderDependentList(format_type_with_article(items.type), hint, span=scope.span(node))
     )
@@ -137,6 +142,21 @@ def _total_lookup(key: ast.expr, node: ast.Call) -> ast.expr:
             return ast.copy_location(ast.Attribute(table, "__getitem__", ast.Load()), key)
         case _:
             return key
+
+
+def _tie_hint(name: str, key: ast.expr, element: Type, node: ast.Call, scope: Scope) -> str:
+    """Suggest how to make the result independent of ties between keys."""
+    variable = name if name.isidentifier() else "x"
+    text, function = ast.unparse(key).replace(name, variable), ast.unparse(node.func)
+    if unorderable_component(element) is None:
+        return f"break ties by the element: `key=lambda {variable}: ({text}, {variable})`"
+    if function not in {"min", "max"}:
+        return "these elements have no order that could break a tie"
+    clause = f"for {variable} in {ast.unparse(node.args[0])}"
+    ties = f"{variable} {clause} if {text} == {function}({text} {clause})"
+    if scope.function_kind in {FunctionKind.CLAIM, FunctionKind.STEP_CLAIM}:
+        return f"make the claim for every tie: `all(... {ties.removeprefix(f'{variable} ')})`"
+    return f"explore every tie: `oneof({ties})`"
 
 
 def lower_sorted_by(

@@ -31,7 +31,6 @@ from modelcheck.lang import Map
 _REPLACEMENTS: Final[Mapping[object, str]] = {
     float: "compiled numbers are integers",
     complex: "compiled numbers are integers",
-    bytes: "",
     object: "use a concrete type",
     tuple: "add the type arguments: `tuple[T, U]`, or `tuple[T, ...]` for any number",
     deque: "add the type arguments: `deque[T]`",
@@ -80,7 +79,7 @@ def _enum_hint(enum: type[Enum]) -> str:
         return f"remove the alias `{aliases[0]}`, and write `{first}` in its place"
     if not enum.__members__:
         return "add at least one member"
-    return "only an `Enum`, `IntEnum` or `StrEnum` without operators is compiled"
+    return "flags, and enums with operators or another data type, are not compiled"
 
 
 def suggest_immutable_type(type_: Type) -> str:

@@ -144,7 +144,7 @@ def _check_unique_name(
     if name.startswith("__") and not name.endswith("__"):
         problem = f"mangled to `_{cls.__name__.lstrip('_')}{name}`"
         hint = f"write `_{name.lstrip('_')}`, with one underscore"
-        raise LoweringError(ReservedMethod(name, problem, hint, span=span))
+        raise LoweringError(ReservedMethod(name, problem, hint, span=span, keeps_meaning=True))
     current = _FirstDeclaration(kind, cls, span.line)
     previous = declarations.setdefault(name, current)
     if previous is current or (previous.owner is not cls and previous.kind == kind):

@@ -51,7 +51,7 @@ class Commit(Spec):
     @invariant
     def second(self) -> bool:  # error: MC150
         for n in Node:
-            return self.phase[n] == Phase.WORKING
+            return self.phase[n] == Phase.WORKING  # error: MC189
 
     @invariant
     def third(self) -> bool:  # error: MC150
