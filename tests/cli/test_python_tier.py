@@ -157,7 +157,7 @@ def test_the_note_lists_the_blockers_of_every_action_and_claim_in_the_users_term
 ) -> None:
     Path("commit.py").write_text(BLOCKED, encoding="utf-8")
     code, _, err = mc("check commit.py", capfd)
-    found = re.findall(r"commit.py:(\d+): .* \[(MC\d+)\]", err)
+    found = re.findall(r"commit.py:(\d+): .*?\[(MC\d+)\]", err, re.DOTALL)
     assert (code, found) == (0, [("9", "MC136"), ("16", "MC189"), ("23", "MC190")])
     assert "last_key" not in err
 

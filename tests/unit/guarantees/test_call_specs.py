@@ -220,9 +220,9 @@ def test_a_failed_assertion_in_a_sequential_method_is_an_evaluation_error(engine
     ("old", "new", "hint"),
     [
         ("value: int) ->", "value) ->", "annotate the parameters and the result of `write`"),
-        ("self.value = value", "self.value = value; require(value > 0)", "move each `require`"),
-        ("self.value = value", "self.value = oneof((1, 2))", "remove the `oneof`"),
-        ("self.value = value", "self.a = self.b", "store a new collection in each field"),
+        ("self.value = value", "self.value = value; require(value > 0)", "`require` that is not at its start"),
+        ("self.value = value", "self.value = oneof((1, 2))", "makes a choice"),
+        ("self.value = value", "self.a = self.b", "two fields may share a collection"),
         ("a: list[int]", "a: list[list[int]]", "make `a` immutable, or a list"),
     ],
 )
