@@ -5,7 +5,7 @@
     ? write `add`                    a part of the help
     self.seen.«append→add»(a)        the code, before and after following the help
 
-A paragraph that starts with `!` shows a tempting rewrite that changes the behaviour.  Its heading is
+A paragraph that starts with `!` shows a rewrite that would change the behaviour.  Its heading is
 the cause that the help states instead, or the code of a diagnostic that has no help of its own.
 
 A line belongs to an action, or with `>` to the class, or with `^` to the module; `⏎` starts another

@@ -220,7 +220,11 @@ def test_a_failed_assertion_in_a_sequential_method_is_an_evaluation_error(engine
     ("old", "new", "hint"),
     [
         ("value: int) ->", "value) ->", "annotate the parameters and the result of `write`"),
-        ("self.value = value", "self.value = value; require(value > 0)", "`require` that is not at its start"),
+        (
+            "self.value = value",
+            "self.value = value; require(value > 0)",
+            "`require` that is not at its start",
+        ),
         ("self.value = value", "self.value = oneof((1, 2))", "makes a choice"),
         ("self.value = value", "self.a = self.b", "two fields may share a collection"),
         ("a: list[int]", "a: list[list[int]]", "make `a` immutable, or a list"),
