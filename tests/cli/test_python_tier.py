@@ -162,6 +162,13 @@ def test_the_note_lists_the_blockers_of_every_action_and_claim_in_the_users_term
     assert "last_key" not in err
 
 
+def test_a_local_that_the_compiler_renames_is_not_named(capfd: pytest.CaptureFixture[str]) -> None:
+    loop = "x = 1; x = [x]\n        for v in self.writes.values(): x = [v, len(x)]"
+    Path("commit.py").write_text(BLOCKED.replace("self.n = int(self.n > 3 / 2)", loop), "utf-8")
+    _, _, err = mc("check commit.py --engine native", capfd)
+    assert "error[MC188]: an intermediate value is read here" in err
+
+
 def test_a_violation_quotes_the_claim_and_its_fields(capfd: pytest.CaptureFixture[str]) -> None:
     code, out, _ = mc("check bank.py::Generous", capfd)
     assert code == 12
