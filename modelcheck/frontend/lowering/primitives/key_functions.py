@@ -124,7 +124,9 @@ def lower_key_function(items: Expr, key: ast.expr, node: ast.Call, scope: Scope)
     if isinstance(iterable, Keys | Items | MapValues) and isinstance(iterable.operand, FieldRead):
         # The order analysis decides: the dict's insertion order may be fixed.
         return KeyedItems(items, name, value, is_ordered=True)
-    hint = _tie_hint(name, body, element, node, scope)
+    hint = "two elements may have the same key, and then their order decides"
+    if isinstance(iterable.type, SetType):  # the Python tier rejects a dependence on its order
+        hint = _tie_hint(name, body, element, node, scope)
     raise LoweringError(
         OrderDependentList(format_type_with_article(items.type), hint, span=scope.span(node))
     )
@@ -149,7 +151,7 @@ def _tie_hint(name: str, key: ast.expr, element: Type, node: ast.Call, scope: Sc
     if unorderable_component(element) is None:
         return f"break ties by the element: `key=lambda {variable}: ({text}, {variable})`"
     if function not in {"min", "max"}:
-        return "these elements have no order: choose one with `oneof(...)`, or sort only the keys"
+        return "these elements have no order that could break a tie"
     clause = f"for {variable} in {ast.unparse(node.args[0])}"
     ties = f"{variable} {clause} if {text} == {function}({text} {clause})"
     if scope.function_kind in {FunctionKind.CLAIM, FunctionKind.STEP_CLAIM}:

@@ -144,7 +144,7 @@ def _check_unique_name(
     if name.startswith("__") and not name.endswith("__"):
         problem = f"mangled to `_{cls.__name__.lstrip('_')}{name}`"
         hint = f"write `_{name.lstrip('_')}`, with one underscore"
-        raise LoweringError(ReservedMethod(name, problem, hint, span=span))
+        raise LoweringError(ReservedMethod(name, problem, hint, span=span, keeps_meaning=True))
     current = _FirstDeclaration(kind, cls, span.line)
     previous = declarations.setdefault(name, current)
     if previous is current or (previous.owner is not cls and previous.kind == kind):
@@ -211,7 +211,9 @@ def _unknown_decorator_error(node: ast.FunctionDef, unit: SourceUnit) -> Lowerin
     name = ast.unparse(_decorator_callee(others[0]))
     diagnostic = UnknownDecorator(name, span=unit.span(others[0]))
     suggested = _DECORATOR_HINTS.get(name.rpartition(".")[2], diagnostic.instead)
-    return LoweringError(replace(diagnostic, instead=suggested))
+    return LoweringError(
+        replace(diagnostic, instead=suggested, keeps_meaning=name == "classmethod")
+    )
 
 
 def _decorator_callee(decorator: ast.expr) -> ast.expr:
