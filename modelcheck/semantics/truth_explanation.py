@@ -20,17 +20,24 @@ from modelcheck.ir.expr import (
     Generator,
     IsInstance,
     Let,
+    ListComprehension,
     Literal,
+    MapValues,
     Membership,
     Narrow,
     Not,
     Or,
     Quantified,
     Quantifier,
+    Relation,
+    SetBinary,
+    Size,
 )
 from modelcheck.ir.free_variables import free_variables
 from modelcheck.ir.stmt import For, If, Return, Stmt
 from modelcheck.ir.traversal import children, is_expr
+from modelcheck.ir.types import BOOL, ListType
+from modelcheck.ir.values import MapValue, canonical_key, format_value
 from modelcheck.semantics.interpreter.environment import Env, EvaluationError
 from modelcheck.semantics.interpreter.expressions import evaluate, evaluate_bool, iterate
 from modelcheck.semantics.interpreter.statements import Completion, Jump, callee_env, execute
@@ -53,12 +60,13 @@ class Fact:
     """A leaf: `expr` has the value `truth`, as `values` show.
 
     `values` are the operands of a comparison or of `in`, or else the value of `expr` itself; they
-    are empty for a literal.
+    are empty for a literal.  With a `selector`, such as `["a"]`, it is about that part of `expr`.
     """
 
     expr: Expr
     truth: bool
     values: tuple[tuple[Expr, Value], ...]
+    selector: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -134,6 +142,8 @@ def explain_expr(expr: Expr, env: Env) -> Explanation:
     For a negation the operand is explained, so the result may have the opposite truth value.
     Requires: `expr` evaluates without error and does not depend on a choice.
     """
+    if (tested := _truth_tested(expr)) is not expr:
+        return Fact(tested, evaluate_bool(expr, env), ((tested, evaluate(tested, env)),))
     match expr:
         case Not(operand) | Narrow(operand):
             return explain_expr(operand, env)
@@ -154,10 +164,29 @@ def explain_expr(expr: Expr, env: Env) -> Explanation:
             return _explain_leaf(expr, env)
 
 
+def _truth_tested(expr: Expr) -> Expr:
+    """Return `x` if `expr` is the lowered test of `if x:`, such as `len(x) > 0`; else `expr`.
+
+    All the nodes of such a test have the span of `x`.
+    """
+    match expr:
+        case Compare(Relation.GT, Size(value), Literal()) | Compare(Relation.NE, value, Literal()):
+            return value if expr.span.line and value.span == expr.span else expr
+        case And((Compare(Relation.NE) as first, *_)) if first.span == expr.span:
+            return expr if (value := _truth_tested(first)) is first else value
+        case _:
+            return expr
+
+
 def _explain_leaf(expr: Expr, env: Env) -> Fact:
+    truth = evaluate_bool(expr, env)
     match expr:
         case Literal():
             operands: tuple[Expr, ...] = ()
+        case Compare(_, SetBinary(_, left, right) as call) if (
+            call.span.line and call.span == expr.span
+        ):  # `left.isdisjoint(right)`
+            expr, operands = call, (left, right)
         case Compare(_, left, right):
             operands = (left, right)
         case Membership(element, container):
@@ -166,9 +195,7 @@ def _explain_leaf(expr: Expr, env: Env) -> Fact:
             operands = (operand,)
         case _:
             operands = (expr,)
-    return Fact(
-        expr, evaluate_bool(expr, env), tuple((each, evaluate(each, env)) for each in operands)
-    )
+    return Fact(expr, truth, tuple((each, evaluate(each, env)) for each in operands))
 
 
 def _explain_connective(expr: And | Or, operands: tuple[Expr, ...], env: Env) -> Explanation:
@@ -183,38 +210,62 @@ def _explain_connective(expr: And | Or, operands: tuple[Expr, ...], env: Env) ->
 
 def _explain_quantifier(expr: Quantified, env: Env) -> Explanation:
     deciding_value = expr.quantifier is Quantifier.ANY
-    names = tuple(name for each in expr.generators for name in each.targets)
-    accepted: list[Env] = []
-    rejected: list[tuple[Env, Expr]] = []
-    for inner, condition in _iterations_with_rejections(expr.generators, env):
-        if condition is not None:
-            rejected.append((inner, condition))
-        elif evaluate_bool(expr.body, inner) is deciding_value:
-            return Witness(
-                expr, deciding_value, _bound_values(names, inner), explain_expr(expr.body, inner)
-            )
+    iterable = expr.generators[0].iterable
+    # In `all(xs)`, the variable and the body are not the user's, and have the span of `xs`.
+    is_implicit = bool(iterable.span.line) and expr.body.span == iterable.span
+    if is_implicit and isinstance(iterable, ListComprehension) and iterable.element.type == BOOL:
+        inlined = replace(expr, body=iterable.element, generators=iterable.generators)
+        return _explain_quantifier(inlined, env)
+
+    def explain(names: Binding, clause: Expr, inner: Env, index: int) -> ElementExplanation:
+        if not is_implicit:
+            return ElementExplanation(names, explain_expr(clause, inner))
+        if len(names) > 1 and isinstance(iterable, MapValues):
+            whole, selector = iterable.operand, f"[{format_value(names[0][1])}]"
         else:
-            accepted.append(inner)
-    examples = [(inner, expr.body) for inner in accepted] or rejected
-    shown = tuple(
-        ElementExplanation(_bound_values(names, example_env), explain_expr(clause, example_env))
-        for example_env, clause in examples[:MAX_SHOWN_ELEMENTS]
-    )
+            is_list = isinstance(iterable.type, ListType)
+            whole, selector = iterable, f"[{index}]" if is_list else " (an element)"
+        values = ((whole, names[-1][1]),)
+        return ElementExplanation((), Fact(whole, evaluate_bool(clause, inner), values, selector))
+
+    accepted: list[tuple[Binding, Expr, Env]] = []
+    rejected: list[tuple[Binding, Expr, Env]] = []
+    for names, inner, condition in _iterations_with_rejections(expr.generators, env):
+        if condition is not None:
+            rejected.append((names, condition, inner))
+        elif evaluate_bool(expr.body, inner) is deciding_value:
+            witness = explain(names, expr.body, inner, len(accepted))
+            return Witness(expr, deciding_value, witness.names, witness.why)
+        else:
+            accepted.append((names, expr.body, inner))
+    examples = accepted or rejected
+    shown = tuple(explain(*each, index) for index, each in enumerate(examples[:MAX_SHOWN_ELEMENTS]))
     return Elements(expr, not deciding_value, shown, len(examples) - len(shown))
 
 
 def _iterations_with_rejections(
-    generators: tuple[Generator, ...], env: Env
-) -> Iterator[tuple[Env, Expr | None]]:
-    """Yield each iteration's environment, with the filter that rejects it, if any."""
+    generators: tuple[Generator, ...], env: Env, outer: Binding = ()
+) -> Iterator[tuple[Binding, Env, Expr | None]]:
+    """Yield each iteration's variables and environment, with the filter that rejects it, if any."""
     first, *others = generators
-    for element in iterate(first.iterable, env):
+    for key, element in _keyed_elements(first.iterable, env):
         inner = env.with_loop_targets(first.targets, element, unpack=first.unpack)
+        names = (*outer, *key, *_bound_values(first.targets, inner))
         failed = next((each for each in first.conditions if not evaluate_bool(each, inner)), None)
         if failed is not None or not others:
-            yield inner, failed
+            yield names, inner, failed
         else:
-            yield from _iterations_with_rejections(tuple(others), inner)
+            yield from _iterations_with_rejections(tuple(others), inner, names)
+
+
+def _keyed_elements(iterable: Expr, env: Env) -> Iterator[tuple[Binding, Value]]:
+    """Yield the elements of `iterable`; those of `d.values()` come with a binding of `key`."""
+    if isinstance(iterable, MapValues) and isinstance(
+        d := evaluate(iterable.operand, env), MapValue
+    ):
+        items = sorted(d.items, key=lambda item: canonical_key(item[1]))  # as `iterate` does
+        return (((("key", key),), value) for key, value in items)
+    return (((), each) for each in iterate(iterable, env))
 
 
 def _bound_values(names: tuple[str, ...], env: Env) -> Binding:
@@ -343,9 +394,9 @@ def _trace_statement(statement: Stmt, env: Env) -> _TraceResult:
 
 def _trace_loop(loop: For, env: Env) -> _TraceResult:
     tests: tuple[_BranchTest, ...] = ()
-    for element in iterate(loop.iterable, env):
+    for key, element in _keyed_elements(loop.iterable, env):
         env = env.with_loop_targets(loop.targets, element, unpack=loop.unpack)
-        names = _bound_values(loop.targets, env)
+        names = (*key, *_bound_values(loop.targets, env))
         env, more, end = _trace_block(loop.body, env)
         tests += tuple(replace(each, why=_wrap_in_witness(each.why, names)) for each in more)
         if isinstance(end, _Return):

@@ -345,7 +345,8 @@ class ExplanationFormatter:
                 ]
                 return [Line(indent, heading), *inner]
             case Witness(_, _, names, body):
-                return self._explanation_lines(body, f"{lead}for {format_binding(names)}, ", indent)
+                binding = f"for {format_binding(names)}, " if names else ""
+                return self._explanation_lines(body, f"{lead}{binding}", indent)
             case CallExplanation(expr, _, arguments, body):
                 arguments_text = _format_arguments([format_value(value) for _, value in arguments])
                 return self._explanation_lines(
@@ -410,7 +411,7 @@ class ExplanationFormatter:
         values_text = f" {operator} ".join(values) if operator else ", ".join(values)
         line = Line(
             indent,
-            truncate(written, self.max_clause_width),
+            truncate(written, self.max_clause_width) + fact.selector,
             None if values_text == written else values_text,
         )
         return line, fact.truth is not negated
