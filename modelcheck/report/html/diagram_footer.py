@@ -25,7 +25,7 @@ def footer_rows(view: TraceView) -> tuple[FooterRow, ...]:
     last = next((each.cells for each in reversed(view.steps) if each.cells), ())
     rows: dict[str, list[tuple[CellPosition, Cell]]] = {}
     for place, cell in zip(view.places, last, strict=bool(last)):
-        if place.is_read and place.row == place.field:
+        if place.is_read and "[" not in place.row:
             rows.setdefault(place.row, []).append((place, cell))
     return tuple(_per_lane_rows(view, rows))
 

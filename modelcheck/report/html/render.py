@@ -30,6 +30,7 @@ from modelcheck.report.markdown.summary_page import (
     totals_text,
     verdict_text,
 )
+from modelcheck.report.processes.lanes import ONE_LANE_HINT
 from modelcheck.report.text.sweep import legend_lines
 from modelcheck.source.quoting import escape_controls_multiline
 
@@ -148,6 +149,7 @@ def _environment() -> Environment:
         "change_labels": step_change_labels,
         "read_label": step_read_label,
         "footer_rows": footer_rows,
+        "one_lane_hint": ONE_LANE_HINT,
         "max_lanes": MAX_UNFILTERED_LANES,
         "trace_json": _trace_json,
         "split_words": _split_at_word_breaks,

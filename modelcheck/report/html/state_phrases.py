@@ -11,9 +11,11 @@ from modelcheck.ir.values import (
     Atom,
     BagValue,
     MapValue,
+    Record,
     Text,
     Value,
     format_value,
+    is_tuple,
     sorted_canonically,
 )
 from modelcheck.report.processes.state_flattening import is_scalar
@@ -62,6 +64,13 @@ def difference_phrases(field: Field, value: Value, processes: Sequence[Atom]) ->
         case bool(), bool() if isinstance(value, frozenset):
             yield Phrase(one, _membership_predicate(field, is_in=first))
             yield Phrase(other, "is" if second else "is not")
+        case Record(name, fields), Record() if (name, fields) == (
+            second.type_name,
+            second.names,
+        ) and not is_tuple(name):
+            part = next(each for each in fields if first.get(each) != second.get(each))
+            yield Phrase(one, f"has {_describe_value(first.get(part))} in `{field.name}.{part}`")
+            yield Phrase(other, f"has {_describe_value(second.get(part))}")
         case _ if is_scalar(first) and is_scalar(second):
             yield Phrase(one, f"has {_describe_value(first)} in `{field.name}`")
             yield Phrase(other, f"has {_describe_value(second)}")

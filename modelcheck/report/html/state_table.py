@@ -5,15 +5,25 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import pairwise
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.ir.types import EnumType, ListType, MapType, SortType, StrType, Type
-from modelcheck.ir.values import BagValue, MapValue, Text, Value, format_value, sorted_canonically
+from modelcheck.ir.values import (
+    BagValue,
+    MapValue,
+    Record,
+    Text,
+    Value,
+    format_selector,
+    format_value,
+    is_tuple,
+    sorted_canonically,
+)
 from modelcheck.report.html.view_model import Cell, CellPosition
 from modelcheck.report.processes.lanes import MAX_THREADS
-from modelcheck.report.processes.locations import Absent, Location
+from modelcheck.report.processes.locations import Absent, Location, Selector
 from modelcheck.report.processes.state_flattening import is_channel_type, nested_items
 from modelcheck.semantics.interpreter.domains import enumerate_type
 from modelcheck.semantics.threads import Thread
@@ -25,12 +35,12 @@ if TYPE_CHECKING:
     from modelcheck.semantics.threads import Threads
     from modelcheck.semantics.trace import State
 
-_Path: TypeAlias = tuple[Value, ...]
+_Path: TypeAlias = tuple[Value | Selector, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class CellPath:
-    """The location of a cell's value: a field index and the map keys below it.
+    """The location of a cell's value: a field index, and the keys and attributes below it.
 
     A channel field is one cell for all messages in flight, since most channels are empty.
     """
@@ -61,11 +71,48 @@ def cell_paths(
         cells = [*_expand_map(each.name, each.type, value, ())]
         if len(cells) == 1 and not cells[0][1]:
             cells = _thread_columns(each, [x[number] for x in states], threads, acting) or cells
+        whole: list[CellPath] = []
         for row, column, sort, inner, path in cells:
             empty = "[]" if isinstance(inner, ListType) else "{}"
             place = CellPosition(each.name, row, column, sort, empty, each.name in read)
-            paths.append(CellPath(place, number, path, is_channel=False))
+            whole.append(CellPath(place, number, path, is_channel=False))
+        paths += _split_records(whole, {x[number] for x in states})
     return tuple(paths)
+
+
+def _split_records(cells: Sequence[CellPath], values: Collection[Value]) -> Iterator[CellPath]:
+    """Give a row to each field of the records in `cells`, if they never hold anything else.
+
+    `values` are those of their field.  A small map or array of records has rows for each key.
+    """
+
+    def contents(cell: CellPath) -> list[Value | Absent]:
+        return [Location(cell.place.field, cell.path).value_in(each) for each in values]
+
+    def part(cell: CellPath, key: Value | Selector) -> CellPath:
+        text = format_selector(key.name) if isinstance(key, Selector) else f"[{format_value(key)}]"
+        inner = replace(cell, path=(*cell.path, key))
+        empty = "[]" if any(isinstance(each, tuple) for each in contents(inner)) else "{}"
+        return replace(inner, place=replace(cell.place, row=cell.place.row + text, empty=empty))
+
+    found = [value for each in cells for value in contents(each)]
+    if len(shapes := {*map(_record_keys, found)}) != 1 or not (keys := shapes.pop()):
+        yield from cells
+        return
+    for key in keys:
+        yield from _split_records([part(each, key) for each in cells], values)
+
+
+def _record_keys(value: Value | Absent) -> _Path:
+    """Return the fields of a record, or the keys of a small map or list of records."""
+    match value:
+        case Record(name, names) if not is_tuple(name):
+            return tuple(map(Selector, names))
+        case MapValue() | tuple() if len(value) <= MAX_THREADS:
+            items = dict(value.items if isinstance(value, MapValue) else enumerate(value))
+            return tuple(items) if all(isinstance(x, Record) for x in items.values()) else ()
+        case _:
+            return ()
 
 
 def _thread_columns(

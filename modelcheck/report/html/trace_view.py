@@ -26,6 +26,7 @@ from modelcheck.report.processes.lanes import (
     thread_lane,
     trace_participants,
 )
+from modelcheck.report.processes.locations import Location, Selector
 from modelcheck.report.processes.messages import infer_messages
 from modelcheck.report.processes.observed_types import with_observed_types
 from modelcheck.report.processes.source_reads import source_reads
@@ -234,6 +235,8 @@ def _describe_cell_changes(
             continue
         is_own = actor is not None and place.column == actor.name and place.row == place.field
         name = place.row if is_own or not place.column else f"{place.row}[{place.column}]"
+        if any(isinstance(each, Selector) for each in cell_path.path):
+            name = Location(place.field, cell_path.path).name
         if isinstance(before, str) or isinstance(after, str):
             yield place.field, f"{name} = {format_cell(place, after)}"
         elif place.empty != "[]":

@@ -24,6 +24,8 @@ _FAULT_LABELS: Final = {"crashed": "crashed", "traitors": "traitor"}
 MAX_THREADS: Final = 8
 """Up to this many threads get a lane even if idle, and a column in the state table."""
 
+ONE_LANE_HINT: Final = 'No step names its process. For lanes and messages, use @action(by="...").'
+
 NO_SORT: Final = ""
 """The sort name of actors that are declared by name only."""
 

@@ -26,7 +26,7 @@ from modelcheck.ir.expr import (
 from modelcheck.ir.stmt import Assign, FieldPlace, For, If, KeyPlace, Require
 from modelcheck.ir.traversal import Node, is_expr, replace_children
 from modelcheck.ir.types import BOOL
-from modelcheck.report.processes.locations import Location, Member, Selector
+from modelcheck.report.processes.locations import Location, Member, Selector, updated_place
 from modelcheck.semantics.interpreter.environment import (
     ActionDisabled,
     Env,
@@ -140,11 +140,14 @@ class Instrumenter:
             self._statements[number] = owner, each
             instrumented += [
                 Require(CoverageProbe(Literal(True, BOOL), number)),
-                self._instrument_statement(owner, each),
+                self._instrument_statement(owner, each, body),
             ]
         return tuple(instrumented)
 
-    def _instrument_statement(self, owner: Function, statement: Stmt) -> Stmt:
+    def _instrument_statement(
+        self, owner: Function, statement: Stmt, block: tuple[Stmt, ...]
+    ) -> Stmt:
+        record = updated_place(statement, block) if isinstance(statement, Assign) else None
         match statement:
             case If(test, then, otherwise):
                 return replace(
@@ -159,7 +162,8 @@ class Instrumenter:
                     iterable=self._instrument_node(iterable),
                     body=self._instrument_body(owner, body),
                 )
-            case Assign(place, value, in_place=True):  # `self.items.add(x)` only writes `items`.
+            case Assign(place, value) if record or statement.in_place:
+                place = record or place  # `self.items.add(x)` only writes `items`.
                 while isinstance(place, KeyPlace):
                     place = place.base
                 written = place.name if isinstance(place, FieldPlace) else None

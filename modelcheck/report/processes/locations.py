@@ -5,9 +5,15 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
+from modelcheck.ir.expr import MakeRecord
+from modelcheck.ir.stmt import Assign, LocalPlace
+from modelcheck.ir.types import IntType
 from modelcheck.ir.values import BagValue, MapValue, Record, format_selector, format_value
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from modelcheck.ir.stmt import Place, Stmt
     from modelcheck.ir.values import Value
 
 
@@ -66,14 +72,32 @@ class Location:
             case _:
                 return ABSENT
 
-    def describe(self, value: Value | Absent) -> str:
-        """Return `pc[0] = 3`, `Node1 not in waiting` or `votes[Node1] is absent`."""
-        name = self.field + "".join(
+    @property
+    def name(self) -> str:
+        """The field and the path, as in `accounts[1].balance`."""
+        return self.field + "".join(
             format_selector(each.name) if isinstance(each, Selector) else f"[{format_value(each)}]"
             for each in self.path
         )
+
+    def describe(self, value: Value | Absent) -> str:
+        """Return `pc[0] = 3`, `Node1 not in waiting` or `votes[Node1] is absent`."""
+        name = self.name
         if isinstance(value, Absent):
             return f"{name} is absent"
         if self.member is None:
             return f"{name} = {format_value(value)}"
         return f"{format_value(self.member.element)} {'in' if value else 'not in'} {name}"
+
+
+def updated_place(statement: Assign, body: Sequence[Stmt]) -> Place | None:
+    """Return the record for whose update in `body` the `statement` sets a temporary, if any.
+
+    `r.xs.append(x)` is lowered to `new = r.xs + [x]; old = r; r = R(old.y, new)`, all of which
+    start at one column.  These reads are not the user's, unlike that of a number in `r.n += 1`.
+    """
+    if not isinstance(statement.place, LocalPlace) or isinstance(statement.value.type, IntType):
+        return None
+    start = statement.span.line, statement.span.column
+    updates = (x for x in body if isinstance(x, Assign) and isinstance(x.value, MakeRecord))
+    return next((x.place for x in updates if (x.span.line, x.span.column) == start), None)

@@ -1,16 +1,19 @@
 """Infer message sends, deliveries and losses from the states of a trace.
 
-A message is a value that one process adds to the state, and that a later step of another process
-removes or reads (see `step_read_set`).
+A message is a value that one process adds to the state, and that a later step removes or reads (see
+`step_read_set`) in one of the ways in which specs model a receipt.  Anything else may be a shared
+variable, and has no arrow.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.values import Atom, Record, Value, format_value
-from modelcheck.report.processes.lanes import external_sender
+from modelcheck.report.processes.lanes import external_sender, fault_fields
+from modelcheck.report.processes.locations import Location, Selector
 from modelcheck.report.processes.state_flattening import StateItem, is_channel_type, is_scalar
 
 if TYPE_CHECKING:
@@ -43,11 +46,13 @@ class Message:
 
 @dataclass(frozen=True, slots=True)
 class _SentItem:
-    """An item, and the process and step that added it."""
+    """An item, and the process and step that added it; an entry `is_new` if its place was empty."""
 
     item: StateItem
     source: Atom | None
     step: int
+    thread: Value
+    is_new: bool = True
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,11 +87,11 @@ def infer_messages(
     lanes[None] = len(participants)
     history = _track_items(module, trace, facts, actors, lanes)
     channel_fields = {each.name for each in module.fields if is_channel_type(each.type)}
-    channels = {item.field for item, each in history.consumed if not each.is_lost} | channel_fields
-    channels |= {
+    # A process that takes back its own item has not sent it, unless others use that field too.
+    channels = channel_fields | {
         item.field
         for item, each in history.consumed
-        if each.taken is not None and _is_fault(module, trace.steps[each.taken])
+        if each.source != each.target or _is_self_addressed(item, lanes)
     }
     channels -= _array_fields(module, trace)
     already_read = {sent for sent, _ in history.readers}
@@ -99,7 +104,10 @@ def infer_messages(
     ]
     # Distinct items may produce identical messages.
     candidates = [*history.consumed, *in_flight]
-    shown = dict.fromkeys(each for item, each in candidates if item.field in channels)
+    arrays = _nested_arrays(module, facts)
+    shown = dict.fromkeys(
+        each for x, each in candidates if x.field in channels and (x.field, x.path) not in arrays
+    )
     shown |= dict.fromkeys(_external_messages(module, trace, actors, lanes))
     end = len(trace.steps)
     return tuple(
@@ -107,8 +115,13 @@ def infer_messages(
     )
 
 
+def _is_self_addressed(item: StateItem, lanes: Mapping[Atom | None, int]) -> bool:
+    named = _filter_processes(item.value.values if isinstance(item.value, Record) else (), lanes)
+    return len(named) > len({*named})
+
+
 def _array_fields(module: Module, trace: Trace) -> set[str]:
-    """Return the lists that are never empty, and whose elements are only ever replaced."""
+    """Return the lists whose elements are only ever replaced, except those of optional messages."""
     states = [each.state for each in trace.steps if each.state is not None]
     return {
         field.name
@@ -120,9 +133,23 @@ def _array_fields(module: Module, trace: Trace) -> set[str]:
     }
 
 
+def _nested_arrays(module: Module, facts: Sequence[StepFacts]) -> Collection[tuple[str, object]]:
+    """Return the field and keys of each inner collection that keeps its initial, non-zero size."""
+    changes = [
+        [Counter((x.field, x.path) for x in items.elements()) for items in each.item_changes]
+        for each in facts
+    ]
+    initial = {place for added, _ in changes[:1] for place in added}
+    resized = {place for added, gone in changes[1:] for place in (added - gone) + (gone - added)}
+    return initial - resized - {(each.name, ()) for each in module.fields}
+
+
 def _is_full_array(value: Value, length: int) -> bool:
     items = value if isinstance(value, tuple) else ()
-    return len(items) == length and all(each is not None and is_scalar(each) for each in items)
+    is_numeric = all(each is None or isinstance(each, int) for each in items)
+    return len(items) == length and (
+        is_numeric or (None not in items and all(map(is_scalar, items)))
+    )
 
 
 def _external_messages(
@@ -140,10 +167,6 @@ def _external_messages(
             yield Message(label or step.action, lanes[source], lanes[actor], number, number)
 
 
-def _is_fault(module: Module, step: Step) -> bool:
-    return step.action is not None and module.action(step.action).fault
-
-
 def _track_items(
     module: Module,
     trace: Trace,
@@ -153,48 +176,113 @@ def _track_items(
 ) -> _ItemHistory:
     history = _ItemHistory()
     writers: dict[StateItem, _SentItem] = {}
-    for number, step in enumerate(trace.steps[1:], 1):
-        if step.state is None:
-            break
-        actor, (added, gone) = actors[number], facts[number].item_changes
-        written, replaced = facts[number].entry_changes
+    marks = {module.fields[index].name for index, _, _ in fault_fields(module)}
+    named = (each.thread for each in facts if isinstance(each.thread, str))
+    processes = frozenset[Value]((*filter(None, lanes), *named))
+    for number, (step, actor, fact) in enumerate(zip(trace.steps, actors, facts, strict=True)):
+        if not number or step.action is None or step.state is None:
+            continue
+        (added, gone), (written, replaced) = fact.item_changes, fact.entry_changes
         removed = _sort_items(gone)
         history.emptied.update(each.field for each in removed)
         changed = [*added, *written]
         updated = _filter_processes([(*each.path, each.value)[0] for each in changed], lanes)
-        is_fault = _is_fault(module, step)
+        is_fault = module.action(step.action).fault
+        may_receive = not is_fault or any(each.field not in marks for each in changed)
         for item in removed:
             sent = history.pending.pop(item, None)
-            if sent is None:
+            is_member = not item.path and item.value in processes - {actor, fact.thread}
+            if sent is None or is_member or item.value is None:
                 continue
             message = _consumed_message(sent, actor, number, updated, lanes, is_fault=is_fault)
-            if message is not None:
+            if message is None:
+                continue
+            if message.is_lost or (may_receive and _is_inspected(module, fact, item)):
                 history.consumed.append((item, message))
+            elif is_fault and _is_key(item, actor, fact.thread):
+                history.consumed.append((item, replace(message, is_lost=True)))
         # A step that takes from a queue does not receive the other messages in it.
         queues = {(each.field, each.path) for each in removed if each.path}
-        for item in facts[number].read_set:
+        for item in fact.read_set:
             sent = writers.get(item) or history.pending.get(item)
-            is_itself = item.value == actor and not item.path  # Set membership is not a message.
-            if (
-                sent is None
-                or sent.source == actor
-                or is_itself
-                or (item.field, item.path) in queues
-            ):
+            if sent is None or sent.source == actor or (item.field, item.path) in queues:
                 continue
-            if (sent, lanes[actor]) not in history.readers:
+            is_received = (
+                _is_entry_received(sent, item, actor, step, fact)
+                if item in writers
+                else _is_element_received(sent, item, actor, fact, processes)
+            )
+            if is_received and (sent, lanes[actor]) not in history.readers:
                 history.readers.add((sent, lanes[actor]))
                 message = Message(
                     _message_label(item), lanes[sent.source], lanes[actor], sent.step, number
                 )
                 history.consumed.append((item, message))
         history.pending.update(
-            (each, _SentItem(each, actor, number)) for each in _sort_items(added)
+            (each, _SentItem(each, actor, number, fact.thread)) for each in _sort_items(added)
         )
         for each in replaced:
             writers.pop(each, None)
-        writers |= {each: _SentItem(each, actor, number) for each in written}
+        old = {(each.field, each.path): each.value for each in replaced}
+        for each in written:
+            previous = old.get((each.field, each.path))
+            # A record that takes the place of another is an update of its fields.
+            if each.value is not None and not isinstance(previous, Record):
+                writers[each] = _SentItem(each, actor, number, fact.thread, previous is None)
     return history
+
+
+def _is_key(item: StateItem, process: Atom | None, thread: Value) -> bool:
+    """Return whether `item` is stored under a process, which may be the plain value `thread`."""
+    return any(each is not None and each in item.path for each in (process, thread))
+
+
+def _is_inspected(module: Module, fact: StepFacts, item: StateItem) -> bool:
+    """Return whether a step reads the field from which it removes `item`; `clear()` does not."""
+    names = (
+        Location(x.field, tuple(key for key in x.path if isinstance(key, Selector))).name
+        for x in fact.execution.reads
+    )
+    return not module.has_bodies or any(
+        item.is_in(x) or x.startswith(f"{item.field}.") for x in names
+    )
+
+
+def _is_entry_received(
+    sent: _SentItem, item: StateItem, reader: Atom | None, step: Step, fact: StepFacts
+) -> bool:
+    """Return whether reading a map entry is a receipt."""
+    written = [each for each in fact.entry_changes[0] if each.field == item.field]
+    is_kept = any(each.path == item.path and each.value is not None for each in written)
+    is_emptied = item in fact.entry_changes[1] and not is_kept
+    if sent.source not in item.path:  # A mailbox of the reader, or of all if the step has no actor.
+        is_addressed = _is_key(item, reader, fact.thread) or (
+            reader is None and isinstance(item.path[0], Atom)
+        )
+        return is_addressed and (is_emptied or (sent.is_new and not isinstance(item.value, Record)))
+    catches_up = (
+        type(item.value) is int
+        and sent.source in dict(step.arguments).values()
+        and any(reader in each.path for each in written)
+    )
+    return is_emptied or catches_up or item.is_counted or item.is_merged
+
+
+def _is_element_received(
+    sent: _SentItem,
+    item: StateItem,
+    reader: Atom | None,
+    fact: StepFacts,
+    processes: Collection[Value],
+) -> bool:
+    """Return whether reading an element that stays in its collection is a receipt."""
+    if item.value in processes:  # Only a list of recipients, as in `sent_to[source]`.
+        return item.value == reader and sent.source in item.path
+    if item.is_merged or _is_key(item, reader, fact.thread):
+        return True
+    if _is_key(item, sent.source, sent.thread) or any(each in processes for each in item.path):
+        return item.is_counted and sent.source in item.path  # The state of another process.
+    return not isinstance(item.value, int)  # A set of numbers is more likely data than a network.
 
 
 def _consumed_message(
@@ -215,14 +303,6 @@ def _consumed_message(
     target, taker = _recipient_lane(sent, lanes), lanes[actor]
     message = Message(_message_label(sent.item), lanes[sent.source], taker, sent.step, number)
     if target is None:
-        members = _filter_processes([sent.item.value], lanes)
-        if (
-            members
-            and not sent.item.path
-            and not is_fault
-            and members[0] not in {actor, sent.source}
-        ):
-            return None  # A third process's membership in a set is not a message.
         is_message = actor != sent.source or isinstance(sent.item.value, Record)
         return message if is_message else None
     if is_fault:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from modelcheck.ir.expr import (
     And,
+    Attribute,
     Call,
     Compare,
     Conditional,
@@ -29,9 +30,22 @@ from modelcheck.ir.expr import (
     Relation,
     SetComprehension,
 )
-from modelcheck.ir.stmt import Assign, CallStmt, For, If, Require, Return, Stmt
+from modelcheck.ir.stmt import (
+    Assign,
+    CallStmt,
+    FieldPlace,
+    For,
+    If,
+    KeyPlace,
+    Place,
+    Require,
+    Return,
+    Stmt,
+)
 from modelcheck.ir.traversal import children, is_expr
-from modelcheck.ir.values import Record
+from modelcheck.ir.types import BOOL
+from modelcheck.ir.values import Record, format_selector
+from modelcheck.report.processes.locations import updated_place
 from modelcheck.report.processes.state_flattening import (
     StateItem,
     collection_items,
@@ -77,11 +91,12 @@ def step_read_set(module: Module, before: State, step: Step) -> tuple[StateItem,
         return tuple(each for each in collection_items(module, before) if each.value in records)
     fields = named_fields(module, before)
     start = Env(fields, dict(step.arguments), choices=RecordedChoices(step.choices))
-    items: dict[StateItem, None] = {}
+    items: dict[StateItem, StateItem] = {}
     with suppress(EvaluationError, ActionDisabled):
         for item in _body_reads(module.action(step.action).function.body, start):
-            items[item] = None
-    return tuple(items)
+            if item.is_counted or item.is_merged or item not in items:
+                items[item] = item
+    return tuple(items.values())
 
 
 def _body_reads(
@@ -94,7 +109,7 @@ def _body_reads(
         else:
             with suppress(EvaluationError, ActionDisabled):
                 # Choices are consumed only once, by the execution below.
-                yield from _statement_reads(statement, replace(env, choices=None))
+                yield from _statement_reads(statement, body, replace(env, choices=None))
             env, completion = execute((statement,), env)
         if completion is not Jump.NONE:
             return env, completion
@@ -109,6 +124,11 @@ def _loop_reads(
     for element in iterate(loop.iterable, env):
         bound = env.with_loop_targets(loop.targets, element, unpack=loop.unpack)
         env, completion = yield from _body_reads(loop.body, bound)
+        with suppress(EvaluationError, ActionDisabled):
+            probe = replace(bound, choices=None)
+            for each in loop.body[:1]:  # as in `for p in Process: if self.votes[p] == v: ...`
+                if isinstance(each, If) and evaluate_bool(each.test, probe):
+                    yield from _counted(_true_condition_reads(each.test, probe))
         if place is not None and (env.fields, env.locals) != (bound.fields, bound.locals):
             yield StateItem(*place, element)
         if completion is Jump.BREAK:
@@ -118,7 +138,7 @@ def _loop_reads(
     return env, Jump.NONE
 
 
-def _statement_reads(statement: Stmt, env: Env) -> Iterator[StateItem]:
+def _statement_reads(statement: Stmt, body: tuple[Stmt, ...], env: Env) -> Iterator[StateItem]:
     match statement:
         case Require(test):
             yield from _true_condition_reads(test, env)
@@ -127,14 +147,29 @@ def _statement_reads(statement: Stmt, env: Env) -> Iterator[StateItem]:
             if is_true:
                 yield from _true_condition_reads(test, env)
             yield from _body_reads(then if is_true else otherwise, env)
-        case Assign(value=value):
-            yield from _expression_reads(value, env)
+        case Assign(place, value):
+            yield from _assignment_reads(updated_place(statement, body) or place, value, env)
         case Return(value) if value is not None:
             yield from _expression_reads(value, env)
         case CallStmt(call):
             yield from _call_reads(call, env)
         case _:
             pass
+
+
+def _assignment_reads(place: Place, value: Expr, env: Env) -> Iterator[StateItem]:
+    """Yield the reads of the value, except those of the old contents of an updated place."""
+    key = None
+    while isinstance(place, KeyPlace):
+        place, key = place.base, place.key
+    own = () if key is None else (evaluate(key, env),)
+    for item in _expression_reads(value, env):
+        if not (isinstance(place, FieldPlace) and item.is_in(place.name)):
+            yield item
+        elif own and item.path and item.path[0] not in own and item.path[0] in env.locals.values():
+            yield replace(item, is_merged=True)
+        elif item.is_counted:
+            yield item
 
 
 def _call_reads(call: Call, env: Env) -> Iterator[StateItem]:
@@ -183,15 +218,19 @@ def _expression_reads(expr: Expr, env: Env) -> Iterator[StateItem]:
             if is_true:
                 yield from _true_condition_reads(test, env)
             yield from _expression_reads(then if is_true else otherwise, env)
-        case ListComprehension(element, generators) | SetComprehension(element, generators):
+        case (
+            ListComprehension(element, generators)
+            | SetComprehension(element, generators)
+            | MapComprehension(_, element, generators)
+        ):
             for inner in comprehension_envs(generators, env):
-                yield from _comprehension_reads(generators, inner)
-                yield from _expression_reads(element, inner)
-        case MapComprehension(_, value, generators):
-            for inner in comprehension_envs(generators, env):
-                yield from _comprehension_reads(generators, inner)
-                yield from _expression_reads(value, inner)
-        case Lookup() | GetOr():
+                yield from _counted(_comprehension_reads(generators, inner))
+                reads = _expression_reads(element, inner)
+                is_test = element.type == BOOL or isinstance(element, Conditional)
+                yield from _counted(reads) if is_test else reads
+        case Attribute(operand) if is_scalar(evaluate(expr, env)):
+            yield from _expression_reads(operand, env)
+        case Lookup() | GetOr() | Attribute():
             place, value = _access_path(expr, env), evaluate(expr, env)
             if place is not None and is_scalar(value):
                 yield StateItem(*place, value)
@@ -200,12 +239,18 @@ def _expression_reads(expr: Expr, env: Env) -> Iterator[StateItem]:
                 yield from (
                     StateItem(field, (*path, *keys), each) for keys, each, _ in nested_items(value)
                 )
+            elif isinstance(expr, Attribute):
+                yield from _expression_reads(expr.operand, env)
         case Call():
             yield from _call_reads(expr, env)
         case _:
             for each in children(expr):
                 if is_expr(each):
                     yield from _expression_reads(each, env)
+
+
+def _counted(items: Iterator[StateItem]) -> Iterator[StateItem]:
+    return (replace(each, is_counted=True) for each in items)
 
 
 def _comprehension_reads(generators: tuple[Generator, ...], env: Env) -> Iterator[StateItem]:
@@ -226,5 +271,7 @@ def _access_path(expr: Expr, env: Env) -> tuple[str, tuple[Value, ...]] | None:
         case Lookup(operand, key) | GetOr(operand, key):
             place = _access_path(operand, env)
             return None if place is None else (place[0], (*place[1], evaluate(key, env)))
+        case Attribute(operand, name) if place := _access_path(operand, env):
+            return place[0] + format_selector(name), place[1]
         case _:
             return None

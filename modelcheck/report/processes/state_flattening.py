@@ -3,11 +3,19 @@
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.types import BagType, ListType, MapType, SetType, SortType, Type
-from modelcheck.ir.values import BagValue, MapValue, Text, Value, sorted_canonically
+from modelcheck.ir.values import (
+    BagValue,
+    MapValue,
+    Record,
+    Text,
+    Value,
+    format_selector,
+    sorted_canonically,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -18,11 +26,22 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class StateItem:
-    """A value stored in `field` under the map keys `path`."""
+    """A value stored in `field` under the map keys `path`.
 
+    For an element of `nodes[1].inbox`, they are `nodes.inbox` and `(1,)`.  An item that a step
+    reads `is_counted` if the step selects it from many, as in counting votes, and `is_merged` if it
+    goes from one argument's part of the field into another's.
+    """
+
+    is_counted: bool = field(default=False, compare=False, kw_only=True)
+    is_merged: bool = field(default=False, compare=False, kw_only=True)
     field: str
     path: tuple[Value, ...]
     value: Value
+
+    def is_in(self, name: str) -> bool:
+        """Return whether it is in the field `name`, or in a record there."""
+        return self.field == name or self.field.startswith((f"{name}.", f"{name}["))
 
 
 def collection_items(module: Module, state: State | None) -> Counter[StateItem]:
@@ -30,9 +49,23 @@ def collection_items(module: Module, state: State | None) -> Counter[StateItem]:
     counts: Counter[StateItem] = Counter()
     for each, value in zip(module.fields, state or (), strict=bool(state)):
         if not each.ghost:
-            for path, item, count in nested_items(value):
-                counts[StateItem(each.name, path, item)] += count
+            _count_items(counts, each.name, (), value)
     return counts
+
+
+def _count_items(
+    counts: Counter[StateItem], name: str, path: tuple[Value, ...], value: Value
+) -> None:
+    match value:
+        case MapValue(pairs):
+            for key, inner in pairs:
+                _count_items(counts, name, (*path, key), inner)
+        case Record(_, names, values):
+            for attribute, inner in zip(names, values, strict=True):
+                _count_items(counts, name + format_selector(attribute), path, inner)
+        case _:
+            for keys, item, count in nested_items(value, path):
+                counts[StateItem(name, keys, item)] += count
 
 
 def nested_items(

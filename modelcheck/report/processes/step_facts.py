@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from collections import Counter
 
     from modelcheck.ir.module import Typed
+    from modelcheck.ir.values import Value
     from modelcheck.report.processes.line_coverage import Execution
     from modelcheck.report.processes.state_flattening import StateItem
     from modelcheck.report.traces.choice_labels import Choice
@@ -57,6 +58,13 @@ class StepFacts:
         """The scalar map entries that the step writes, and those that it replaces or removes."""
         old, new = (scalar_entries(self._module, each) for each in self._changed_fields)
         return new - old, old - new
+
+    @cached_property
+    def thread(self) -> Value:
+        """The value by which the step's thread indexes the state, or `None`."""
+        name, threads = self._step.action, self._analyser.threads
+        thread = name and threads.thread(self._module.action(name), self._step.arguments)
+        return thread.value if thread else None
 
     @cached_property
     def read_set(self) -> tuple[StateItem, ...]:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.report.phrases import cycle_shift_text
 from modelcheck.report.processes.actors import infer_actors
-from modelcheck.report.processes.lanes import build_lanes, trace_participants
+from modelcheck.report.processes.lanes import ONE_LANE_HINT, build_lanes, trace_participants
 from modelcheck.report.processes.messages import infer_messages
 from modelcheck.report.processes.step_facts import StepAnalyser
 from modelcheck.report.trace_formats.trace_selection import step_text
@@ -40,6 +40,8 @@ def render_mermaid(selected: SelectedTrace) -> str:
     columns = build_lanes(module, trace, actors, participants, selected.binding)
     names = [each.name for each in columns] or ["steps"]
     rows = [f"participant p{number} as {_escape(name)}" for number, name in enumerate(names)]
+    if trace.depth > 1 and not participants:
+        rows.append(f"%% {ONE_LANE_HINT}")
     for number, (step, actor) in enumerate(zip(trace.steps, actors, strict=True)):
         if step.action is not None:
             rows += [_message_arrow(each) for each in messages if each.taken == number]
