@@ -1,4 +1,4 @@
-"""Add the disabled actions of the last state to a deadlock's counterexample."""
+"""Add the disabled actions of the last state to a counterexample that stops there."""
 
 from __future__ import annotations
 
@@ -18,9 +18,17 @@ _LIMITS: Final = Limits(seconds=5.0)
 
 
 def with_blocked_actions(spec: PreparedSpec, result: PropertyResult) -> PropertyResult:
-    """Return a deadlock with the false guard of each action, and any other result unchanged."""
-    verdict = result.verdict
-    if result.kind is not ClaimKind.DEADLOCK or not isinstance(verdict, Violated):
+    """Return a deadlock or a lasso that stutters with its false guards; others are unchanged."""
+    verdict, module = result.verdict, spec.loaded.module
+    if not isinstance(verdict, Violated):
+        return result
+    names = {each.name for each in module.actions if result.kind is ClaimKind.DEADLOCK}
+    if verdict.loop is not None and verdict.loop.start == verdict.trace.depth:
+        # Only fair steps would prevent stuttering; a `@fair` method may select any action's.
+        names = {
+            each.name for each in module.actions if each.fair or (module.fair and not each.fault)
+        }
+    if not names:
         return result
     from modelcheck.explicit.stepping.disabled_actions import disabled_actions  # seldom needed
 
@@ -32,4 +40,5 @@ def with_blocked_actions(spec: PreparedSpec, result: PropertyResult) -> Property
         )
     except (SpecError, *STOP_EXCEPTIONS):
         return result
+    blocked = tuple(each for each in blocked if each.action in names)
     return replace(result, verdict=replace(verdict, blocked=blocked))

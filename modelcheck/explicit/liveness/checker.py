@@ -32,7 +32,7 @@ from modelcheck.explicit.liveness.lasso_finder import (
     LivenessContext,
     ReferenceLassoFinder,
 )
-from modelcheck.explicit.liveness.lasso_trace import trace_through
+from modelcheck.explicit.liveness.lasso_trace import avoided_branch, trace_through
 from modelcheck.explicit.liveness.minimal_fairness import (
     NoLasso,
     minimise_fairness,
@@ -317,9 +317,11 @@ def _add_fairness_analysis(
     suggested = suggest_fairness(
         replace(module, actions=actions), context.fairness.kinds, check_under
     )
-    loop = replace(
-        outcome.loop, missing=suggested or (), is_unfixable_by_fairness=suggested is None
-    )
+    if isinstance(suggested, Violated):
+        branch = avoided_branch(context.machine, suggested)
+        loop = replace(outcome.loop, is_unfixable_by_fairness=True, avoided_branch=branch)
+        return replace(outcome, loop=loop)
+    loop = replace(outcome.loop, missing=suggested)
     if suggested and completeness.cutoff is Reason.CONSTRAINT:
         fairness = context.fairness.restricted_to({**context.fairness.kinds, **dict(suggested)})
         vacuity = _vacuity_check(replace(context, fairness=fairness), completeness)

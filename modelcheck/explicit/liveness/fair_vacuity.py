@@ -6,16 +6,16 @@ The analysis is the same for all engines, which answer its questions through `Be
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import replace
 from functools import cached_property
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import TYPE_CHECKING, Protocol
 
-from modelcheck.explicit.cpython.claim_evaluator import ClaimEvaluator
 from modelcheck.explicit.cpython.temporal_claims import PropositionError
-from modelcheck.explicit.liveness.lasso_trace import trace_through
+from modelcheck.explicit.liveness.cut_trace import open_trace_to_cut
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import And, Happened, Or
 from modelcheck.ir.stmt import Return
-from modelcheck.ir.temporal import Temporal
+from modelcheck.ir.temporal import Implies, Temporal
 from modelcheck.passes.premises import ANY_BEHAVIOUR, is_safety, premises
 from modelcheck.semantics.results.vacuity import ForcedFault, NoFairBehaviour, UnsatisfiedPremise
 
@@ -23,16 +23,12 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
     from modelcheck.explicit.cpython.choice_enumeration import InternedState
-    from modelcheck.explicit.cpython.fairness import FairnessConstraint, FairnessEvaluator
+    from modelcheck.explicit.cpython.fairness import FairnessEvaluator
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
     from modelcheck.ir.expr import Expr
     from modelcheck.ir.module import Module, Refinement
     from modelcheck.ir.temporal import FairnessConstraint as FairnessDeclaration
     from modelcheck.semantics.results.vacuity import LivenessVacuityCause
-    from modelcheck.semantics.trace import Trace
-
-_MAX_STEPS_TO_CUT: Final = 1000
-"""A longer trace to the cut is not reported: nobody would read it."""
 
 
 class Behaviours(Protocol):
@@ -97,58 +93,35 @@ class VacuityCheck:
     ) -> NoFairBehaviour | UnsatisfiedPremise | None:
         """Return why no behaviour exercises the claim, if so. Raises `PropositionError`."""
         if not isinstance(claim, Temporal):
-            return self._no_fair_behaviour
+            return self._no_fair_behaviour(ANY_BEHAVIOUR)
         # Prefixes decide a safety claim, whether or not a fair continuation was explored.
         needs_fair_behaviour = not is_safety(claim.formula)
         for index, premise in enumerate(premises(claim.formula)):
             if premise.is_constant or (skip_reachability and premise.is_reachability):
                 continue
             if self._behaviours.has_fair_witness(claim, index):
-                self._no_fair_behaviour = None  # the witness is one, which saves a search
+                self._has_fair_behaviour = True  # the witness is one, which saves a search
                 continue
-            if needs_fair_behaviour and self._no_fair_behaviour is not None:
+            if needs_fair_behaviour and not self._has_fair_behaviour:
                 break
             prefix = self._behaviours.witness_prefix(claim, index) if self._constraints else None
             if prefix is None or needs_fair_behaviour:
-                trace = self._trace_to_cut(prefix)
+                exercised = replace(claim, formula=Implies(premise.witness, claim.formula))
+                trace = open_trace_to_cut(self._machine, self._fairness, exercised, prefix)
                 return UnsatisfiedPremise(premise.conditions[0], self._constraints, trace)
-        return self._no_fair_behaviour if needs_fair_behaviour else None
+        return self._no_fair_behaviour(claim) if needs_fair_behaviour else None
 
     @cached_property
-    def _no_fair_behaviour(self) -> NoFairBehaviour | None:
+    def _has_fair_behaviour(self) -> bool:
         # Without a cut there always is one: weak and strong fairness are machine closed.
-        if not self._constraints or self._behaviours.has_fair_witness(ANY_BEHAVIOUR, None):
+        return not self._constraints or self._behaviours.has_fair_witness(ANY_BEHAVIOUR, None)
+
+    def _no_fair_behaviour(self, claim: Temporal) -> NoFairBehaviour | None:
+        if self._has_fair_behaviour:
             return None
         start = self._behaviours.witness_prefix(ANY_BEHAVIOUR, None)
-        return NoFairBehaviour(self._constraints, self._trace_to_cut(start))
-
-    def _trace_to_cut(self, prefix: Sequence[InternedState] | None) -> Trace | None:
-        """Extend a prefix with a fair scheduler until a step leaves the constraints.
-
-        The scheduler takes the enabled fairness set that has waited longest.  It is strongly fair,
-        so it gets there if no fair continuation stays within the constraints.
-        """
-        if prefix is None:
-            return None
-        states, fairness = [*prefix], self._fairness
-        evaluator = ClaimEvaluator(self._machine, frozenset())
-        last_taken: dict[FairnessConstraint, int] = {}
-        while not evaluator.excludes_step_or_state(
-            states[-2] if len(states) > 1 else None, here := states[-1]
-        ):
-            enabled = fairness.enabled_constraints([here])
-            chosen = min(enabled, key=lambda each: last_taken.get(each, 0), default=None)
-            if chosen is None or len(states) > _MAX_STEPS_TO_CUT:
-                return None
-            last_taken[chosen] = len(states)
-            states.append(
-                next(
-                    e
-                    for e in fairness.proper_successors(here)
-                    if fairness.contains_step(chosen, here, e)
-                )
-            )
-        return trace_through(self._machine, states)
+        trace = open_trace_to_cut(self._machine, self._fairness, claim, start)
+        return NoFairBehaviour(self._constraints, trace)
 
     def _find_forced_fault(
         self, claim: Temporal | Refinement, fair: Collection[str]

@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from modelcheck.explicit.cpython.choice_enumeration import InternedState
     from modelcheck.explicit.cpython.fairness import FairnessConstraint, FairnessEvaluator
     from modelcheck.explicit.cpython.transition_system import Transition, TransitionSystem
+    from modelcheck.ir.values import Value
     from modelcheck.semantics.trace import Binding
 
 
@@ -50,6 +51,27 @@ def trace_through(machine: TransitionSystem, states: Sequence[InternedState]) ->
     steps = [next(each for each in machine.initial_transitions() if each[3] == states[0])]
     steps += [_transition_between(machine, *pair) for pair in pairwise(states)]
     return Trace(tuple(map(machine.to_step, steps)))
+
+
+def avoided_branch(machine: TransitionSystem, lasso: Violated) -> tuple[str, Value] | None:
+    """Return an action of the cycle, and a result of its `oneof` that would leave the cycle.
+
+    Faults are skipped: no claim should rely on them.
+    """
+    module = machine.program.module
+    cycle = () if lasso.loop is None else lasso.trace.steps[lasso.loop.start :]
+    states = {each.state for each in cycle}
+    for before, taken in pairwise(cycle):
+        if before.state is None or taken.action is None or module.action(taken.action).fault:
+            continue
+        start = machine.instances.intern_values(before.state)
+        for other in map(machine.to_step, machine.successors(start)):
+            is_same_call = (other.action, other.arguments) == (taken.action, taken.arguments)
+            if is_same_call and other.error is None and other.state not in states:
+                for chosen, avoided in zip(taken.choices, other.choices, strict=False):
+                    if chosen != avoided:
+                        return taken.action, avoided
+    return None
 
 
 def _transition_between(

@@ -52,16 +52,16 @@ def _without_constraint(name: str, kinds: Mapping[str, FairKind]) -> dict[str, F
 
 def suggest_fairness(
     module: Module, declared: Mapping[str, FairKind], check: FairnessCheck
-) -> tuple[tuple[str, FairKind], ...] | None:
+) -> tuple[tuple[str, FairKind], ...] | Violated:
     """Return minimal additional fairness under which a violated claim would hold.
 
-    Return `None` if no fairness of actions suffices. Among minimal choices, earlier actions are
-    preferred.
+    If none suffices, return a counterexample that is strongly fair to all actions. Among minimal
+    choices, earlier actions are preferred.
     """
     names = [each.name for each in module.actions if declared.get(each.name) != "strong"]
     extra: dict[str, FairKind] = dict.fromkeys(names, "strong")
-    if isinstance(check({**declared, **extra}), Violated):
-        return None
+    if isinstance(strongest := check({**declared, **extra}), Violated):
+        return strongest
     for name in reversed(names):
         without = _without_constraint(name, extra)
         if isinstance(check({**declared, **without}), NoLasso):

@@ -64,8 +64,16 @@ def required_fairness_lines(name: str, verdict: Holds | Inconclusive) -> Iterato
         )
 
 
-def missing_fairness_text(loop: LassoLoop) -> str:
+def missing_fairness_text(module: Module, loop: LassoLoop) -> str:
     """Describe the fairness conditions under which a violated claim would hold."""
+    if loop.avoided_branch is not None:
+        name, value = loop.avoided_branch
+        span = module.action(name).function.span
+        return (
+            f"a cycle that is fair to every action avoids the branch {format_value(value)} of a "
+            f"`oneof` in {name} ({span.path}:{span.line}). Fairness does not apply to branches: if "
+            "that one must be taken in the end, split the action or write a `@fair` method"
+        )
     if loop.is_unfixable_by_fairness:
         return "no fairness condition on actions would make the claim hold"
     wanted = " and ".join(f"{name} were {kind}ly fair" for name, kind in loop.missing)

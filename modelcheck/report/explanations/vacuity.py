@@ -55,7 +55,7 @@ def vacuity_trace(untested: VacuousPass) -> Trace | None:
 
 
 def constraint_exit_text(trace: Trace) -> str:
-    """Describe a trace that follows a fair schedule until it leaves the constraints."""
+    """Describe a trace that leaves the constraints."""
     if not trace.depth:
         return "an initial state outside the constraints"
     return f"{steps_text(trace.depth)}; the last step leaves the constraints"

@@ -48,7 +48,7 @@ def explain_blocked_processes(
         return []
     trace = violated.trace
     first, last = trace.steps[0].state, trace.steps[-1].state
-    if first is None or last is None or not _is_terminal(module, claim_result, violated):
+    if first is None or last is None or not _is_terminal(module, claim_result):
         return []
     names = dict.fromkeys(each for _, each in violated.binding if isinstance(each, Atom))
     candidates = (
@@ -76,10 +76,8 @@ def _has_had_effect(
     )
 
 
-def _is_terminal(module: Module, claim_result: PropertyResult, violated: Violated) -> bool:
-    """Return whether the trace ends by stuttering, or its claim tests for a final state."""
-    if violated.loop is not None:
-        return violated.loop.start == violated.trace.depth
+def _is_terminal(module: Module, claim_result: PropertyResult) -> bool:
+    """Return whether the claim tests for a final state; a lasso has its own `blocked` actions."""
     finals = {each.name for each in module.claims_of_kind(ClaimKind.FINAL)}
     claims = [each for each in module.claims if each.name == claim_result.name]
     nodes = (node for each in claims for part in each.function.body for node in walk(part))

@@ -239,7 +239,7 @@ def _violation_view(
     )
     notes = [] if loop is None else [*fairness_lines(module, loop, trace)]
     if loop is not None and (loop.missing or loop.is_unfixable_by_fairness):
-        notes.append(missing_fairness_text(loop))
+        notes.append(missing_fairness_text(module, loop))
     length = (
         trace_length_text(outcome, trace)
         if loop is None

@@ -25,7 +25,7 @@ from modelcheck.report.phrases import (
 )
 from modelcheck.report.terminal.layout import LabeledRows, RenderOptions
 from modelcheck.report.terminal.style import Style
-from modelcheck.report.text.deadlock import add_deadlock_rows
+from modelcheck.report.text.deadlock import add_blocked_rows, add_deadlock_rows
 from modelcheck.report.traces.step_table import step_table
 from modelcheck.semantics.results.verdict import LassoLoop, Violated
 from modelcheck.source.quoting import escape_controls
@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from modelcheck.report.results.outcome import Outcome
+    from modelcheck.semantics.results.state_analysis import DisabledAction
     from modelcheck.semantics.trace import Trace
 
 
@@ -46,6 +47,7 @@ class _TraceSection:
     trace: Trace
     loop: LassoLoop | None = None
     ends_at_cut: bool = False
+    blocked: tuple[DisabledAction, ...] = ()
 
     def has_same_trace(self, other: _TraceSection) -> bool:
         """Return whether both have the same steps and the same loop."""
@@ -57,7 +59,8 @@ class _TraceSection:
 
     def length(self, outcome: Outcome) -> str:
         if self.ends_at_cut:
-            return constraint_exit_text(self.trace)
+            is_open = any(each.name == self.name for each in outcome.module.temporal)
+            return constraint_exit_text(self.trace) + is_open * ", with the claim still open"
         if self._loop_start is None:
             return trace_length_text(outcome, self.trace)
         higher = cycle_shift_text(outcome.module, self.trace, self._loop_start)
@@ -88,7 +91,7 @@ def trace_sections(outcome: Outcome, options: RenderOptions) -> list[str]:
         if same is None:
             parts.append(section.render_steps(outcome, options))
         if section.loop is not None:
-            parts.append(_fairness_block(outcome, section.loop, section.trace, options))
+            parts.append(_fairness_block(outcome, section, section.loop, options))
     return parts
 
 
@@ -121,7 +124,8 @@ def _counterexample_sections(outcome: Outcome, options: RenderOptions) -> Iterat
         if is_first:
             head.add_wrapped("model", model_text(outcome))
             is_first = False
-        yield _TraceSection(each.name, head, each.verdict.trace, each.verdict.loop)
+        verdict = each.verdict
+        yield _TraceSection(each.name, head, verdict.trace, verdict.loop, blocked=verdict.blocked)
 
 
 def _cover_sections(outcome: Outcome, options: RenderOptions) -> Iterator[_TraceSection]:
@@ -150,11 +154,14 @@ def _vacuity_sections(outcome: Outcome, options: RenderOptions) -> Iterator[_Tra
             yield _TraceSection(each.name, head, trace, ends_at_cut=each.is_vacuous_liveness)
 
 
-def _fairness_block(outcome: Outcome, loop: LassoLoop, trace: Trace, options: RenderOptions) -> str:
+def _fairness_block(
+    outcome: Outcome, section: _TraceSection, loop: LassoLoop, options: RenderOptions
+) -> str:
     """Explain why the lasso is fair, and which additional fairness would rule it out."""
     rows = LabeledRows(options)
-    for line in fairness_lines(outcome.module, loop, trace):
+    for line in fairness_lines(outcome.module, loop, section.trace):
         rows.add_wrapped("fair", line)
+    add_blocked_rows(rows, section.blocked, options)
     if loop.missing or loop.is_unfixable_by_fairness:
-        rows.add_wrapped("missing", missing_fairness_text(loop))
+        rows.add_wrapped("missing", missing_fairness_text(outcome.module, loop))
     return rows.text()

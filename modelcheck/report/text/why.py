@@ -15,7 +15,7 @@ from modelcheck.report.phrases import violation_title
 from modelcheck.report.terminal.layout import LabeledRows
 from modelcheck.report.terminal.style import Style
 from modelcheck.report.terminal.table import table_lines
-from modelcheck.report.text.deadlock import add_deadlock_rows
+from modelcheck.report.text.deadlock import add_blocked_rows, add_deadlock_rows
 from modelcheck.report.text.replay import format_step_count
 from modelcheck.report.traces.events import event_lines
 from modelcheck.report.traces.step_table import format_step
@@ -64,6 +64,8 @@ def why_text(
         head.add_wrapped("apart", line)
     head.add_wrapped("needed", _required_steps_text(analysis))
     footer = LabeledRows(options)
+    if isinstance(verdict := claim_result.verdict, Violated) and verdict.loop is not None:
+        add_blocked_rows(footer, verdict.blocked, options)
     _add_starved_actions(footer, module, analysis.starved)
     is_fairness = claim_result.kind is ClaimKind.REFINEMENT and _is_lasso(claim_result)
     if claim_result.kind is ClaimKind.TEMPORAL and not _is_lasso(claim_result):  # a bad prefix

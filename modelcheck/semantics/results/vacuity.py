@@ -84,7 +84,7 @@ class MaskedDeadlock:
 
 @dataclass(frozen=True, slots=True)
 class NoFairBehaviour:
-    """Every fair behaviour leaves the `constraints`; `trace` is one of them, up to the cut."""
+    """Every fair behaviour leaves the `constraints`; `trace` does so with the claim still open."""
 
     constraints: tuple[str, ...]
     trace: Trace | None
@@ -94,7 +94,7 @@ class NoFairBehaviour:
 class UnsatisfiedPremise:
     """No fair behaviour within the `constraints` satisfies the premise that has this `condition`.
 
-    `trace` satisfies the premise and then follows a fair schedule up to the cut.
+    `trace` satisfies the premise and reaches the cut with the claim still open.
     """
 
     condition: Expr

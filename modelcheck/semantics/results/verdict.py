@@ -11,6 +11,7 @@ from modelcheck.source.diagnostic import InternalError
 if TYPE_CHECKING:
     from modelcheck.ir.claims import ClaimKind
     from modelcheck.ir.temporal import FairKind
+    from modelcheck.ir.values import Value
     from modelcheck.semantics.events import GuaranteeViolation
     from modelcheck.semantics.results.certificate import Certificate
     from modelcheck.semantics.results.cross_check import CrossCheck
@@ -174,7 +175,8 @@ class LassoLoop:
     claim would hold; `is_unfixable_by_fairness` means that there is none.  With
     `is_missing_vacuous`, the claim would hold only because no fair behaviour within the constraints
     would exercise it.  `is_shortest` means that no fair lasso with fewer steps violates the claim;
-    it is computed only for the guarantees of histories.
+    it is computed only for the guarantees of histories.  `avoided_branch` is an action and a result
+    of its `oneof` that a cycle never takes, although it is fair to all actions.
     """
 
     start: int
@@ -183,6 +185,7 @@ class LassoLoop:
     is_unfixable_by_fairness: bool = False
     is_missing_vacuous: bool = False
     is_shortest: bool = False
+    avoided_branch: tuple[str, Value] | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -194,7 +197,7 @@ class Violated:
     `unmatched` describes the last step.  For a liveness claim, `loop` closes the lasso; a bad
     prefix has none.  On request, `point_of_no_return` is the first step after which the violation
     is unavoidable.  For a guarantee of a history, `explanation` names the offending events.
-    For a deadlock, `blocked` has the false guard of each action in the last state.
+    `blocked` has the false guards in the last state of a deadlock, or of a lasso that stutters.
     """
 
     trace: Trace

@@ -220,6 +220,20 @@ def test_no_fair_behaviour_within_the_constraint_is_reported_with_the_trace_to_t
     assert (note["vacuous"], actions(note)) == ("no fair behaviour", ["step"] * 4)
 
 
+@pytest.mark.parametrize("command", ENGINES)
+def test_the_claim_is_open_on_the_trace_to_the_cut(command: tuple[str, ...]) -> None:
+    choice = "self.n += 1\n        self.done = oneof((True, self.done))"
+    (note,) = report(replace_once(FINISHES, "self.n += 1", choice), *command)["untested"]
+    assert [each["state"]["done"] for each in note["trace"]] == [False] * 5
+
+
+def test_there_is_no_trace_to_the_cut_if_every_one_fulfils_the_claim() -> None:
+    fixed = replace_once(FINISHES, "self.n += 1", "self.n += 1\n        self.done = True")
+    (note,) = report(fixed, *PYTHON)["untested"]
+    assert note["vacuous"] == "no fair behaviour"
+    assert "trace" not in note
+
+
 def test_vacuity_is_reported_whether_or_not_the_constraint_is_part_of_the_question(
     capsys: pytest.CaptureFixture[str],
 ) -> None:

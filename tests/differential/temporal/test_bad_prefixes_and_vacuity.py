@@ -147,6 +147,23 @@ def shortest_bad_path(problem: LtlProblem) -> int | None:
     return None
 
 
+def is_open_at_cut(problem: LtlProblem, path: Sequence[int]) -> bool:
+    """Return whether a path ends beyond the cut, and violates the claim if it stutters there."""
+    steps = pairwise((path[0], *path, path[-1]))
+    positions = tuple(Position(problem.graph.labels.get(step, (0, 0))[0]) for step in steps)
+    is_cut = path[-1] == len(problem.graph.steps)
+    return is_cut and not satisfies(problem.formula, Lasso(positions, len(path)))
+
+
+def has_open_path_to_cut(problem: LtlProblem) -> bool:
+    paths = [(start,) for start in problem.graph.starts]
+    for _ in range(MAX_STEPS):
+        paths = [(*path, to) for path in paths for to in successors(problem, path[-1])]
+        if any(is_open_at_cut(problem, path) for path in paths):
+            return True
+    return False
+
+
 def checked_path(problem: LtlProblem, trace: Trace) -> list[int]:
     """Return the states of a trace, having checked that it is a path of the graph."""
     path = [at for step in trace.steps for at in step.state or () if isinstance(at, int)]
@@ -260,8 +277,8 @@ def test_engines_report_vacuity_exactly_where_the_graph_has_it(
             continue
         assert [*map(type, notes)] == ([] if expected is None else [expected]), text
         traces = [trace for each in result.untested if (trace := vacuity_trace(each)) is not None]
-        assert traces or expected is not NoFairBehaviour
-        assert all(checked_path(problem, each)[-1] == len(problem.graph.steps) for each in traces)
+        assert traces or expected is not NoFairBehaviour or not has_open_path_to_cut(problem), text
+        assert all(is_open_at_cut(problem, checked_path(problem, each)) for each in traces), text
         for other in bounded:
             is_exhaustive = other.properties == result.properties or other.complete
             kinds = [type(each.cause) for each in other.untested]
