@@ -36,9 +36,9 @@ from modelcheck.explicit.limits import (
     TimeLimitExceeded,
 )
 from modelcheck.frontend.loader.loader import LoadedFile, SpecClass
+from modelcheck.frontend.syntax.parser import reporting_deep_nesting
 from modelcheck.host.overrun import SUPERVISION, enforced
 from modelcheck.host.supervisor import ProgressCallback, keep
-from modelcheck.frontend.syntax.parser import reporting_deep_nesting
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.ir.module import Module
 from modelcheck.manifests.parameters import RawParameters
