@@ -17,11 +17,10 @@ from typing import Final
 from modelcheck.commands.common.loader import Target, load_target, prepare_spec
 from modelcheck.commands.proofs.lemma_inference import prove_with_inferred_lemmas
 from modelcheck.ir.module import Typed
+from modelcheck.limits import CancelledError, Deadline
 from modelcheck.manifests.discovery import find_specs
 from modelcheck.semantics.results.verdict import NO_LIMITS
 from modelcheck.symbolic.induction.k_induction import EVALUATION, Proved
-from modelcheck.symbolic.smt.cancellation import CancelledError
-from modelcheck.symbolic.smt.solver import Deadline
 
 SPECS: Final = Path(__file__).parents[1] / "specs"
 

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
     from modelcheck.cli.report_writer import ReportWriter
     from modelcheck.commands.common.spec_runner import SpecResult
-    from modelcheck.explicit.limits import Progress
+    from modelcheck.limits import Progress
     from modelcheck.report.results.outcome import Outcome
     from modelcheck.semantics.results.verdict import Sharding
     from modelcheck.source.diagnostic import Diagnostic

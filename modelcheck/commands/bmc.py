@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import dataclass, replace
@@ -27,21 +26,20 @@ from modelcheck.commands.proofs.smt_encoding import not_encodable
 from modelcheck.explicit.claim_hits import Hit, HitLog, LocatedHit
 from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.explicit.cpython.spec_model import module_signature, spec_model
-from modelcheck.explicit.limits import LimitMonitor, Progress
 from modelcheck.explicit.liveness.checker import inconclusive_liveness
 from modelcheck.explicit.liveness.result import LivenessResult, merge_results
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.traces.validation import complete_by_replay
 from modelcheck.frontend.checks.call_graph import CallGraph
 from modelcheck.frontend.tiers import require_compiled
-from modelcheck.host.interrupts import InterruptLatch, latch_interrupts
+from modelcheck.host.interrupts import current_latch, latch_interrupts
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Possible
 from modelcheck.ir.module import Module
+from modelcheck.limits import CancelledError, Deadline, Progress
 from modelcheck.passes.normal_form import normalise
 from modelcheck.semantics.results.verdict import (
     Inconclusive,
-    Limits,
     Method,
     PropertyResult,
     Reason,
@@ -64,13 +62,8 @@ from modelcheck.symbolic.encoding.finite_fields import (
 from modelcheck.symbolic.encoding.smtlib_printer import format_system
 from modelcheck.symbolic.encoding.total_searches import run_searches_to_end
 from modelcheck.symbolic.encoding.transition_system import TransitionSystem
-from modelcheck.symbolic.smt.cancellation import (
-    CancelledError,
-    memory_watchdog,
-    translate_z3_errors,
-)
+from modelcheck.symbolic.smt.cancellation import memory_watchdog, translate_z3_errors
 from modelcheck.symbolic.smt.integers import BitVectorEncoding, TooWideError
-from modelcheck.symbolic.smt.solver import Deadline
 from modelcheck.symbolic.values.algebra import EncodingError
 
 DEFAULT_MAX_DEPTH: Final = 20
@@ -111,9 +104,14 @@ def run_bmc(
         latch_interrupts() as interrupts,
         memory_watchdog(memory_limit) as is_full,
     ):
-        budget = _BmcBudget(options.limits, on_progress, interrupts, is_full)
-        safety, steps, system = _check_safety(spec, options, budget)
-        liveness = _check_liveness(spec, options, budget, safety, steps)
+        # The watchdog covers memory, which is too expensive to poll on every tick.
+        deadline = Deadline.after(options.limits.seconds, interrupts.was_interrupted)
+        deadline.is_out_of_memory = is_full
+        if on_progress is not None:
+            deadline.observer = lambda each: on_progress(each.depth, each.seconds)
+        progress = _BmcProgress(deadline)
+        safety, steps, system = _check_safety(spec, options, progress)
+        liveness = _check_liveness(spec, options, progress, safety, steps)
     # An error may be a table's missing entry, or a search's choice without options.  Even a real
     # error hides the later ones.
     has_error = any(each.kind is ClaimKind.EVALUATION for each in safety.counterexamples)
@@ -156,56 +154,41 @@ def _reporting_encoding_errors(spec: PreparedSpec) -> Generator[None]:
 
 
 @dataclass(eq=False)
-class _BmcBudget:
-    """Enforces the time and memory limits, and reports progress."""
+class _BmcProgress:
+    """Reports the length of the traces that are being checked, and polls the deadline."""
 
-    limits: Limits
-    on_progress: ProgressCallback | None
-    interrupts: InterruptLatch
-    is_full: Callable[[], bool]
+    deadline: Deadline
     length: int = 0
-
-    def __post_init__(self) -> None:
-        self._start = time.monotonic()
-        # The watchdog covers memory, which is too expensive to poll on every tick.
-        self._watch = LimitMonitor(replace(self.limits, memory_bytes=None), self._report_progress)
-        self.clock = replace(
-            Deadline.after(self.limits.seconds, self.interrupts.was_interrupted),
-            is_out_of_memory=self.is_full,
-        )
 
     def tick(self) -> None:
         """Report progress periodically, and raise `CancelledError` at a limit."""
-        self.clock.check_cancelled()
-        reason = self._watch.poll(lambda seconds: Progress(0, 0, 0, self.length, seconds))
-        if reason is not None:
+        self.deadline.check_cancelled()
+        if (reason := self.deadline.poll(self._progress)) is not None:
             raise CancelledError(reason)
 
     def start_length(self, length: int) -> None:
         """Record that the search has reached traces of `length` steps."""
         self.length = length
-        if self.on_progress is not None:
-            self.on_progress(length, time.monotonic() - self._start)
+        self.deadline.report(self._progress)
         self.tick()
 
-    def _report_progress(self, progress: Progress) -> None:
-        if self.on_progress is not None:
-            self.on_progress(progress.depth, progress.seconds)
+    def _progress(self, seconds: float) -> Progress:
+        return Progress(0, 0, 0, self.length, seconds)
 
 
 def _check_safety(
-    spec: PreparedSpec, options: Options, budget: _BmcBudget
+    spec: PreparedSpec, options: Options, progress: _BmcProgress
 ) -> tuple[BmcResult, SpecialisedTransitions | None, TransitionSystem | None]:
     """Run the safety search; also return its formulas, if encoding finished."""
     max_depth = DEFAULT_MAX_DEPTH if options.limits.depth is None else options.limits.depth
     bounds = BmcOptions(max_depth, options.properties, options.keep_going)
     try:
         # A `KeyboardInterrupt` raised in a z3 destructor is lost, so latch it and poll.
-        with translate_z3_errors(budget.is_full), budget.interrupts.deferred():
+        with translate_z3_errors(progress.deadline.is_out_of_memory), current_latch().deferred():
             normal = run_searches_to_end(normalise(spec.loaded.module), search_loops(spec))
             fields = FiniteFields(normal, bounds_integers=True)
             return _search_with_growing_bounds(
-                fields.with_initial_states(budget.tick), bounds, budget
+                fields.with_initial_states(progress.tick), bounds, progress
             )
     except CancelledError as error:
         return _empty_result(error.reason), None, None
@@ -216,27 +199,31 @@ def _check_safety(
 
 
 def _search_with_growing_bounds(
-    fields: FiniteFields, options: BmcOptions, budget: _BmcBudget
+    fields: FiniteFields, options: BmcOptions, progress: _BmcProgress
 ) -> tuple[BmcResult, SpecialisedTransitions, TransitionSystem]:
     """Run the safety search, and start again whenever a step exceeds an inferred bound."""
     looks_ahead = bool(fields.inferred) and _tests_enabledness(fields.declared.module)
     while True:
         steps = encode_for_reachable_states(
-            fields.normal, BitVectorEncoding(), MAX_EXPANDED_BINDINGS, budget.tick
+            fields.normal, BitVectorEncoding(), MAX_EXPANDED_BINDINGS, progress.tick
         )
         system = steps.build_system(fields.normal)
-        result = run_safety_bmc(system, options, budget.clock, budget.start_length, budget.tick)
+        result = run_safety_bmc(
+            system, options, progress.deadline, progress.start_length, progress.tick
+        )
         if not fields.inferred:
             return result, steps, system
         errors = [each for each in result.counterexamples if each.kind is ClaimKind.EVALUATION]
         traces = [each.trace for each in errors]
         if looks_ahead:  # an action whose step exceeds a bound seems to be disabled
             traces = [each.trace for each in (*result.counterexamples, *result.witnesses)]
-        grown = _grow_after(traces, fields, budget)
+        grown = _grow_after(traces, fields, progress)
         if grown is None and looks_ahead and result.stopped is Reason.DEPTH:
             deeper = BmcOptions(options.depth + 1, frozenset())
-            beyond = run_safety_bmc(system, deeper, budget.clock, check_cancelled=budget.tick)
-            grown = _grow_after([each.trace for each in beyond.counterexamples], fields, budget)
+            beyond = run_safety_bmc(
+                system, deeper, progress.deadline, check_cancelled=progress.tick
+            )
+            grown = _grow_after([each.trace for each in beyond.counterexamples], fields, progress)
             if beyond.stopped not in {None, Reason.DEPTH, Reason.CONSTRAINT, Reason.STOPPED}:
                 result = replace(result, stopped=beyond.stopped)
         if grown is not None:
@@ -256,12 +243,12 @@ def _tests_enabledness(module: Module) -> bool:
 
 
 def _grow_after(
-    traces: Iterable[Trace], fields: FiniteFields, budget: _BmcBudget
+    traces: Iterable[Trace], fields: FiniteFields, progress: _BmcProgress
 ) -> FiniteFields | None:
     """Return larger bounds if a step from the last state of some trace exceeds these."""
     for trace in traces:
         states = [each.state for each in trace.steps if each.state is not None]
-        if states and (grown := fields.with_successors(states[-1], budget.tick)) is not None:
+        if states and (grown := fields.with_successors(states[-1], progress.tick)) is not None:
             return grown
     return None
 
@@ -269,7 +256,7 @@ def _grow_after(
 def _check_liveness(
     spec: PreparedSpec,
     options: Options,
-    budget: _BmcBudget,
+    progress: _BmcProgress,
     safety: BmcResult,
     steps: SpecialisedTransitions | None,
 ) -> LivenessResult:
@@ -282,9 +269,9 @@ def _check_liveness(
         reason = Reason.EVALUATION if safety.is_empty else safety.stopped or Reason.STOPPED
         return LivenessResult(inconclusive_liveness(spec.loaded.module, options.properties, reason))
     max_depth = DEFAULT_MAX_DEPTH if options.limits.depth is None else options.limits.depth
-    with budget.interrupts.deferred():
+    with current_latch().deferred():
         return check_liveness_bounded(
-            spec, steps, options, max_depth, budget.clock, budget.start_length
+            spec, steps, options, max_depth, progress.deadline, progress.start_length
         )
 
 

@@ -16,6 +16,7 @@ from modelcheck.explicit.liveness.result import LivenessResult
 from modelcheck.explicit.options import Options
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.monotonic import has_monotonic_parameter
+from modelcheck.limits import CancelledError, Deadline
 from modelcheck.semantics.results.vacuity import VacuousPass
 from modelcheck.semantics.results.verdict import (
     Completeness,
@@ -29,9 +30,9 @@ from modelcheck.semantics.results.verdict import (
 )
 from modelcheck.symbolic.bmc.liveness import LassoSearch, LtlQuery
 from modelcheck.symbolic.encoding.encoder import SpecialisedTransitions
-from modelcheck.symbolic.smt.cancellation import CancelledError, translate_z3_errors
+from modelcheck.symbolic.smt.cancellation import translate_z3_errors
 from modelcheck.symbolic.smt.integers import TooWideError
-from modelcheck.symbolic.smt.solver import Deadline, Unknown
+from modelcheck.symbolic.smt.solver import Unknown
 from modelcheck.symbolic.values.algebra import EncodingError
 
 

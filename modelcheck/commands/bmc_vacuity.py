@@ -15,13 +15,13 @@ from modelcheck.explicit.liveness.fair_vacuity import VacuityCheck
 from modelcheck.explicit.liveness.lasso_validation import trace_states, violated_fairness
 from modelcheck.ir.module import Refinement
 from modelcheck.ir.temporal import Temporal
+from modelcheck.limits import CancelledError, Deadline
 from modelcheck.passes.premises import witness_claim
 from modelcheck.semantics.results.vacuity import VacuousPass
 from modelcheck.symbolic.bmc.liveness import LassoSearch
 from modelcheck.symbolic.encoding.encoder import SpecialisedTransitions
-from modelcheck.symbolic.smt.cancellation import CancelledError
 from modelcheck.symbolic.smt.integers import TooWideError
-from modelcheck.symbolic.smt.solver import Deadline, Unknown
+from modelcheck.symbolic.smt.solver import Unknown
 from modelcheck.symbolic.values.algebra import EncodingError
 
 _Answer = TypeVar("_Answer")

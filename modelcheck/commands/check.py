@@ -34,11 +34,11 @@ from modelcheck.commands.common.spec_runner import (
     validate_constraint_names,
 )
 from modelcheck.commands.common.store_selection import select_resources, validate_sharding
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, ProgressObserver
 from modelcheck.explicit.options import Options
 from modelcheck.frontend.loader.loader import SpecClass
 from modelcheck.host.interrupts import sigterm_as_interrupt
 from modelcheck.host.supervisor import ProgressCallback, keep
+from modelcheck.limits import STOP_EXCEPTIONS, Deadline, ProgressObserver
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.holds_within import relative_to_constraints
@@ -121,7 +121,7 @@ def _add_points_of_no_return(spec: PreparedSpec, result: Result, limits: Limits)
 
     if limits.seconds != 0:
         with suppress(*STOP_EXCEPTIONS):
-            LimitMonitor(limits, None).run_with_limits(annotate)
+            Deadline.start(limits).run_with_limits(annotate)
     return replace(result, properties=tuple(properties))
 
 

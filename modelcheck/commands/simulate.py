@@ -23,7 +23,7 @@ from modelcheck.commands.common.spec_runner import (
     validate_claim_names,
 )
 from modelcheck.explicit.engines.random_walk import SimulationOptions
-from modelcheck.explicit.limits import (
+from modelcheck.limits import (
     ProgressObserver,
 )
 from modelcheck.manifests.parameters import RawParameters

@@ -16,17 +16,17 @@ from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.graph.builder import GraphBuilder, TooManyNodes
 from modelcheck.explicit.graph.errors import GraphTooLarge, InvalidShow
 from modelcheck.explicit.graph.projection import ABSENT, key_names, parse_projection
-from modelcheck.explicit.limits import (
-    LimitMonitor,
-    MemoryLimitExceeded,
-    TimeLimitExceeded,
-    stop_reason,
-)
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.traces.shifted_traces import NormalisedProgram
 from modelcheck.ir.monotonic import monotonic_sorts
 from modelcheck.ir.types import BoolType, EnumType, MapType
 from modelcheck.ir.values import canonical_key
+from modelcheck.limits import (
+    Deadline,
+    MemoryLimitExceeded,
+    TimeLimitExceeded,
+    stop_reason,
+)
 from modelcheck.semantics.results.state_graph import MAX_NODES, GraphMark
 from modelcheck.semantics.results.verdict import Reason, Violated
 from modelcheck.semantics.shifts import shift_state, state_base
@@ -40,8 +40,8 @@ if TYPE_CHECKING:
     from modelcheck.commands.common.engine_options import EngineOptions
     from modelcheck.commands.common.loader import PreparedSpec
     from modelcheck.explicit.graph.projection import Projection
-    from modelcheck.explicit.limits import ProgressObserver
     from modelcheck.ir.module import Field, Module
+    from modelcheck.limits import ProgressObserver
     from modelcheck.semantics.results.state_graph import StateGraph
     from modelcheck.semantics.results.verdict import Result
     from modelcheck.semantics.trace import State
@@ -127,10 +127,10 @@ def _search(
 ) -> Reason | None:
     """Search in CPython; with `engine_options`, go on natively if there are many states."""
     start, limits = time.monotonic(), options.limits
-    monitor = LimitMonitor(limits, None)
+    deadline = Deadline.start(limits)
     if engine_options is not None and (limits.states is None or limits.states > _PYTHON_STATES):
         brief = replace(limits, states=_PYTHON_STATES)
-        stopped = monitor.run_with_limits(lambda: builder.search(brief))
+        stopped = deadline.run_with_limits(lambda: builder.search(brief))
         if stopped is not Reason.STATES:
             return stopped
         if native_unavailable_reason() is None:
@@ -142,7 +142,7 @@ def _search(
                 return project_natively(builder, own, native_options(engine_options), observer)
             except Unsupported:
                 pass  # Fall back to CPython.
-    return monitor.run_with_limits(lambda: builder.search(limits))
+    return deadline.run_with_limits(lambda: builder.search(limits))
 
 
 def _advice(module: Module, projection: Projection) -> str:

@@ -35,7 +35,7 @@ from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.exit_codes import ExitCode
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.limits import ProgressObserver
+    from modelcheck.limits import ProgressObserver
     from modelcheck.report.results.outcome import Outcome
     from modelcheck.source.diagnostic import Diagnostic
 

@@ -112,13 +112,13 @@ def exempt() -> Generator[None]:
 
 
 @contextmanager
-def cooperating(expires_at: float | None) -> Generator[None]:
-    """Mark a block that ends by itself at `expires_at`.
+def cooperating(seconds: float) -> Generator[None]:
+    """Mark a block that ends by itself within `seconds`.
 
     Once the enforced deadline has passed, only such blocks are bounded, each by its own: the work
     between them, such as freeing the states, takes time in proportion to the search.
     """
-    own = Allowance(inf if expires_at is None else max(expires_at, time.monotonic()))
+    own = Allowance(time.monotonic() + seconds)
     try:
         with _announcing(lambda x: replace(own, max_bytes=x.max_bytes) if x.is_stopping else x):
             yield

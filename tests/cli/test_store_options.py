@@ -18,8 +18,8 @@ from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.commands.common.loader import prepare_single_spec
 from modelcheck.commands.common.progress_log import ProgressLog
 from modelcheck.commands.common.store_selection import select_resources
-from modelcheck.explicit.limits import Progress
 from modelcheck.host.supervisor import Child
+from modelcheck.limits import Progress
 from modelcheck.manifests.manifest import Resources
 from modelcheck.semantics.results.verdict import Sharding
 

@@ -26,11 +26,11 @@ from support.oracles.sharded_comparison import compare_sharded
 
 from modelcheck.explicit.cluster import ray_cluster
 from modelcheck.explicit.engines.native import explore
-from modelcheck.explicit.limits import Limits
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.sharded import coordinator
 from modelcheck.explicit.sharded.messages import NodeConfig
 from modelcheck.explicit.sharded.node import Node
+from modelcheck.limits import Limits
 from modelcheck.semantics.results.verdict import Inconclusive, Reason
 from modelcheck.source.diagnostic import ConfigError
 

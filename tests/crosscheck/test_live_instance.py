@@ -16,7 +16,7 @@ from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.crosscheck.lockstep import CrossChecker
 from modelcheck.explicit.cross_check_views import CodeView
-from modelcheck.explicit.limits import TimeLimitExceeded
+from modelcheck.limits import TimeLimitExceeded
 from modelcheck.semantics.results.verdict import Holds, Reason, Violated
 
 SPECS = Path(__file__).parent / "specs"

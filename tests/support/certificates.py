@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 from modelcheck.commands.common.loader import load_target, prepare_spec, resolve_single_target
 from modelcheck.commands.proofs.recheck import build_certificate
 from modelcheck.commands.proofs.smt_encoding import encode_spec
+from modelcheck.limits import Deadline
 from modelcheck.semantics.results.certificate import Certificate, InductionProof, Obligation
 from modelcheck.symbolic.induction.k_induction import candidate_lemmas, claim_goals, no_error_goal
 from modelcheck.symbolic.smt.cancellation import never_cancel
-from modelcheck.symbolic.smt.solver import Deadline
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -28,10 +28,11 @@ from modelcheck.cli.explorer.protocol import (
     parse_call,
 )
 from modelcheck.cli.explorer.worker import Worker
-from modelcheck.cli.explorer.worker_process import Abandoned, CallLimits
+from modelcheck.cli.explorer.worker_process import Abandoned
 from modelcheck.commands.common.loader import resolve_single_target
 from modelcheck.frontend.loader.input_files import input_files
 from modelcheck.host.file_watcher import FileWatcher
+from modelcheck.semantics.results.verdict import Limits
 
 _LONG_POLL_S: Final = 20.0
 # Searches stop themselves much earlier, unless the spec's code cannot be interrupted.
@@ -55,9 +56,11 @@ class Explorer:
         self._is_closed = False
         self._changed = Condition()
         worker = partial(Worker, request, lambda: self._version)
-        self._stepper = worker(CallLimits(request.step_limit_s, request.step_limit_bytes), report)
-        self._searcher = worker(CallLimits(_SEARCH_LIMIT_S))
-        self._marker = worker(CallLimits(_MARK_LIMIT_S, request.step_limit_bytes))
+        self._stepper = worker(
+            Limits(seconds=request.step_limit_s, memory_bytes=request.step_limit_bytes), report
+        )
+        self._searcher = worker(Limits(seconds=_SEARCH_LIMIT_S))
+        self._marker = worker(Limits(seconds=_MARK_LIMIT_S, memory_bytes=request.step_limit_bytes))
         self._latest: dict[Worker, object] = {}
         """The call that each background worker should answer; earlier ones are superseded."""
         self._watching = Thread(target=self._watch, daemon=True)

@@ -19,13 +19,13 @@ from modelcheck.cli.explorer.protocol import (
 from modelcheck.cli.explorer.worker_process import (
     POLL_INTERVAL_S,
     Abandoned,
-    CallLimits,
     WorkerLost,
     WorkerProcess,
 )
 from modelcheck.report.saved_traces.errors import crash_diagnostic
+from modelcheck.semantics.results.verdict import Limits
 
-_LOAD_LIMITS: Final = CallLimits(120.0)
+_LOAD_LIMITS: Final = Limits(seconds=120.0)
 
 
 class Worker:
@@ -35,7 +35,7 @@ class Worker:
         self,
         request: ExploreRequest,
         version: Callable[[], int],
-        limits: CallLimits,
+        limits: Limits,
         on_output: Callable[[str], None] | None = None,
     ) -> None:
         """Start no process yet.  `on_output` gets what the spec prints.

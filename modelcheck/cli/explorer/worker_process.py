@@ -8,9 +8,7 @@ from __future__ import annotations
 import faulthandler
 import os
 import sys
-import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass
 from functools import partial
 from multiprocessing.connection import wait
 from tempfile import TemporaryFile
@@ -21,7 +19,9 @@ from modelcheck.cli.explorer.protocol import Answer, ExploreRequest, Loaded, Wor
 from modelcheck.commands.exploration.server_errors import StepOutOfMemory, StepTimeout
 from modelcheck.host.resources import available_bytes, resident_bytes
 from modelcheck.host.supervisor import Child, ChildCrash, Frame, Service, parse_stack
+from modelcheck.limits import Deadline
 from modelcheck.report.saved_traces.errors import crash_diagnostic
+from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.span import SourceFile
@@ -49,16 +49,11 @@ class WorkerLost(Exception):
         self.actions = actions
 
 
-@dataclass(frozen=True)
-class CallLimits:
-    """The time that a call may take, and the memory that it may add; by default all there is."""
-
-    seconds: float
-    extra_bytes: int | None = None
-
-
 class WorkerProcess:
-    """A process that sends `Loaded`, and then an answer to each call.  Not thread-safe."""
+    """A process that sends `Loaded`, and then an answer to each call.  Not thread-safe.
+
+    The memory limit of a call is what it may add; by default, all there is.
+    """
 
     def __init__(self, request: ExploreRequest, *, is_background: bool) -> None:
         """Start the process; in the background, it has a low priority.
@@ -78,15 +73,13 @@ class WorkerProcess:
         """Whether the process has exited.  Requires: no call is running."""
         return self._child.is_ready()
 
-    def load(self, limits: CallLimits, is_abandoned: Callable[[], bool]) -> Loaded:
+    def load(self, limits: Limits, is_abandoned: Callable[[], bool]) -> Loaded:
         """Wait until the spec is loaded.  Raises: `WorkerLost` and `Abandoned`."""
         loaded: Loaded = self._receive(limits, is_abandoned)
         self._sources, self._actions = loaded.sources, loaded.actions
         return loaded
 
-    def call(
-        self, call: WorkerCall, limits: CallLimits, is_abandoned: Callable[[], bool]
-    ) -> Answer:
+    def call(self, call: WorkerCall, limits: Limits, is_abandoned: Callable[[], bool]) -> Answer:
         """Return the answer.  After `WorkerLost` or `Abandoned`, only `kill` may follow."""
         self._child.send(call)
         return self._receive(limits, is_abandoned)
@@ -104,20 +97,20 @@ class WorkerProcess:
         self._child.kill()
         self._output.close()
 
-    def _receive(self, limits: CallLimits, is_abandoned: Callable[[], bool]) -> Any:  # noqa: ANN401  # `Loaded`, then answers
-        child, deadline = self._child, time.monotonic() + limits.seconds
+    def _receive(self, limits: Limits, is_abandoned: Callable[[], bool]) -> Any:  # noqa: ANN401  # `Loaded`, then answers
+        child, deadline = self._child, Deadline.after(limits.seconds)
         max_bytes: int | None = None  # Measured late, since most calls end before the first poll.
         while not child.is_ready():
             if wait([child.connection], POLL_INTERVAL_S):
                 continue
             if is_abandoned():
                 raise Abandoned
-            if time.monotonic() > deadline:
-                raise self._stop(StepTimeout(limits.seconds))
+            if deadline.has_expired:
+                raise self._stop(StepTimeout(limits.seconds or 0))
             used_bytes = resident_bytes(pid=child.pid)
             if max_bytes is None:
                 available = available_bytes()
-                max_bytes = used_bytes + min(available, limits.extra_bytes or available)
+                max_bytes = used_bytes + min(available, limits.memory_bytes or available)
             if used_bytes > max_bytes:
                 raise self._stop(StepOutOfMemory())
         try:

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from modelcheck.cli.report_writer import ReportWriter
-    from modelcheck.explicit.limits import Progress
+    from modelcheck.limits import Progress
     from modelcheck.manifests.parameters import RawParameters
     from modelcheck.report.classification.result import Classification, Unclassified
     from modelcheck.report.no_verdict import NoVerdict

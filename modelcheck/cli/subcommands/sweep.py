@@ -26,7 +26,7 @@ from modelcheck.semantics.results.verdict import Limits
 
 if TYPE_CHECKING:
     from modelcheck.cli.report_writer import ReportWriter
-    from modelcheck.explicit.limits import Progress
+    from modelcheck.limits import Progress
     from modelcheck.manifests.parameters import RawParameters
     from modelcheck.report.no_verdict import NoVerdict
     from modelcheck.report.results.sweep import Sweep

@@ -50,8 +50,8 @@ from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.exit_codes import ExitCode
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.limits import ProgressObserver
     from modelcheck.frontend.pipeline import LoadedSpec
+    from modelcheck.limits import ProgressObserver
     from modelcheck.manifests.parameters import RawParameters
     from modelcheck.report.results.sweep import Point
 

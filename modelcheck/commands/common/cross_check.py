@@ -26,11 +26,11 @@ from modelcheck.explicit.cpython.choice_enumeration import use_context
 from modelcheck.explicit.cpython.error_messages import describe_exception
 from modelcheck.explicit.cpython.value_conversion import to_declared_value
 from modelcheck.explicit.cross_check_views import MAX_STEPS, CodeView, EngineView, to_plain
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, stop_reason
 from modelcheck.frontend.syntax.canonical_iteration import Instrumentation
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.ir.opaque import OPAQUE
 from modelcheck.ir.values import Atom
+from modelcheck.limits import STOP_EXCEPTIONS, Deadline, stop_reason
 from modelcheck.semantics import trace as traces
 from modelcheck.semantics.results.cross_check import CrossCheck, Disagreement
 from modelcheck.semantics.results.verdict import (
@@ -90,7 +90,7 @@ def cross_check(
                 check.sample(searched, names, budget)
 
     try:
-        LimitMonitor(limits, None).run_with_grace_period(work)
+        Deadline.start(limits).run_with_grace_period(work)
     except STOP_EXCEPTIONS as error:
         reason = stop_reason(error)
         if is_green and not (reason is Reason.TIME and check.may_end_early):

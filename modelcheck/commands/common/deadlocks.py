@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.limits import STOP_EXCEPTIONS, Deadline
 from modelcheck.semantics.results.verdict import Limits, PropertyResult, Violated
 from modelcheck.source.diagnostic import SpecError
 
@@ -35,7 +35,7 @@ def with_blocked_actions(spec: PreparedSpec, result: PropertyResult) -> Property
     if (state := verdict.trace.steps[-1].state) is None:
         return result
     try:
-        blocked = LimitMonitor(_LIMITS, None).run_with_limits(
+        blocked = Deadline.start(_LIMITS).run_with_limits(
             lambda: disabled_actions(spec.program, state)
         )
     except (SpecError, *STOP_EXCEPTIONS):

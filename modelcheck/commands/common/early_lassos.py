@@ -9,8 +9,8 @@ from modelcheck.ir.values import format_value
 from modelcheck.semantics.results.verdict import Violated
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.limits import Progress, ProgressObserver
     from modelcheck.ir.module import Typed
+    from modelcheck.limits import Progress, ProgressObserver
 
 
 def with_lasso_notes(module: Typed, observer: ProgressObserver) -> ProgressObserver:

@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Final
 from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.commands.common.errors import NoNativeEngine
 from modelcheck.commands.common.progress_log import announce_python_tier
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, Progress, ProgressObserver, stop_reason
 from modelcheck.explicit.store.memory import Region
 from modelcheck.host.build_id import build_id
 from modelcheck.host.resources import usable_cpus
 from modelcheck.ir.monotonic import monotonic_sorts, sorts_in
+from modelcheck.limits import STOP_EXCEPTIONS, Progress, ProgressObserver, stop_reason
 from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
 from modelcheck.semantics.results.verdict import Reason, Result
 from modelcheck.source.diagnostic import ConfigError

@@ -14,7 +14,7 @@ from modelcheck.semantics.state_measures import may_grow
 
 if TYPE_CHECKING:
     from modelcheck.commands.common.loader import PreparedSpec
-    from modelcheck.explicit.limits import Progress, ProgressObserver
+    from modelcheck.limits import Progress, ProgressObserver
     from modelcheck.semantics.results.growth import Growth
 
 PROBE_AFTER_S: Final = 2.0

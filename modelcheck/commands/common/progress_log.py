@@ -6,7 +6,7 @@ import io
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.explicit.limits import Progress
+from modelcheck.limits import Progress
 from modelcheck.report.python_tier import PythonTierNote
 from modelcheck.report.sharding import resume_note
 from modelcheck.report.terminal.progress import ProgressLine
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from modelcheck.commands.common.loader import PreparedSpec
-    from modelcheck.explicit.limits import ProgressObserver
+    from modelcheck.limits import ProgressObserver
     from modelcheck.semantics.results.verdict import Sharding
 
 

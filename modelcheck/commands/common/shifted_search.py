@@ -6,7 +6,6 @@ import time
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, Protocol
 
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, Progress, stop_reason
 from modelcheck.explicit.liveness.checker import (
     PARTIAL_GRAPH_REASONS,
     liveness_claims,
@@ -18,15 +17,16 @@ from modelcheck.explicit.traces.shifted_traces import NormalisedProgram
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Typed
 from modelcheck.ir.monotonic import monotonic_sorts
+from modelcheck.limits import STOP_EXCEPTIONS, Progress, stop_reason
 from modelcheck.passes.parameter_tracking import Untrackable, monotonic_positions
 from modelcheck.passes.shift_normalisation import can_normalise
 from modelcheck.semantics.results.verdict import Reason, Violated
 
 if TYPE_CHECKING:
     from modelcheck.explicit.cpython.loaded_spec import Program
-    from modelcheck.explicit.limits import ProgressObserver
     from modelcheck.explicit.options import Options
     from modelcheck.ir.temporal import Temporal
+    from modelcheck.limits import ProgressObserver
     from modelcheck.semantics.results.verdict import Result
 
 _UNSHIFTED_NOTE: Final = (

@@ -31,16 +31,16 @@ from modelcheck.commands.common.loader import (
 from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.common.unused_ghosts import unused_ghost_warning
 from modelcheck.explicit.cpython.claims import check_assumptions
-from modelcheck.explicit.limits import (
-    LimitMonitor,
-    TimeLimitExceeded,
-)
 from modelcheck.frontend.loader.loader import LoadedFile, SpecClass
 from modelcheck.frontend.syntax.parser import reporting_deep_nesting
 from modelcheck.host.overrun import SUPERVISION, enforced
 from modelcheck.host.supervisor import ProgressCallback, keep
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.ir.module import Module
+from modelcheck.limits import (
+    Deadline,
+    TimeLimitExceeded,
+)
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.results.outcome import Outcome, Timings
 from modelcheck.semantics.results.verdict import (
@@ -197,7 +197,7 @@ def _load_within_time_limit(limits: Limits, spec: str, work: Callable[[], _T]) -
     """
     try:
         with enforced(limits.seconds, limits.memory_bytes):
-            return LimitMonitor(limits, None).run_with_time_limit(work)
+            return Deadline.start(limits).run_with_time_limit(work)
     except TimeLimitExceeded:
         raise InconclusiveError(TimeoutBeforeLoad(spec)) from None
 

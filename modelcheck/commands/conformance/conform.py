@@ -14,7 +14,7 @@ from modelcheck.commands.common.exit_status import InconclusiveError
 from modelcheck.commands.conformance.log_loader import LogLoader
 from modelcheck.commands.conformance.retry import retry_larger
 from modelcheck.commands.conformance.slow_search import slow_search_note
-from modelcheck.commands.conformance.stall_timer import StallTimer
+from modelcheck.commands.conformance.stall_timer import stall_deadline
 from modelcheck.commands.conformance.verdicts import (
     advice,
     decisive_failure,
@@ -32,10 +32,10 @@ from modelcheck.explicit.conformance.matching import ObservationError
 from modelcheck.explicit.conformance.problem import Status
 from modelcheck.explicit.conformance.search import search_all
 from modelcheck.explicit.conformance.sequential_model import SequentialModel
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, stop_reason
 from modelcheck.frontend.log_mapping.errors import InvalidStep, entry_span
 from modelcheck.host.interrupts import current_latch
 from modelcheck.host.overrun import enforced
+from modelcheck.limits import STOP_EXCEPTIONS, Deadline, stop_reason
 from modelcheck.logs.entries import Skip
 from modelcheck.report.phrases import inconclusive_reason_text
 from modelcheck.report.results.conformance import Conformance, ConformanceVerdict, Skipped
@@ -50,7 +50,7 @@ if TYPE_CHECKING:
     from modelcheck.commands.conformance.request import ConformRequest
     from modelcheck.commands.conformance.retry import Retry
     from modelcheck.explicit.conformance.problem import SearchResult
-    from modelcheck.explicit.limits import Progress, ProgressObserver
+    from modelcheck.limits import Progress, ProgressObserver
     from modelcheck.report.results.conformance import Counts
     from modelcheck.semantics.results.verdict import Limits
     from modelcheck.source.diagnostic import Diagnostic
@@ -82,7 +82,7 @@ def conform(
     loader.check_claim_names(request.properties)
     try:
         with enforced(request.limits.seconds, request.limits.memory_bytes):
-            logs = LimitMonitor(request.limits, None).run_with_limits(
+            logs = Deadline.start(request.limits).run_with_limits(
                 lambda: loader.read(request.logs, is_each_file_a_log=request.is_each_file_a_log)
             )
     except STOP_EXCEPTIONS as error:
@@ -115,14 +115,15 @@ def search_until_stalled(
     is_limited = limits.seconds is not None or limits.states is not None
     if is_limited or not any(each.hidden or each.truncated for _, each in loaded.mapped.problems):
         return search_log(loaded, limits, observer), False
-    timer = StallTimer()
+    deadline, postpone = stall_deadline()
 
     def observe(progress: Progress) -> None:
-        timer.observe(progress.depth)
+        postpone(progress.depth)
         if observer is not None:
             observer(progress)
 
-    return timer.run(lambda: search_log(loaded, limits, observe)), timer.has_expired
+    results = deadline.run_with_time_limit(lambda: search_log(loaded, limits, observe))
+    return results, deadline.stopped is not None
 
 
 def faulty_observation(error: ObservationError, mapping: str | None) -> Diagnostic:
@@ -204,16 +205,18 @@ class _LogCheck:
                 self._result = with_searches(undecided, loaded, searches, None)
         if index is None:
             self._begin("replaying the trace")
-            self._result = self._monitor().run_with_limits(
+            self._result = self._deadline().run_with_limits(
                 lambda: with_replay(self._result, loaded, searches, self._request)
             )
         elif searches[index].moves and searches[index].blocked:
             self._begin("explaining")
-            monitor = self._monitor().after_limit(_EXPLANATION_S, math.inf)
-            monitor.run_with_limits(lambda: self._explain(loaded, index, searches[index]))
+            deadline = self._deadline().after_limit(_EXPLANATION_S, math.inf)
+            deadline.run_with_limits(lambda: self._explain(loaded, index, searches[index]))
 
     def _load(self, sizes: Counts = ()) -> LoadedLog:
-        loaded = self._monitor().run_with_limits(lambda: self._loader.load(self._pending[0], sizes))
+        loaded = self._deadline().run_with_limits(
+            lambda: self._loader.load(self._pending[0], sizes)
+        )
         if not loaded.larger_sizes:
             self._pending.clear()
         return loaded
@@ -262,8 +265,8 @@ class _LogCheck:
     def _remaining_limits(self) -> Limits:
         return self._request.limits.remaining_after(time.monotonic() - self._start)
 
-    def _monitor(self) -> LimitMonitor:
-        return LimitMonitor(self._remaining_limits(), None)
+    def _deadline(self) -> Deadline:
+        return Deadline.start(self._remaining_limits())
 
     def _begin(self, activity: str) -> None:
         self._activity = activity

@@ -24,7 +24,7 @@ from modelcheck.source.diagnostic import InternalError
 
 if TYPE_CHECKING:
     from modelcheck.commands.common.loader import PreparedSpec
-    from modelcheck.explicit.limits import ProgressObserver
+    from modelcheck.limits import ProgressObserver
     from modelcheck.semantics.results.verdict import Result
     from modelcheck.semantics.trace import Binding
 

@@ -19,12 +19,12 @@ from modelcheck.explicit.explanation.liveness_avoidability import LivenessViabil
 from modelcheck.explicit.explanation.point_of_no_return import ViabilityUnknown
 from modelcheck.explicit.explanation.recovery_oracle import RecoveryOracle
 from modelcheck.explicit.explanation.safety_avoidability import SafetyViability
-from modelcheck.explicit.limits import LimitMonitor, MemoryLimitExceeded, TimeLimitExceeded
 from modelcheck.explicit.model import StepError
 from modelcheck.explicit.traces.replay import RejectedStep, replay_transitions
 from modelcheck.explicit.traces.safety_monitor import SafetyMonitor
 from modelcheck.explicit.traces.shifted_traces import NormalisedProgram
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.limits import Deadline, MemoryLimitExceeded, TimeLimitExceeded
 from modelcheck.passes.parameter_tracking import monotonic_positions
 from modelcheck.passes.shift_normalisation import can_normalise
 from modelcheck.semantics.results.verdict import Limits
@@ -121,14 +121,14 @@ def mark_steps(
     Requires: the spec allows the trace, which may be empty, and each of `steps` at its end.
     """
     analysis = _Analysis(spec, limits.states or MARK_LIMITS.states or 0)
-    monitor = LimitMonitor(limits, None)
+    deadline = Deadline.start(limits)
     path, options = analysis.prefixes(trace, steps)
     # The extensions that are found for late prefixes serve the earlier ones too.
     pending = [*filter(None, options), *reversed(path)]
     with analysis.model.activate(), suppress(TimeLimitExceeded, MemoryLimitExceeded):
-        monitor.run_with_limits(lambda: analysis.mark_violations([*path, *filter(None, options)]))
-        monitor.run_with_limits(lambda: analysis.mark_safety(pending))
-        monitor.for_subtask(_LIVENESS_S).run_with_limits(lambda: analysis.mark_liveness(pending))
+        deadline.run_with_limits(lambda: analysis.mark_violations([*path, *filter(None, options)]))
+        deadline.run_with_limits(lambda: analysis.mark_safety(pending))
+        deadline.for_subtask(_LIVENESS_S).run_with_limits(lambda: analysis.mark_liveness(pending))
     marks = (_UNKNOWN if each is None else each.mark for each in options)
     unmarked = (_UNKNOWN,) * (len(trace.steps) - len(path))
     return Marks((*(each.mark for each in path), *unmarked), tuple(marks))

@@ -17,9 +17,9 @@ from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.cpython.value_conversion import PyObject
 from modelcheck.explicit.engines.random_walk import ReferenceStepper
 from modelcheck.explicit.jit.native_engine_options import NativeOptions
-from modelcheck.explicit.limits import LimitMonitor
 from modelcheck.explicit.model import StepError
 from modelcheck.ir.values import canonical_key
+from modelcheck.limits import Deadline
 from modelcheck.semantics.trace import Trace
 
 if TYPE_CHECKING:
@@ -65,11 +65,11 @@ def build_state_graph(program: Program, limits: Limits) -> StateGraph:
     """Build the state graph of `program`, with the native engine if possible.
 
     Cost: time and memory linear in the number of transitions.
-    Raises: as `LimitMonitor` does at a limit.
+    Raises: as `Deadline` does at a limit.
     """
-    machine, monitor = TransitionSystem(program), LimitMonitor(limits, None)
+    machine, deadline = TransitionSystem(program), Deadline.start(limits)
     with use_context(machine.context):
-        return monitor.run_with_limits(lambda: _explore_graph(machine, _best_stepper(machine)))
+        return deadline.run_with_limits(lambda: _explore_graph(machine, _best_stepper(machine)))
 
 
 def find_distinguishing_path(
@@ -80,9 +80,9 @@ def find_distinguishing_path(
     Requires: both specs have the same fields and initial states.
     Raises: as `build_state_graph` does.
     """
-    machine, monitor = TransitionSystem(program), LimitMonitor(limits, None)
+    machine, deadline = TransitionSystem(program), Deadline.start(limits)
     with use_context(machine.context):
-        graph = monitor.run_with_limits(
+        graph = deadline.run_with_limits(
             lambda: _explore_graph(machine, _best_stepper(machine), original)
         )
     return graph.shortest_path_not_in(original) or graph

@@ -16,7 +16,6 @@ from modelcheck.commands.mutants.equivalence import (
     trace_from_path,
 )
 from modelcheck.commands.mutants.errors import FailingBaseline
-from modelcheck.explicit.limits import MemoryLimitExceeded, TimeLimitExceeded
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.traces.shifted_traces import NormalisedProgram
 from modelcheck.frontend.checks.call_graph import CallGraph
@@ -28,6 +27,7 @@ from modelcheck.ir.digest import module_digest
 from modelcheck.ir.expr import Literal
 from modelcheck.ir.monotonic import monotonic_sorts
 from modelcheck.ir.stmt import Assign, CallStmt, Fail, FieldPlace, Require
+from modelcheck.limits import MemoryLimitExceeded, TimeLimitExceeded
 from modelcheck.report.results.mutants import Mutant, MutantStatus
 from modelcheck.semantics.results.holds_within import relative_to_constraints
 from modelcheck.semantics.results.verdict import Reason, Violated

@@ -10,8 +10,8 @@ from modelcheck.commands.common.engine_options import Engine, EngineOptions
 from modelcheck.commands.common.engines import explore
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.explicit.engines.python_engine import Options
+from modelcheck.limits import Deadline
 from modelcheck.semantics.results.verdict import Limits, PropertyResult, Reason, Violated
-from modelcheck.symbolic.smt.solver import Deadline
 
 SEARCH_TIMEOUT_S: Final = 5.0
 _SEARCH_STAGES: Final = (

@@ -19,11 +19,11 @@ from modelcheck.commands.proofs.counterexample_replay import instantiate_spec, t
 from modelcheck.commands.proofs.live_walks import LiveWalk
 from modelcheck.crosscheck.instance import Undecidable
 from modelcheck.explicit.cpython.claims import check_assumptions
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, stop_reason
 from modelcheck.host.interrupts import InterruptLatch, latch_interrupts
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim
 from modelcheck.ir.values import format_value
+from modelcheck.limits import STOP_EXCEPTIONS, CancelledError, Deadline, stop_reason
 from modelcheck.semantics.results.cross_check import CrossCheck, Disagreement
 from modelcheck.semantics.results.proof import ClaimProof
 from modelcheck.semantics.results.verdict import (
@@ -44,8 +44,7 @@ from modelcheck.symbolic.first_order.values import SymbolicInt
 from modelcheck.symbolic.first_order.verification_conditions import VerificationConditions
 from modelcheck.symbolic.induction.k_induction import EVALUATION
 from modelcheck.symbolic.induction.model_minimisation import smallest_values
-from modelcheck.symbolic.smt.cancellation import CancelledError, translate_z3_errors
-from modelcheck.symbolic.smt.solver import Deadline
+from modelcheck.symbolic.smt.cancellation import translate_z3_errors
 from modelcheck.symbolic.smt.terms import Term
 
 Formulas: TypeAlias = TransitionSystem | VerificationConditions

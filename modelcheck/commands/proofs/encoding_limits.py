@@ -33,6 +33,7 @@ from modelcheck.frontend.parametric.symbolic_parameters import analyse_symbolic_
 from modelcheck.frontend.parametric.unbounded_sorts import sorts_among
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.stmt import Function
+from modelcheck.limits import CancelledError, Deadline
 from modelcheck.passes.fallible_searches import fallible_loops
 from modelcheck.semantics.results.certificate import InductionProof
 from modelcheck.semantics.results.verdict import Limits, Reason, Violated
@@ -55,9 +56,8 @@ from modelcheck.symbolic.induction.k_induction import (
     no_error_goal,
     prove_by_induction,
 )
-from modelcheck.symbolic.smt.cancellation import CancelledError
 from modelcheck.symbolic.smt.integers import TooWideError
-from modelcheck.symbolic.smt.solver import Deadline, Unknown
+from modelcheck.symbolic.smt.solver import Unknown
 from modelcheck.symbolic.smt.terms import conj, disj_all, neg
 from modelcheck.symbolic.values.algebra import EncodingError
 

@@ -9,6 +9,7 @@ from functools import cached_property
 from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.commands.proofs.smt_encoding import encode_spec
 from modelcheck.frontend.loader.loader import LoadedFile
+from modelcheck.limits import Deadline
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.symbolic.encoding.transition_system import TransitionSystem
 from modelcheck.symbolic.induction.k_induction import (
@@ -26,7 +27,7 @@ from modelcheck.symbolic.induction.k_induction import (
     no_error_goal,
     prove_by_induction,
 )
-from modelcheck.symbolic.smt.solver import Deadline, Unknown
+from modelcheck.symbolic.smt.solver import Unknown
 
 
 def proof_goals(system: TransitionSystem) -> tuple[Goal, ...]:

@@ -10,6 +10,7 @@ from modelcheck.commands.common.loader import PreparedSpec
 from modelcheck.commands.proofs.errors import InferenceUnsupported
 from modelcheck.commands.proofs.smt_encoding import encode_spec
 from modelcheck.frontend.loader.loader import LoadedFile
+from modelcheck.limits import CancelledError, Deadline
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.symbolic.chc.invariant_inference import (
@@ -30,8 +31,8 @@ from modelcheck.symbolic.induction.k_induction import (
     no_error_goal,
     prove_by_induction,
 )
-from modelcheck.symbolic.smt.cancellation import CancelledError, translate_z3_errors
-from modelcheck.symbolic.smt.solver import Deadline, Unknown
+from modelcheck.symbolic.smt.cancellation import translate_z3_errors
+from modelcheck.symbolic.smt.solver import Unknown
 from modelcheck.symbolic.values.algebra import EncodingError
 
 _TIMEOUT_PER_CLAIM_S: Final = 60.0

@@ -17,6 +17,7 @@ from modelcheck.commands.proofs.smt_encoding import encode_spec
 from modelcheck.frontend.loader.loader import LoadedFile
 from modelcheck.ir.bit_width import is_bounded
 from modelcheck.ir.module import Claim, Typed
+from modelcheck.limits import CancelledError, Deadline
 from modelcheck.passes.normal_form import normalise
 from modelcheck.semantics.packed_states import PackedStates
 from modelcheck.semantics.results.proof import InferredLemma
@@ -30,8 +31,7 @@ from modelcheck.symbolic.induction.k_induction import (
     candidate_lemmas,
     houdini,
 )
-from modelcheck.symbolic.smt.cancellation import CancelledError
-from modelcheck.symbolic.smt.solver import Deadline, Unknown
+from modelcheck.symbolic.smt.solver import Unknown
 from modelcheck.symbolic.strengthening.atoms import AtomTable, instantiate_templates
 from modelcheck.symbolic.strengthening.bit_slicing import make_evaluator
 from modelcheck.symbolic.strengthening.ic3_search import strengthen

@@ -11,10 +11,10 @@ from modelcheck.commands.proofs.errors import ContradictedProofError
 from modelcheck.commands.proofs.induction import InductionProver
 from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
 from modelcheck.frontend.parametric.unbounded_sorts import sorts_among
+from modelcheck.limits import CancelledError, Deadline
 from modelcheck.report.cross_check import cross_check_note
 from modelcheck.symbolic.induction.k_induction import EVALUATION, Proved
-from modelcheck.symbolic.smt.cancellation import CancelledError, translate_z3_errors
-from modelcheck.symbolic.smt.solver import Deadline
+from modelcheck.symbolic.smt.cancellation import translate_z3_errors
 
 
 def reprove_claims(

@@ -24,6 +24,7 @@ from modelcheck.frontend.pipeline import lower
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import NormalModule
 from modelcheck.ir.printer.expressions import show_expr
+from modelcheck.limits import Deadline
 from modelcheck.passes.normal_form import normalise
 from modelcheck.semantics.results.proof import AssumptionNecessity, ParameterCounterexample
 from modelcheck.semantics.results.verdict import Reason, Violated
@@ -44,7 +45,7 @@ from modelcheck.symbolic.induction.k_induction import (
     Proved,
     Refuted,
 )
-from modelcheck.symbolic.smt.solver import Deadline, Unknown, Unsat
+from modelcheck.symbolic.smt.solver import Unknown, Unsat
 from modelcheck.symbolic.values.algebra import EncodingError
 
 _MAX_COUNTEREXAMPLE_SIZE: Final = 4

@@ -31,7 +31,6 @@ from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
 from modelcheck.commands.proofs.recheck import build_certificate, build_parameterized_certificate
 from modelcheck.commands.proofs.request import ProveRequest
 from modelcheck.commands.proofs.smt_encoding import encode_spec
-from modelcheck.commands.proofs.time_budget import TimeBudget
 from modelcheck.commands.proofs.verdicts import VerdictBuilder, symbolic_constant_values
 from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.frontend.loader.loader import LoadedFile
@@ -42,6 +41,7 @@ from modelcheck.host.overrun import enforced
 from modelcheck.ir.bit_width import is_bounded
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Module
+from modelcheck.limits import CancelledError, Deadline
 from modelcheck.semantics.results.certificate import Certificate, InductionProof
 from modelcheck.semantics.results.proof import AssumptionNecessity, ClaimProof, InferredLemma
 from modelcheck.semantics.results.verdict import (
@@ -74,11 +74,11 @@ from modelcheck.symbolic.induction.k_induction import (
 )
 from modelcheck.symbolic.smt.cancellation import (
     CancellationCheck,
-    CancelledError,
+    catch_cancellation,
     memory_watchdog,
     translate_z3_errors,
 )
-from modelcheck.symbolic.smt.solver import Deadline, Unknown
+from modelcheck.symbolic.smt.solver import Unknown
 
 _TIME_SHARE_DIVISOR: Final = 4
 """The inverse of the share of the time that is reserved for a secondary search."""
@@ -145,7 +145,7 @@ class _ProofSession:
         self._check_selected_claims()
         self._check_symbolic_parameters()
         deadline = self._make_deadline(self.request.seconds)
-        self.budget = TimeBudget(deadline)
+        self.deadline = deadline
         # Reserve time for an explicit-state search of the claims that z3 leaves open.
         reserved_s = min(SEARCH_TIMEOUT_S, deadline.remaining_s / _TIME_SHARE_DIVISOR)
         proof_time_s = None if self.request.seconds is None else deadline.remaining_s - reserved_s
@@ -163,14 +163,19 @@ class _ProofSession:
             with translate_z3_errors(self.is_out_of_memory):
                 return self._run_proofs()
         except CancelledError as error:  # cancelled during encoding
-            self.budget.stopped = error.reason
+            self.deadline.stopped = error.reason
             return self._build_result(
-                [(each, self.budget.unfinished_result) for each in self._placeholder_goals()], None
+                [(each, self._unfinished) for each in self._placeholder_goals()], None
             )
 
     @property
     def module(self) -> Module:
         return self.spec.loaded.module
+
+    @property
+    def _unfinished(self) -> Unknown:
+        """The result for a claim that was not attempted before the work stopped."""
+        return Unknown(self.deadline.stopped or Reason.INTERRUPTED, "")
 
     def _check_selected_claims(self) -> None:
         """Check that each selected claim is an invariant (MC366)."""
@@ -204,11 +209,11 @@ class _ProofSession:
             base_context, (), self.request.k, self._replay_with_parameters
         )
         self.formulas.append(base_context.system)
-        with self.budget.catch_cancellation():
+        with catch_cancellation(self.deadline):
             self._prove_by_induction(base_context)
         results = self.proofs
         wanted = [*self._selected_goals(base_context), *self._unselected_goals(base_context)]
-        proofs = [(each, results.get(each.name, self.budget.unfinished_result)) for each in wanted]
+        proofs = [(each, results.get(each.name, self._unfinished)) for each in wanted]
         certificate = self._build_certificate(
             partial(
                 build_certificate, self.spec, base_context, self.limits.admissible(self.inductions)
@@ -341,7 +346,7 @@ class _ProofSession:
         proofs = self._prove_with_spacer((), short_deadline)
         decided = {goal.name: (goal, each) for goal, each in proofs if _is_decided(each)}
         undecided = [each for each in selected if each not in decided]
-        if not undecided or self.budget.stopped not in {None, Reason.TIME}:
+        if not undecided or self.deadline.stopped not in {None, Reason.TIME}:
             return proofs
         invariants = self.invariants
         strengthened = {
@@ -360,7 +365,7 @@ class _ProofSession:
             name: tuple(line.name for line in each.conjuncts if line.formula is not True)
             for name, each in inference.invariants.items()
         }
-        self.budget.stopped = inference.stopped
+        self.deadline.stopped = inference.stopped
         self.formulas.append(inference.context.system)
         self.assumption_analysis = AssumptionAnalysis(
             inference.context, inference.conjuncts, 1, self._replay_with_parameters
@@ -384,7 +389,7 @@ class _ProofSession:
         inference = prove_with_inferred_lemmas(
             self.spec, self.file, names, limits, self.proof_deadline
         )
-        self.lemmas, self.budget.stopped = inference.lemmas, inference.stopped
+        self.lemmas, self.deadline.stopped = inference.lemmas, inference.stopped
         self.formulas += filter(None, [inference.system])
         self.invariants = {
             name: tuple(each.condition for each in lemmas)
@@ -407,7 +412,7 @@ class _ProofSession:
         builder = VerdictBuilder(
             self.spec,
             self.request,
-            self.budget,
+            self.deadline,
             self.assumption_analysis,
             self.invariants,
             self.needs,
@@ -430,8 +435,8 @@ class _ProofSession:
             each.verdict.reason for each in properties if isinstance(each.verdict, Inconclusive)
         ]
         is_missing = self.request.wants_certificate and certificate is None
-        is_interrupted = self.budget.stopped is Reason.INTERRUPTED
-        stopped = self.budget.stopped if reasons or is_missing or is_interrupted else None
+        is_interrupted = self.deadline.stopped is Reason.INTERRUPTED
+        stopped = self.deadline.stopped if reasons or is_missing or is_interrupted else None
         return Result(
             method=self.request.method,
             statistics=Statistics(0, 0, max((each.k or 0 for each in claim_proofs), default=0)),
@@ -463,9 +468,9 @@ class _ProofSession:
         if not self.request.wants_certificate:
             return None
         try:
-            return build(Deadline(self.budget.deadline.expires_at).check_cancelled)
+            return build(Deadline(self.deadline.expires_at).check_cancelled)
         except CancelledError as error:
-            self.budget.stopped = error.reason
+            self.deadline.stopped = error.reason
             return None
 
     def _find_violated_lemmas(self) -> dict[str, PropertyResult]:
@@ -473,7 +478,7 @@ class _ProofSession:
         lemma_names = [each.name for each in self.module.claims if each.lemma]
         if not lemma_names or not all(each.holds for each in check_assumptions(self.spec.program)):
             return {}
-        return dict(find_counterexamples(self.spec, lemma_names, self.budget.deadline).violations)
+        return dict(find_counterexamples(self.spec, lemma_names, self.deadline).violations)
 
     def _all_goals(self, context: ProofContext) -> list[Goal]:
         """Return the unrefuted lemmas, the claims and `evaluation`."""

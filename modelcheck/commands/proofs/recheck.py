@@ -36,6 +36,7 @@ from modelcheck.frontend.tiers import require_compiled
 from modelcheck.host.interrupts import current_latch
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.printer.expressions import show_expr
+from modelcheck.limits import CancelledError, Deadline
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.semantics.results.certificate import (
     Certificate,
@@ -65,13 +66,12 @@ from modelcheck.symbolic.induction.k_induction import (
 )
 from modelcheck.symbolic.smt.cancellation import (
     CancellationCheck,
-    CancelledError,
     never_cancel,
     translate_z3_errors,
 )
 from modelcheck.symbolic.smt.quantified_smtlib import check_quantified_script
 from modelcheck.symbolic.smt.smtlib import check_script, fresh_context
-from modelcheck.symbolic.smt.solver import Deadline, Sat, Unknown, Unsat
+from modelcheck.symbolic.smt.solver import Sat, Unknown, Unsat
 
 _SORTS_VERSION: Final = 3
 

@@ -15,6 +15,7 @@ from modelcheck.host.interrupts import current_latch
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import NormalModule
 from modelcheck.ir.monotonic import sorts_in
+from modelcheck.limits import CancelledError, Deadline
 from modelcheck.passes.normal_form import normalise
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.span import NO_SPAN
@@ -27,9 +28,8 @@ from modelcheck.symbolic.encoding.finite_fields import (
 from modelcheck.symbolic.encoding.transition_system import TransitionSystem
 from modelcheck.symbolic.encoding.unrolling import Unrolling
 from modelcheck.symbolic.induction.k_induction import ProofContext
-from modelcheck.symbolic.smt.cancellation import CancelledError
 from modelcheck.symbolic.smt.integers import TooWideError, UnboundedIntEncoding
-from modelcheck.symbolic.smt.solver import Deadline, Unknown, Unsat
+from modelcheck.symbolic.smt.solver import Unknown, Unsat
 from modelcheck.symbolic.values.algebra import EncodingError
 
 _MAX_UNROLLED_BINDINGS: Final = 64

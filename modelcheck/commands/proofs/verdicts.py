@@ -29,9 +29,9 @@ from modelcheck.commands.proofs.errors import (
     InvalidAtAllowedSize,
 )
 from modelcheck.commands.proofs.request import ProveRequest
-from modelcheck.commands.proofs.time_budget import TimeBudget
 from modelcheck.explicit.cpython.claims import check_assumptions
 from modelcheck.explicit.engines.reachability import is_reachable
+from modelcheck.limits import Deadline
 from modelcheck.semantics.results.proof import (
     AssumptionNecessity,
     ClaimProof,
@@ -52,6 +52,7 @@ from modelcheck.symbolic.induction.k_induction import (
     Proved,
     Refuted,
 )
+from modelcheck.symbolic.smt.cancellation import catch_cancellation
 from modelcheck.symbolic.smt.solver import Unknown
 
 _REACHABILITY_MAX_STATES: Final = 20_000
@@ -68,7 +69,7 @@ class VerdictBuilder:
 
     spec: PreparedSpec
     request: ProveRequest
-    budget: TimeBudget
+    deadline: Deadline
     assumption_analysis: AssumptionAnalysis | None
     invariants: Mapping[str, tuple[str, ...]]
     known_assumptions: Mapping[str, tuple[AssumptionNecessity, ...]]
@@ -77,8 +78,8 @@ class VerdictBuilder:
 
     def build_verdict(self, goal: Goal, proof: ProofResult) -> tuple[Verdict, ClaimProof]:
         """Return a claim's verdict; after cancellation, do no further analysis."""
-        if self.budget.stopped is None:
-            with self.budget.catch_cancellation():
+        if self.deadline.stopped is None:
+            with catch_cancellation(self.deadline):
                 return self._analyse_proof(goal, proof)
         return self._analyse_proof(goal, proof)
 
@@ -152,13 +153,13 @@ class VerdictBuilder:
     @cached_property
     def _explicit_search(self) -> CounterexampleSearch:
         """The explicit-state search of all unproved claims, at the spec's declared sizes."""
-        if self.budget.stopped is Reason.INTERRUPTED or (
+        if self.deadline.stopped is Reason.INTERRUPTED or (
             self.request.for_all
             and not all(each.holds for each in check_assumptions(self.spec.program))
         ):
             return _NOT_SEARCHED
-        with self.budget.catch_cancellation():
-            return find_counterexamples(self.spec, self.unproved, self.budget.deadline)
+        with catch_cancellation(self.deadline):
+            return find_counterexamples(self.spec, self.unproved, self.deadline)
         return _NOT_SEARCHED
 
     def _required_assumptions(self, goal: Goal) -> tuple[AssumptionNecessity, ...]:
@@ -170,17 +171,17 @@ class VerdictBuilder:
             return ()
         if self.assumption_analysis is None:
             return self.known_assumptions.get(goal.name, ())
-        if self.budget.stopped is not None:
+        if self.deadline.stopped is not None:
             return undecided_assumptions(self.assumption_analysis)
         return required_assumptions(self.assumption_analysis, goal)
 
     def _is_reachable(self, proof: InductionFailure) -> bool | None:
         state = proof.trace.steps[0].state
-        if self.request.for_all or state is None or self.budget.stopped is not None:
+        if self.request.for_all or state is None or self.deadline.stopped is not None:
             return None
         if proof.violated_lemma is None and self._explicit_search.is_complete:
             return False  # otherwise the next step would violate the claim
-        seconds = min(_REACHABILITY_TIMEOUT_S, self.budget.deadline.remaining_s)
+        seconds = min(_REACHABILITY_TIMEOUT_S, self.deadline.remaining_s)
         return is_reachable(
             self.spec.program, state, max_states=_REACHABILITY_MAX_STATES, seconds=seconds
         )
@@ -190,7 +191,7 @@ class VerdictBuilder:
         if (
             self.request.for_all
             and self.assumption_analysis is not None
-            and self.budget.stopped is None
+            and self.deadline.stopped is None
         ):
             yield from small_counterexamples(self.assumption_analysis.context, goal)
 
@@ -211,7 +212,7 @@ class VerdictBuilder:
         verdict = confirm_violation(spec, goal.name, refuted.trace)
         if verdict is not None or not table_lookups(spec.loaded.module):
             return verdict or Inconclusive(Reason.EVALUATION), claim
-        search = find_counterexamples(spec, [goal.name], self.budget.deadline)
+        search = find_counterexamples(spec, [goal.name], self.deadline)
         if goal.name in search.violations:
             return search.violations[goal.name].verdict, claim
         message = describe_table_miss(self.spec)

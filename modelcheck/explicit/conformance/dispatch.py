@@ -10,7 +10,7 @@ from modelcheck.explicit.conformance.problem import SearchResult, Status
 from modelcheck.explicit.conformance.search import search_all
 from modelcheck.explicit.conformance.trail.engine import explained_count, search_in_place
 from modelcheck.explicit.cpython.spec_model import spec_model
-from modelcheck.explicit.limits import LimitMonitor
+from modelcheck.limits import Deadline
 from modelcheck.semantics.results.verdict import NO_LIMITS, Reason
 
 if TYPE_CHECKING:
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from modelcheck.explicit.conformance.problem import Problem
     from modelcheck.explicit.cpython.loaded_spec import Program
-    from modelcheck.explicit.limits import ProgressObserver
+    from modelcheck.limits import ProgressObserver
     from modelcheck.semantics.results.verdict import Limits
 
 
@@ -32,12 +32,12 @@ def decide(
 
     Raises: `ObservationError` if a location of the mapping raises.
     """
-    start, monitor = time.monotonic(), LimitMonitor(limits, observer)
+    start, deadline = time.monotonic(), Deadline.start(limits, observer)
     results = [SearchResult(Status.LIMIT, ())] * len(problems)
     for key, problem in enumerate(problems):
         if _has_calls(problem):
             continue
-        result = results[key] = search_in_place(program, problem, monitor, limits.states)
+        result = results[key] = search_in_place(program, problem, deadline, limits.states)
         if limits.states is not None:
             limits = replace(limits, states=max(0, limits.states - result.visited))
         if result.status is Status.EXHAUSTED:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 from modelcheck.explicit.conformance.depth_first import DepthFirstSearch
 from modelcheck.explicit.conformance.problem import SearchResult, Status
 from modelcheck.explicit.conformance.rules import ALL_RULES
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, Progress, stop_reason
+from modelcheck.limits import STOP_EXCEPTIONS, Deadline, Progress, stop_reason
 from modelcheck.semantics.results.verdict import NO_LIMITS, Reason
 
 if TYPE_CHECKING:
@@ -15,8 +15,8 @@ if TYPE_CHECKING:
 
     from modelcheck.explicit.conformance.problem import Problem
     from modelcheck.explicit.conformance.rules import Rule
-    from modelcheck.explicit.limits import ProgressObserver
     from modelcheck.explicit.model import Model
+    from modelcheck.limits import ProgressObserver
     from modelcheck.semantics.results.verdict import Limits
 
 _FIRST_BUDGET: Final = 8
@@ -50,11 +50,11 @@ def search_all(
 
     The keys take turns with growing budgets, so that a hard key does not hide an easy failure.
     """
-    monitor = LimitMonitor(limits, observer)
-    turns = _RoundRobin(model, problems, rules, monitor, limits.states)
+    deadline = Deadline.start(limits, observer)
+    turns = _RoundRobin(model, problems, rules, deadline, limits.states)
     try:
         with model.activate():
-            reason = monitor.run_with_limits(turns.run)
+            reason = deadline.run_with_limits(turns.run)
     except STOP_EXCEPTIONS as error:
         reason = stop_reason(error)
     return turns.results(None if reason is None else reason.value)
@@ -66,13 +66,13 @@ class _RoundRobin:
         model: Model,
         problems: Sequence[Problem],
         rules: Rule,
-        monitor: LimitMonitor,
+        deadline: Deadline,
         max_nodes: int | None,
     ) -> None:
         self._model = model
         self._problems = problems
         self._rules = rules
-        self._monitor = monitor
+        self._deadline = deadline
         self._max_nodes = max_nodes
         self._searches: dict[int, DepthFirstSearch] = {}
         self._results: dict[int, SearchResult] = {}
@@ -111,7 +111,7 @@ class _RoundRobin:
                 return Reason.STOPPED if result.status is Status.EXHAUSTED else None
             if self._max_nodes is not None and self._visited >= self._max_nodes:
                 return Reason.STATES
-            if (reason := self._monitor.poll(self._progress)) is not None:
+            if (reason := self._deadline.poll(self._progress)) is not None:
                 return reason
         return None
 

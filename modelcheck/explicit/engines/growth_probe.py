@@ -18,13 +18,13 @@ from operator import itemgetter
 from random import Random
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from modelcheck.explicit.limits import (
-    LimitMonitor,
+from modelcheck.explicit.model import Model, ModelState, StepError, Transition
+from modelcheck.limits import (
+    Deadline,
     MemoryLimitExceeded,
     Progress,
     TimeLimitExceeded,
 )
-from modelcheck.explicit.model import Model, ModelState, StepError, Transition
 from modelcheck.passes.shift_normalisation import is_hidden
 from modelcheck.semantics.results.growth import Growth
 from modelcheck.semantics.results.verdict import Limits
@@ -86,11 +86,11 @@ def find_growth(
     if its first walk finds nothing.
     Raises: `KeyboardInterrupt`.
     """
-    probe = _Probe(model, module, LimitMonitor(Limits(seconds=seconds), None), processor_s)
+    probe = _Probe(model, module, Deadline.start(Limits(seconds=seconds)), processor_s)
     # An error in the spec is for the search to report, with its trace.
     ignored = (TimeLimitExceeded, MemoryLimitExceeded, MemoryError, RecursionError, SpecError)
     with suppress(*ignored), model.activate():
-        probe.monitor.run_with_limits(lambda: probe.run(is_quick=is_quick))
+        probe.deadline.run_with_limits(lambda: probe.run(is_quick=is_quick))
     if not probe.limits:
         return None
     names = tuple(dict.fromkeys(each.field for each in probe.limits))
@@ -145,9 +145,9 @@ class _Records:
 
 class _Probe:
     def __init__(
-        self, model: Model, module: Module, monitor: LimitMonitor, processor_s: float
+        self, model: Model, module: Module, deadline: Deadline, processor_s: float
     ) -> None:
-        self._model, self._fields, self.monitor = model, module.fields, monitor
+        self._model, self._fields, self.deadline = model, module.fields, deadline
         self._claims = model.claims(frozenset())
         self._random = Random(0)  # noqa: S311  # to be repeatable, not secret
         self._is_open = [may_grow(each.type) and not is_hidden(each) for each in module.fields]
@@ -171,7 +171,7 @@ class _Probe:
     def _is_over(self) -> bool:
         if time.thread_time() >= self._processor_deadline:
             return True
-        return self.monitor.poll(lambda seconds: Progress(0, 0, 0, 0, seconds)) is not None
+        return self.deadline.poll(lambda seconds: Progress(0, 0, 0, 0, seconds)) is not None
 
     def _choose_actions(self, attempt: int) -> list[int]:
         actions = range(len(self._model.signature.actions))

@@ -23,7 +23,6 @@ from modelcheck.explicit.engines.native_results import ResultBuilder
 from modelcheck.explicit.engines.native_search import NativeSearch, SafetySearch
 from modelcheck.explicit.engines.searched import NativeSample, Searched
 from modelcheck.explicit.jit.native_engine_options import NativeOptions
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, ProgressObserver
 from modelcheck.explicit.liveness.early_detection import EarlyCheck, EarlyDetection
 from modelcheck.explicit.liveness.native.checker import (
     CompleteSearch,
@@ -40,13 +39,14 @@ from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP, SymmetryGro
 from modelcheck.explicit.vacuity.unused_ghosts import packed_wasteful_ghosts
 from modelcheck.ir.digest import module_digest
 from modelcheck.ir.module import Typed
+from modelcheck.limits import STOP_EXCEPTIONS, Deadline, ProgressObserver
 from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown, merge_slowdowns
 from modelcheck.semantics.results.verdict import Inconclusive, Reason, Result, Violated
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.limits import Prefix
     from modelcheck.explicit.liveness.native.compilation import LivenessCode
     from modelcheck.explicit.search.interface import SearchResult
+    from modelcheck.limits import Prefix
 
 _EARLY_CHECK_STEPS: Final = 1 << 18
 """A search of fewer steps ends too soon to gain from checking liveness early."""
@@ -79,10 +79,10 @@ def explore(
     program = replace(program, module=spec_to_compile(program.module, options.properties))
     # The nodes of a sharded search keep within the memory limit by themselves.
     limits = replace(options.limits, memory_bytes=None) if native.is_sharded else options.limits
-    module, monitor, group = program.module, LimitMonitor(limits, observer), TRIVIAL_GROUP
+    module, deadline, group = program.module, Deadline.start(limits, observer), TRIVIAL_GROUP
     if native.is_symmetric:
-        group = monitor.run_with_limits(lambda: symmetry_group(module))
-    check = _NativeCheck(program, group, options, native, monitor)
+        group = deadline.run_with_limits(lambda: symmetry_group(module))
+    check = _NativeCheck(program, group, options, native, deadline)
     capacities = check.first_capacities()
     try:
         result = check.run(capacities, liveness_memo)
@@ -108,7 +108,7 @@ class _NativeCheck:
     group: SymmetryGroup
     options: Options
     native: NativeOptions
-    monitor: LimitMonitor
+    deadline: Deadline
 
     @property
     def module(self) -> Typed:
@@ -116,7 +116,7 @@ class _NativeCheck:
 
     def first_capacities(self) -> Capacities:
         depth = self.options.limits.depth
-        return self.monitor.run_with_limits(lambda: Capacities(self.program, depth))
+        return self.deadline.run_with_limits(lambda: Capacities(self.program, depth))
 
     def run(self, capacities: Capacities, memo: LivenessMemo | None = None) -> Result:
         """Compile, search, build the traces, and check liveness."""
@@ -124,7 +124,7 @@ class _NativeCheck:
             from modelcheck.explicit.engines.sharded import check_sharded  # slow to load
 
             result, is_shared_bit_set = check_sharded(
-                self.program, self.group, self.options, self.native, self.monitor, capacities
+                self.program, self.group, self.options, self.native, self.deadline, capacities
             )
         else:
             result, is_shared_bit_set = self._run_in_memory(capacities, memo)
@@ -136,13 +136,18 @@ class _NativeCheck:
         self, capacities: Capacities, memo: LivenessMemo | None
     ) -> tuple[Result, bool]:
         liveness = None if memo is None else memo.get(self._memo_key())
-        system = self.monitor.run_with_limits(lambda: TransitionSystem(self.program))
-        detection = EarlyDetection(self.module, self.options, self.monitor, _EARLY_CHECK_STEPS)
+        system = self.deadline.run_with_limits(lambda: TransitionSystem(self.program))
+        detection = EarlyDetection(self.module, self.options, self.deadline, _EARLY_CHECK_STEPS)
         early = EarlyCheck[SafetySearch](
             detection, lambda search: partial(self._check_prefix, search)
         )
         search = NativeSearch(
-            system, self.group, self.options, self.native, self.monitor, None if liveness else early
+            system,
+            self.group,
+            self.options,
+            self.native,
+            self.deadline,
+            None if liveness else early,
         )
         if (report := self.options.on_violation) is not None:
             quick = replace(self, options=replace(self.options, picks_best_traces=False))
@@ -207,12 +212,12 @@ class _NativeCheck:
         )
         if options.picks_best_traces:
             with suppress(*STOP_EXCEPTIONS):  # the traces that BFS found are equally short
-                self.monitor.run_with_limits(
+                self.deadline.run_with_limits(
                     lambda: traces.choose_best_traces(
                         builder.collect_hits(), options, self.native.cache
                     )
                 )
-        return builder.build_result(self.monitor)
+        return builder.build_result(self.deadline)
 
     def check_liveness(
         self,
@@ -232,7 +237,7 @@ class _NativeCheck:
                 self.group,
                 self.options,
                 stopped,
-                self.monitor,
+                self.deadline,
                 self.native.cache,
             )
             if liveness is not None:
@@ -248,7 +253,7 @@ class _NativeCheck:
             safety.fallback.system,
             self.options,
             self.native,
-            self.monitor,
+            self.deadline,
             stopped,
             safety.initial_batches,
             searched,
@@ -257,16 +262,16 @@ class _NativeCheck:
         )
 
     def _check_prefix(
-        self, safety: SafetySearch, prefix: Prefix, options: Options, monitor: LimitMonitor
+        self, safety: SafetySearch, prefix: Prefix, options: Options, deadline: Deadline
     ) -> LivenessResult:
         """Check liveness as if a limit on states had ended the search at `prefix`."""
         if safety.liveness_code is None:
             return LivenessResult(())
         truncated = replace(
-            safety, result=monitor.run_with_limits(lambda: safety.result.truncated(prefix))
+            safety, result=deadline.run_with_limits(lambda: safety.result.truncated(prefix))
         )
         if self.group.order >= _MIN_QUOTIENT_ORDER:
-            shallow = self._check_first_orbits(truncated, options, monitor)
+            shallow = self._check_first_orbits(truncated, options, deadline)
             if shallow is not None and (
                 shallow.cutoff in NONDETERMINISTIC_STOPS
                 or any(isinstance(each.verdict, Violated) for each in shallow.properties)
@@ -274,12 +279,12 @@ class _NativeCheck:
                 return shallow
         # The limit bounds a second search without symmetry reduction.
         limits = replace(options.limits, states=prefix.distinct)
-        check = replace(self, options=replace(options, limits=limits), monitor=monitor)
+        check = replace(self, options=replace(options, limits=limits), deadline=deadline)
         # Diagnosing a bailout replaces the predicates, which later checks still need.
         return check.check_liveness(truncated, copy(safety.liveness_code), Reason.STATES)
 
     def _check_first_orbits(
-        self, prefix: SafetySearch, options: Options, monitor: LimitMonitor
+        self, prefix: SafetySearch, options: Options, deadline: Deadline
     ) -> LivenessResult | None:
         """Check the first levels of a prefix on the quotient, if their orbits are large."""
         # slow to import
@@ -292,7 +297,7 @@ class _NativeCheck:
             return None
         options = replace(options, limits=replace(options.limits, depth=depth))
         return check_if_cheaper(
-            search, prefix.fallback, self.group, options, Reason.DEPTH, monitor, self.native.cache
+            search, prefix.fallback, self.group, options, Reason.DEPTH, deadline, self.native.cache
         )
 
     def _resolve_shared_bit(self, result: Result) -> Result:

@@ -10,11 +10,11 @@ from modelcheck.explicit.capacities.widening import Capacities
 from modelcheck.explicit.cpython.choice_enumeration import use_context
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.engines.native_search import NativeSearch
-from modelcheck.explicit.limits import LimitMonitor, MemoryLimitExceeded, TimeLimitExceeded
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.search.python_fallback import SymmetryUnsound
 from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP, SymmetryGroup
+from modelcheck.limits import Deadline, MemoryLimitExceeded, TimeLimitExceeded
 from modelcheck.semantics.packed_states import PackedStates
 
 if TYPE_CHECKING:
@@ -44,7 +44,7 @@ def _search_states(
 ) -> PackedStates:
     options = Options(limits, keep_going=True, properties=_NO_CLAIMS)
     system = TransitionSystem(program)
-    search = NativeSearch(system, group, options, native, LimitMonitor(limits, None))
+    search = NativeSearch(system, group, options, native, Deadline.start(limits))
     with use_context(system.context):
         try:
             safety = search.run(Capacities(program, limits.depth))

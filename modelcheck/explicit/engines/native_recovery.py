@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.cpython.parameter_domains import claim_bindings
 from modelcheck.explicit.cpython.value_conversion import to_value
-from modelcheck.explicit.limits import Prefix
 from modelcheck.explicit.recovery.checker import check_recovery
 from modelcheck.explicit.recovery.native_graph import NativeRecoveryGraph
 from modelcheck.explicit.search.python_fallback import SymmetryUnsound
@@ -21,6 +20,7 @@ from modelcheck.explicit.symmetry.group import sorts_in
 from modelcheck.explicit.symmetry.permutations import SortPartition, SymmetryGroup, is_orbit_minimum
 from modelcheck.ir.types import SortType
 from modelcheck.ir.values import Atom
+from modelcheck.limits import Prefix
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -29,9 +29,9 @@ if TYPE_CHECKING:
     from modelcheck.explicit.capacities.widening import Capacities
     from modelcheck.explicit.cpython.parameter_domains import Arguments
     from modelcheck.explicit.engines.native_search import NativeSearch, SafetySearch
-    from modelcheck.explicit.limits import LimitMonitor
     from modelcheck.explicit.liveness.result import LivenessResult
     from modelcheck.ir.module import Claim
+    from modelcheck.limits import Deadline
     from modelcheck.semantics.results.verdict import Reason
 
 
@@ -46,9 +46,7 @@ def check_recovery_natively(
     program, names = search.system.program, search.options.properties
 
     @cache
-    def quotient(
-        group: SymmetryGroup, size: int | None, monitor: LimitMonitor
-    ) -> NativeRecoveryGraph:
+    def quotient(group: SymmetryGroup, size: int | None, deadline: Deadline) -> NativeRecoveryGraph:
         searched, result = safety, safety.result
         if group != search.group:
             limits = search.options.limits
@@ -56,7 +54,7 @@ def check_recovery_natively(
             options = replace(
                 search.options, limits=limits, keep_going=True, properties=frozenset[str]()
             )
-            second = replace(search, group=group, options=options, monitor=monitor, liveness=None)
+            second = replace(search, group=group, options=options, deadline=deadline, liveness=None)
             searched = second.run(capacities)
             result = searched.result
         elif size is not None:
@@ -67,15 +65,15 @@ def check_recovery_natively(
         )
 
     def graph_for(
-        claim: Claim, size: int | None, monitor: LimitMonitor
+        claim: Claim, size: int | None, deadline: Deadline
     ) -> tuple[NativeRecoveryGraph, Sequence[Arguments]]:
         bindings = claim_bindings(claim.function, program)
         bindings, fixed = _representative_bindings(claim, bindings, search.group)
-        return quotient(stabiliser(search.group, fixed), size, monitor), bindings
+        return quotient(stabiliser(search.group, fixed), size, deadline), bindings
 
     failures = (Unsupported, SymmetryUnsound)
     return check_recovery(
-        search.system, search.options, graph_for, stopped, search.monitor, failures
+        search.system, search.options, graph_for, stopped, search.deadline, failures
     )
 
 

@@ -14,8 +14,8 @@ from modelcheck.explicit.engines.native_counterexamples import (
     TraceBuilder,
     hit_location,
 )
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, stop_reason
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.limits import STOP_EXCEPTIONS, Deadline, stop_reason
 from modelcheck.semantics.results.verdict import (
     ActionCount,
     Method,
@@ -43,13 +43,13 @@ class ResultBuilder:
     search: SearchOutcome
     traces: TraceBuilder
 
-    def build_result(self, monitor: LimitMonitor) -> Result:
+    def build_result(self, deadline: Deadline) -> Result:
         """Return the verdicts, with every trace replayed.
 
         If a limit or an interrupt prevents that, every claim is inconclusive.
         """
         try:
-            return monitor.run_with_grace_period(
+            return deadline.run_with_grace_period(
                 lambda: self._result_from(self.collect_hits(), self.search.stopped)
             )
         except STOP_EXCEPTIONS as error:

@@ -20,7 +20,6 @@ from modelcheck.explicit.jit.tiered_compilation import (
     compile_spec,
     first_optimised_level,
 )
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, stop_reason
 from modelcheck.explicit.liveness.early_detection import EarlyCheck
 from modelcheck.explicit.liveness.native.precompilation import LivenessPrecompiler
 from modelcheck.explicit.search.bfs import parallel_bfs
@@ -31,6 +30,7 @@ from modelcheck.explicit.search.resumption import Resumption
 from modelcheck.explicit.search.widening_fallback import WideningFallback
 from modelcheck.explicit.store.memory import max_budget_bytes
 from modelcheck.explicit.vacuity.hidden_deadlock import masking_actions
+from modelcheck.limits import STOP_EXCEPTIONS, Deadline, stop_reason
 
 if TYPE_CHECKING:
     from modelcheck.explicit.abi.state_layout import Layout
@@ -77,7 +77,7 @@ class NativeSearch:
     group: SymmetryGroup
     options: Options
     native: NativeOptions
-    monitor: LimitMonitor
+    deadline: Deadline
     liveness: EarlyCheck[SafetySearch] | None = None
     on_violation: Callable[[SafetySearch], None] | None = None
 
@@ -104,13 +104,13 @@ class NativeSearch:
         return search
 
     def _widen(self, capacities: Capacities, overflow: LayoutOverflow, last: SafetySearch) -> None:
-        self.monitor.run_with_limits(
+        self.deadline.run_with_limits(
             lambda: capacities.widen(overflow, _sample_states(last.result, last.code.layout))
         )
 
     def _attempt(self, module: Typed, previous: SafetySearch | None) -> SafetySearch:
         """Search in the layout of `module`, from the states of `previous` if there are many."""
-        names, monitor = self.options.properties, self.monitor
+        names, deadline = self.options.properties, self.deadline
         resumption = None if previous is None else self._resumption(previous, module)
         is_hot = (
             previous is not None
@@ -120,7 +120,7 @@ class NativeSearch:
         opt_level = first_optimised_level(state_layout(module)) if is_hot else None
         code, liveness_code = self._compile(module, opt_level)
         is_symmetric = self.group.order > 1
-        fallback = monitor.run_with_limits(
+        fallback = deadline.run_with_limits(
             lambda: WideningFallback(
                 self.system,
                 code.layout,
@@ -135,7 +135,7 @@ class NativeSearch:
         if previous is not None and resumption is not None:
             fallback.take_over(previous.fallback)
         refinement = InitialRefinementCheck(fallback, code) if fallback.claims.refinements else None
-        initial = monitor.run_with_limits(
+        initial = deadline.run_with_limits(
             lambda: enumerate_initial_states(fallback, self.native.cache)
         )
         batches: list[bytes] = []
@@ -155,7 +155,7 @@ class NativeSearch:
             _record_initial_states(initial, code.layout, refinement, batches),
             fallback,
             search_config(module, self.options, self.native, code, masking),
-            monitor,
+            deadline,
             code.compile_optimised,
             lambda: refinement is not None and refinement.has_violation,
             resumption,
@@ -182,7 +182,7 @@ class NativeSearch:
         max_bytes = max_budget_bytes(self.options.limits.memory_bytes)
         precompiler = LivenessPrecompiler(module, self.options, cache)
         interleaved = (precompiler.generate,) if self.liveness is not None else ()
-        code = self.monitor.run_with_limits(
+        code = self.deadline.run_with_limits(
             lambda: compile_spec(module, self.group, cache, max_bytes, opt_level, *interleaved)
         )
         precompiler.start_compiling()

@@ -37,8 +37,8 @@ if TYPE_CHECKING:
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
     from modelcheck.explicit.cpython.value_conversion import PyObject
     from modelcheck.explicit.jit.native_engine_options import NativeOptions
-    from modelcheck.explicit.limits import ProgressObserver
     from modelcheck.ir.module import Typed
+    from modelcheck.limits import ProgressObserver
     from modelcheck.semantics.results.verdict import Result
 
 _MAX_SUCCESSORS: Final = 1 << 12

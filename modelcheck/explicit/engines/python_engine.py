@@ -15,13 +15,6 @@ from modelcheck.explicit.cpython.parameter_domains import claim_bindings
 from modelcheck.explicit.cpython.spec_model import SpecModel, module_signature, spec_model
 from modelcheck.explicit.engines.searched import Searched
 from modelcheck.explicit.engines.sequential_bfs import SequentialBFS
-from modelcheck.explicit.limits import (
-    STOP_EXCEPTIONS,
-    LimitMonitor,
-    Prefix,
-    ProgressObserver,
-    stop_reason,
-)
 from modelcheck.explicit.liveness.checker import check_liveness
 from modelcheck.explicit.liveness.early_detection import EarlyDetection
 from modelcheck.explicit.liveness.result import LivenessResult, merge_results
@@ -41,6 +34,13 @@ from modelcheck.explicit.vacuity.hidden_deadlock import (
 from modelcheck.explicit.vacuity.unused_ghosts import wasteful_ghosts
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Typed
+from modelcheck.limits import (
+    STOP_EXCEPTIONS,
+    Deadline,
+    Prefix,
+    ProgressObserver,
+    stop_reason,
+)
 from modelcheck.passes.coverage_instrumentation import instrument_claims
 from modelcheck.semantics.results.vacuity import VacuousPass
 from modelcheck.semantics.results.verdict import (
@@ -70,9 +70,11 @@ def explore(
     Cost: time linear in the generated states, memory linear in the distinct states.
     """
     options = options or Options()
-    monitor = LimitMonitor(options.limits, observer)
+    deadline = Deadline.start(options.limits, observer)
     try:
-        search = monitor.run_with_limits(lambda: _SpecSearch(spec_model(program), options, monitor))
+        search = deadline.run_with_limits(
+            lambda: _SpecSearch(spec_model(program), options, deadline)
+        )
     except STOP_EXCEPTIONS as error:
         return empty_result(program, options, stop_reason(error))
     if options.on_searched is not None:
@@ -108,9 +110,9 @@ def _without_holding(properties: tuple[PropertyResult, ...]) -> tuple[PropertyRe
 class _SpecSearch(SequentialBFS):
     """The BFS with the analyses that need the spec's IR: vacuity and liveness."""
 
-    def __init__(self, model: SpecModel, options: Options, monitor: LimitMonitor) -> None:
+    def __init__(self, model: SpecModel, options: Options, deadline: Deadline) -> None:
         self._evaluator = model.claims(options.properties)
-        super().__init__(model, self._evaluator, options, monitor)
+        super().__init__(model, self._evaluator, options, deadline)
         self.system = system = model.system
         self._module = module = system.program.module
         # Without bodies there are no clauses to cover, and no action is known to be unobserved.
@@ -124,12 +126,12 @@ class _SpecSearch(SequentialBFS):
             masking_actions(module) if can_mask else frozenset(),
             has_finals=self._evaluator.has_finals,
         )
-        self._early = EarlyDetection(module, options, monitor, _EARLY_CHECK_STEPS)
+        self._early = EarlyDetection(module, options, deadline, _EARLY_CHECK_STEPS)
 
     def check_all_claims(self) -> Result:
         with self._model.activate():
             stopped = self.run()
-            liveness = self._check_liveness(self._counts, self._options, self._monitor, stopped)
+            liveness = self._check_liveness(self._counts, self._options, self._deadline, stopped)
             liveness = self._early.finish(liveness, stopped, self._counts, self._check_liveness)
             recovery = self._check_recovery(stopped)
             return merge_results(merge_results(self.build_result(stopped), recovery), liveness)
@@ -174,7 +176,7 @@ class _SpecSearch(SequentialBFS):
         self,
         prefix: Prefix,
         options: Options,
-        monitor: LimitMonitor,
+        deadline: Deadline,
         stopped: Reason | None = Reason.STATES,
     ) -> LivenessResult:
         # Lassos are confined to the expanded states, whose successors are all known.
@@ -190,7 +192,7 @@ class _SpecSearch(SequentialBFS):
             self._evaluator.excludes_step,
         )
         unexpanded = [state for state in self._initial if state not in ids]
-        return check_liveness(self.system, graph, lambda: unexpanded, options, stopped, monitor)
+        return check_liveness(self.system, graph, lambda: unexpanded, options, stopped, deadline)
 
     def _check_recovery(self, stopped: Reason | None) -> LivenessResult:
         system = self.system
@@ -207,7 +209,7 @@ class _SpecSearch(SequentialBFS):
             self._options,
             lambda claim, size, _: (graph(size), claim_bindings(claim.function, system.program)),
             stopped,
-            self._monitor,
+            self._deadline,
         )
 
     def _find_vacuity(self, properties: tuple[PropertyResult, ...]) -> tuple[VacuousPass, ...]:

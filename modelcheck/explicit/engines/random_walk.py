@@ -12,12 +12,12 @@ from typing import Final, Protocol, TypeAlias
 
 from modelcheck.explicit.claim_hits import Hit, HitLog, LocatedHit
 from modelcheck.explicit.engines.sequential_bfs import check_safety
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, Progress, stop_reason
 from modelcheck.explicit.model import INIT_ACTION, Model, ModelState, StepError, Transition
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.traces.shrinker import Shrinker
 from modelcheck.explicit.traces.validation import complete_by_replay
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.limits import STOP_EXCEPTIONS, Deadline, Progress, stop_reason
 from modelcheck.semantics.results.verdict import (
     NO_LIMITS,
     ActionCount,
@@ -127,7 +127,7 @@ def _to_successor(transition: Transition) -> Successor:
 def run_random_walks(
     model: Model,
     options: SimulationOptions,
-    monitor: LimitMonitor | None = None,
+    deadline: Deadline | None = None,
     stepper: Stepper | None = None,
 ) -> Result:
     """Take random walks, drawing each step uniformly from those that change the state.
@@ -139,21 +139,21 @@ def run_random_walks(
     Raises: `InternalError` if a trace fails to replay.
     Cost: the number of steps times the branching factor.
     """
-    monitor = monitor or LimitMonitor(options.limits, None)
+    deadline = deadline or Deadline.start(options.limits)
     with model.activate():
         stepper = stepper or ReferenceStepper(model, options.properties)
-        walker = _RandomWalker(model, stepper, options, monitor)
+        walker = _RandomWalker(model, stepper, options, deadline)
         return walker.build_result(walker.run())
 
 
 class _RandomWalker:
     def __init__(
-        self, model: Model, stepper: Stepper, options: SimulationOptions, monitor: LimitMonitor
+        self, model: Model, stepper: Stepper, options: SimulationOptions, deadline: Deadline
     ) -> None:
         self._model = model
         self._stepper = stepper
         self._options = options
-        self._monitor = monitor
+        self._deadline = deadline
         self._random = Random(options.seed)  # noqa: S311  # to be repeatable, not secret
         self._hits: HitLog[_Walk] = HitLog()
         self._shrunk: dict[tuple[ClaimKind, str], tuple[Trace, Hit]] = {}
@@ -166,7 +166,7 @@ class _RandomWalker:
     def run(self) -> Reason:
         """Take all walks; return why the simulation ended."""
         try:
-            return self._monitor.run_with_limits(self._take_all_walks)
+            return self._deadline.run_with_limits(self._take_all_walks)
         except STOP_EXCEPTIONS as error:
             return stop_reason(error)
 
@@ -193,7 +193,7 @@ class _RandomWalker:
                 self._record(self._stepper.check_deadlock(after), walk)
             candidates = [each for each in enumerate(successors) if each[1][1] != after]
             before = after
-            reason = self._monitor.poll(self._progress)
+            reason = self._deadline.poll(self._progress)
             if reason is not None:
                 return reason
         if walk and len(self._kept) < self._options.kept_walks:
@@ -253,9 +253,9 @@ class _RandomWalker:
         """Return the verdicts with every trace replayed, or only statistics if that is cut off."""
         if self._hits.by_name:
             with suppress(*STOP_EXCEPTIONS):  # report the walks unshrunk
-                self._monitor.run_with_limits(self._shrink_traces)
+                self._deadline.run_with_limits(self._shrink_traces)
         try:
-            return self._monitor.run_with_grace_period(
+            return self._deadline.run_with_grace_period(
                 lambda: self._result_from(self._hits, stopped)
             )
         except STOP_EXCEPTIONS as error:

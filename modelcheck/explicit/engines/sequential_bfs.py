@@ -10,7 +10,6 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.explicit.claim_hits import Hit, HitLog, LocatedHit
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, Prefix, Progress, stop_reason
 from modelcheck.explicit.model import INIT_ACTION, StepError, Transition
 from modelcheck.explicit.traces.shortest import (
     ReferencePathOracle,
@@ -20,6 +19,7 @@ from modelcheck.explicit.traces.shortest import (
 )
 from modelcheck.explicit.traces.validation import validate_trace
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.limits import STOP_EXCEPTIONS, Deadline, Prefix, Progress, stop_reason
 from modelcheck.semantics.results.verdict import ActionCount, Method, Reason, Result, Statistics
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import InternalError
@@ -48,8 +48,8 @@ def check_safety(model: Model, options: Options) -> Result:
 
     Raises: `InternalError` if a trace fails to replay.
     """
-    monitor = LimitMonitor(options.limits, None)
-    search = SequentialBFS(model, model.claims(options.properties), options, monitor)
+    deadline = Deadline.start(options.limits)
+    search = SequentialBFS(model, model.claims(options.properties), options, deadline)
     with model.activate():
         return search.build_result(search.run())
 
@@ -60,14 +60,12 @@ class SequentialBFS:
     Requires: the model is active during `run` and `build_result`.
     """
 
-    def __init__(
-        self, model: Model, claims: Claims, options: Options, monitor: LimitMonitor
-    ) -> None:
+    def __init__(self, model: Model, claims: Claims, options: Options, deadline: Deadline) -> None:
         """Prepare a search for violations and cover witnesses of `claims`."""
         self._model = model
         self._claims = claims
         self._options = options
-        self._monitor = monitor
+        self._deadline = deadline
         self._hits: HitLog[_HitLocation] = HitLog()
         self._has_new_violation = False
         self._ids: dict[ModelState, int] = {}
@@ -95,7 +93,7 @@ class SequentialBFS:
             if each is None or self.on_counts(each)
         )
         try:
-            while pause := self._monitor.run_with_limits(lambda: next(pauses, None)):
+            while pause := self._deadline.run_with_limits(lambda: next(pauses, None)):
                 pause()
         except _StopSearch as stop:
             return stop.reason
@@ -215,7 +213,7 @@ class SequentialBFS:
             self._hits.add(hit, depth, (state_id, transition))
 
     def _poll_limits(self) -> None:
-        reason = self._monitor.poll(self._progress)
+        reason = self._deadline.poll(self._progress)
         if reason is not None:
             raise _StopSearch(reason)
 
@@ -261,9 +259,9 @@ class SequentialBFS:
         """
         if self._options.picks_best_traces:
             with suppress(*STOP_EXCEPTIONS):  # the traces that BFS found are equally short
-                self._monitor.run_with_limits(self._choose_best_traces)
+                self._deadline.run_with_limits(self._choose_best_traces)
         try:
-            return self._monitor.run_with_grace_period(
+            return self._deadline.run_with_grace_period(
                 lambda: self._result_from(self._hits, stopped)
             )
         except STOP_EXCEPTIONS as error:

@@ -14,7 +14,6 @@ from modelcheck.explicit.engines.native_counterexamples import TraceBuilder
 from modelcheck.explicit.engines.native_results import ResultBuilder
 from modelcheck.explicit.engines.python_engine import empty_result
 from modelcheck.explicit.engines.searched import NativeSample, Searched
-from modelcheck.explicit.limits import Progress
 from modelcheck.explicit.liveness.checker import inconclusive_liveness
 from modelcheck.explicit.liveness.result import LivenessResult, merge_results
 from modelcheck.explicit.search.interface import NONDETERMINISTIC_STOPS
@@ -24,6 +23,7 @@ from modelcheck.explicit.sharded.record import sum_slowdowns
 from modelcheck.explicit.sharded.stored_levels import summarise
 from modelcheck.explicit.store.state_store import evenly_spaced
 from modelcheck.explicit.vacuity.unused_ghosts import SAMPLE_SIZE, packed_wasteful_ghosts
+from modelcheck.limits import Progress
 from modelcheck.passes.unused_ghosts import unused_ghosts
 from modelcheck.semantics.results.slowdown import Effect, Slowdown, merge_slowdowns
 from modelcheck.semantics.results.verdict import Completeness, Reason, Result, Sharding, Symmetry
@@ -32,10 +32,10 @@ if TYPE_CHECKING:
     from modelcheck.explicit.capacities.widening import Capacities
     from modelcheck.explicit.cpython.loaded_spec import Program
     from modelcheck.explicit.jit.native_engine_options import NativeOptions
-    from modelcheck.explicit.limits import LimitMonitor
     from modelcheck.explicit.options import Options
     from modelcheck.explicit.sharded.cluster import Cluster
     from modelcheck.explicit.symmetry.permutations import SymmetryGroup
+    from modelcheck.limits import Deadline
 
 
 def check_sharded(
@@ -43,7 +43,7 @@ def check_sharded(
     group: SymmetryGroup,
     options: Options,
     native: NativeOptions,
-    monitor: LimitMonitor,
+    deadline: Deadline,
     capacities: Capacities,
 ) -> tuple[Result, bool]:
     """Return the result, and whether one of the claims that share a bit is violated.
@@ -52,7 +52,7 @@ def check_sharded(
     Raises: `Unsupported`; `ConfigError` for a store or a cluster that cannot be used.
     """
     module, names = program.module, options.properties
-    system = monitor.run_with_limits(lambda: TransitionSystem(program))
+    system = deadline.run_with_limits(lambda: TransitionSystem(program))
     unchecked = inconclusive_liveness(module, names, Reason.NOT_SHARDED)
     with ExitStack() as resources:
         folder = None
@@ -64,10 +64,10 @@ def check_sharded(
                 f"{', '.join(each.name for each in unchecked)} will be inconclusive:"
                 " liveness is checked only without `--store` and `--cluster`"
             )
-            monitor.report(lambda seconds: Progress(0, 0, 0, 0, seconds, note, Sharding()))
+            deadline.report(lambda seconds: Progress(0, 0, 0, 0, seconds, note, Sharding()))
         cluster = _enter_cluster(native, resources)
         resources.enter_context(use_context(system.context))
-        search = ShardedSearch(system, group, options, native, monitor, cluster, folder)
+        search = ShardedSearch(system, group, options, native, deadline, cluster, folder)
         coordinator = Coordinator(search, capacities)
         stopped = coordinator.run(SAMPLE_SIZE if unused_ghosts(module) else 0)
     with use_context(system.context):
@@ -123,7 +123,7 @@ def _build_result(
         names,
     )
     builder = ResultBuilder(program.module, names, code.compiled.bits, group, summary, traces)
-    result = builder.build_result(search.monitor)
+    result = builder.build_result(search.deadline)
     if result.stopped in {Reason.TIME, Reason.INTERRUPTED} and _do_all_claims_hold(coordinator):
         holds = Completeness(result.method, None).verdict()  # only traces of covers are missing
         properties = tuple(replace(each, verdict=holds) for each in result.properties)

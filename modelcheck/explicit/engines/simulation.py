@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.engines.python_engine import empty_result
 from modelcheck.explicit.engines.random_walk import SimulationOptions, run_random_walks
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, ProgressObserver, stop_reason
 from modelcheck.explicit.liveness.checker import inconclusive_liveness
 from modelcheck.explicit.options import Options
+from modelcheck.limits import STOP_EXCEPTIONS, Deadline, ProgressObserver, stop_reason
 from modelcheck.semantics.results.verdict import Method, Reason, Result
 
 if TYPE_CHECKING:
@@ -28,13 +28,13 @@ def simulate(
     make_stepper: Callable[[TransitionSystem], Stepper] | None = None,
 ) -> Result:
     """Check `program` on random walks.  Liveness claims are reported as inconclusive."""
-    monitor = LimitMonitor(options.limits, observer)
+    deadline = Deadline.start(options.limits, observer)
     try:
-        model, stepper = monitor.run_with_limits(lambda: spec_model(program)), None
+        model, stepper = deadline.run_with_limits(lambda: spec_model(program)), None
         if make_stepper is not None:
             with model.activate():
-                stepper = monitor.run_with_limits(lambda: make_stepper(model.system))
-        result = run_random_walks(model, options, monitor, stepper)
+                stepper = deadline.run_with_limits(lambda: make_stepper(model.system))
+        result = run_random_walks(model, options, deadline, stepper)
     except STOP_EXCEPTIONS as error:
         selection = Options(options.limits, properties=options.properties)
         return replace(

@@ -22,9 +22,9 @@ from modelcheck.explicit.explanation.point_of_no_return import (
     find_with_alternatives,
 )
 from modelcheck.explicit.explanation.recovery_oracle import RecoveryOracle
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, stop_reason
 from modelcheck.explicit.traces.shifted_traces import normalise_counterexample
 from modelcheck.ir.temporal import Temporal
+from modelcheck.limits import STOP_EXCEPTIONS, Deadline, stop_reason
 from modelcheck.semantics.results.trace_analysis import NecessaryStep, TraceAnalysis
 from modelcheck.semantics.results.trace_analysis import PointOfNoReturn as ReportedPoint
 from modelcheck.semantics.trace import Trace
@@ -53,7 +53,7 @@ def explain(
             shifted.normalised.program, shifted.trace, name, shifted.binding, loop, limits
         )
         return None if analysis is None else shifted.real_analysis(analysis)
-    machine, monitor = TransitionSystem(program), LimitMonitor(limits, None)
+    machine, deadline = TransitionSystem(program), Deadline.start(limits)
     max_states = DEFAULT_STATE_LIMIT if limits.states is None else limits.states
     with use_context(machine.context):
         oracle = _make_oracle(machine, name, binding, max_states, is_lasso=loop is not None)
@@ -64,7 +64,7 @@ def explain(
         work = _PartialExplanation(subtrace)
         stopped: Reason | None = None
         try:
-            monitor.run_with_limits(lambda: work.compute(machine, reducer, oracle))
+            deadline.run_with_limits(lambda: work.compute(machine, reducer, oracle))
         except STOP_EXCEPTIONS as end:
             stopped = stop_reason(end)
         return _build_analysis(machine, reducer, oracle, work, stopped)

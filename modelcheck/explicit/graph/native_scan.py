@@ -22,11 +22,11 @@ from modelcheck.explicit.engines.native_recovery import stabiliser
 from modelcheck.explicit.engines.native_search import NativeSearch
 from modelcheck.explicit.graph.builder import TooManyNodes
 from modelcheck.explicit.graph.projection import key_names
-from modelcheck.explicit.limits import LimitMonitor
 from modelcheck.explicit.search.python_fallback import SymmetryUnsound
 from modelcheck.explicit.store.worker_buffers import WORD_BYTES
 from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP
+from modelcheck.limits import Deadline
 from modelcheck.semantics.results.state_graph import MAX_NODES
 from modelcheck.semantics.results.verdict import Reason
 
@@ -36,9 +36,9 @@ if TYPE_CHECKING:
     from modelcheck.explicit.engines.native_search import SafetySearch
     from modelcheck.explicit.graph.builder import GraphBuilder
     from modelcheck.explicit.jit.native_engine_options import NativeOptions
-    from modelcheck.explicit.limits import ProgressObserver
     from modelcheck.explicit.options import Options
     from modelcheck.ir.values import Value
+    from modelcheck.limits import ProgressObserver
 
 _FIRST_ROUND_STATES: Final = 100_000
 """A projection that is too large mostly shows it within this many states."""
@@ -74,8 +74,8 @@ def project_natively(
         for index, name in enumerate(key_names(each.sort))
         if name in words
     }
-    monitor = LimitMonitor(options.limits, observer)
-    search = NativeSearch(system, stabiliser(group, fixed), options, native, monitor)
+    deadline = Deadline.start(options.limits, observer)
+    search = NativeSearch(system, stabiliser(group, fixed), options, native, deadline)
     try:
         return _search_in_rounds(builder, search)
     except SymmetryUnsound:
@@ -106,7 +106,7 @@ def _scan(
         raise KeyboardInterrupt
     try:
         only_counts = is_probe and stopped is Reason.STATES
-        search.monitor.run_with_time_limit(scanner.check_size if only_counts else scanner.run)
+        search.deadline.run_with_time_limit(scanner.check_size if only_counts else scanner.run)
     finally:
         builder.close_under(search.group)
     return stopped

@@ -17,7 +17,6 @@ from modelcheck.explicit.cpython.temporal_claims import (
     WitnessQuery,
 )
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, stop_reason
 from modelcheck.explicit.liveness.automata.graph import StateLasso, label_lasso
 from modelcheck.explicit.liveness.bad_prefix import shortest_bad_prefix
 from modelcheck.explicit.liveness.best_lasso import LivenessViolation
@@ -42,6 +41,7 @@ from modelcheck.explicit.liveness.result import LivenessResult
 from modelcheck.explicit.liveness.vacuity import empty_fairness_sets, failed_antecedents
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.temporal import Temporal
+from modelcheck.limits import STOP_EXCEPTIONS, Deadline, stop_reason
 from modelcheck.semantics.ltl.lasso import is_fair, satisfies
 from modelcheck.semantics.results.vacuity import VacuousPass
 from modelcheck.semantics.results.verdict import (
@@ -85,7 +85,7 @@ def check_liveness(
     cut_starts: Callable[[], Sequence[InternedState]],
     options: Options,
     stopped: Reason | None,
-    monitor: LimitMonitor,
+    deadline: Deadline,
     finder: LassoFinder | None = None,
 ) -> LivenessResult:
     """Return the verdicts on the selected temporal claims and fair refinements.
@@ -130,7 +130,7 @@ def check_liveness(
                 except PropositionError as raised:
                     results.append(_evaluation_error_result(machine, reached, raised))
 
-        monitor.run_with_limits(check_all)
+        deadline.run_with_limits(check_all)
     except STOP_EXCEPTIONS as end:
         unfinished = [
             each for each in claims if each.name not in {result.name for result in results}

@@ -11,20 +11,20 @@ from dataclasses import dataclass, replace
 from math import inf
 from typing import TYPE_CHECKING, Final, Generic, TypeAlias, TypeVar
 
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, stop_reason
 from modelcheck.explicit.liveness.checker import liveness_claims
 from modelcheck.explicit.liveness.fair_refinement import fair_refinements
 from modelcheck.ir.claims import IMPLICIT_CLAIMS
+from modelcheck.limits import STOP_EXCEPTIONS, stop_reason
 from modelcheck.passes.trivial_safety import is_trivially_safe
 from modelcheck.semantics.results.verdict import Inconclusive, Reason, Violated
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from modelcheck.explicit.limits import LimitMonitor, Prefix, Progress
     from modelcheck.explicit.liveness.result import LivenessResult
     from modelcheck.explicit.options import Options
     from modelcheck.ir.module import Module
+    from modelcheck.limits import Deadline, Prefix, Progress
     from modelcheck.semantics.results.verdict import PropertyResult
 
 _GROWTH: Final = 3
@@ -52,14 +52,14 @@ RESOURCE_LIMITS: Final = frozenset({Reason.TIME, Reason.MEMORY, Reason.INTERRUPT
 
 _Search = TypeVar("_Search")
 
-PrefixCheck: TypeAlias = "Callable[[Prefix, Options, LimitMonitor], LivenessResult]"
+PrefixCheck: TypeAlias = "Callable[[Prefix, Options, Deadline], LivenessResult]"
 """Checks the selected liveness claims on a prefix of the search."""
 
 
-def overtime_monitor(
-    module: Module, options: Options, monitor: LimitMonitor, stopped: Reason | None
-) -> LimitMonitor:
-    """Return the monitor for checking prefixes after one of `RESOURCE_LIMITS`.
+def overtime_deadline(
+    module: Module, options: Options, deadline: Deadline, stopped: Reason | None
+) -> Deadline:
+    """Return the deadline for checking prefixes after one of `RESOURCE_LIMITS`.
 
     The temporal and the recoverable claims are checked one after the other, and share the time.
     """
@@ -69,7 +69,7 @@ def overtime_monitor(
     allowed_s = _PATIENCE_S if stopped is Reason.INTERRUPTED else inf
     share_s = _OVERTIME_SHARE * (options.limits.seconds or 0.0)
     overtime_s = max(_MIN_OVERTIME_S, min(_MAX_OVERTIME_S, share_s) / parts)
-    return monitor.after_limit(overtime_s, allowed_s / parts)
+    return deadline.after_limit(overtime_s, allowed_s / parts)
 
 
 class EarlyDetection:
@@ -79,10 +79,10 @@ class EarlyDetection:
     """
 
     def __init__(
-        self, module: Module, options: Options, monitor: LimitMonitor, min_steps: int
+        self, module: Module, options: Options, deadline: Deadline, min_steps: int
     ) -> None:
         """Start the schedule.  No check is due before `min_steps` are generated."""
-        self._options, self._monitor, self._min_steps = options, monitor, min_steps
+        self._options, self._deadline, self._min_steps = options, deadline, min_steps
         self._module, names = module, options.properties
         selected = (*liveness_claims(module, names), *fair_refinements(module, names))
         self._pending = {each.name for each in selected if options.finds_lassos_early}
@@ -138,7 +138,7 @@ class EarlyDetection:
         # Liveness can be far slower than the search, and must not starve the other claims.
         search_s = start - self._start - self._spent_s
         allowed_s = inf if self._may_stop else _PATIENCE_S + search_s - self._spent_s
-        cutoff = self._check(check, prefix, self._monitor.for_subtask(allowed_s))
+        cutoff = self._check(check, prefix, self._deadline.for_subtask(allowed_s))
         self._spent_s += time.monotonic() - start
         if cutoff is Reason.INTERRUPTED:
             raise KeyboardInterrupt
@@ -149,7 +149,7 @@ class EarlyDetection:
         if self._may_stop and not self._pending:
             return True
         if found := tuple(self._violations.values())[known:]:
-            self._monitor.report(lambda seconds: replace(progress(seconds), violations=found))
+            self._deadline.report(lambda seconds: replace(progress(seconds), violations=found))
         return False
 
     def finish(
@@ -161,9 +161,9 @@ class EarlyDetection:
         for as long as the limits allow.
         """
         if self._pending and stopped in RESOURCE_LIMITS:
-            monitor = overtime_monitor(self._module, self._options, self._monitor, stopped)
+            deadline = overtime_deadline(self._module, self._options, self._deadline, stopped)
             for prefix in self._unchecked_prefixes(search):
-                if not self._pending or self._check(check, prefix, monitor) is not None:
+                if not self._pending or self._check(check, prefix, deadline) is not None:
                     break
         properties = tuple(
             self._violations.get(each.name, each) if _is_cut_off(each) else each
@@ -184,7 +184,7 @@ class EarlyDetection:
             prefixes.append(prefix)
         return prefixes[::-1]
 
-    def _check(self, check: PrefixCheck, prefix: Prefix, monitor: LimitMonitor) -> Reason | None:
+    def _check(self, check: PrefixCheck, prefix: Prefix, deadline: Deadline) -> Reason | None:
         """Record the violations in a prefix; return the limit that cut the check short, if any."""
         # Which fairness a claim needs cannot be told from a prefix.
         options = replace(
@@ -194,7 +194,7 @@ class EarlyDetection:
             suggests_fairness=False,
         )
         try:
-            liveness = check(prefix, options, monitor)
+            liveness = check(prefix, options, deadline)
         except STOP_EXCEPTIONS as error:
             return stop_reason(error)
         for each in liveness.properties:

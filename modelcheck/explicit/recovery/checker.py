@@ -12,13 +12,13 @@ from itertools import chain
 from typing import TYPE_CHECKING, Protocol, TypeAlias
 
 from modelcheck.explicit.cpython.temporal_claims import PropositionError
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, stop_reason
 from modelcheck.explicit.liveness.checker import PARTIAL_GRAPH_REASONS
-from modelcheck.explicit.liveness.early_detection import RESOURCE_LIMITS, overtime_monitor
+from modelcheck.explicit.liveness.early_detection import RESOURCE_LIMITS, overtime_deadline
 from modelcheck.explicit.liveness.lasso_trace import trace_through
 from modelcheck.explicit.liveness.result import LivenessResult
 from modelcheck.explicit.recovery.condition import RecoveryCondition, future_of
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.limits import STOP_EXCEPTIONS, stop_reason
 from modelcheck.semantics.results.vacuity import NeverRecovered, RecoveryByFault, VacuousPass
 from modelcheck.semantics.results.verdict import (
     Completeness,
@@ -37,9 +37,9 @@ if TYPE_CHECKING:
     from modelcheck.explicit.cpython.choice_enumeration import InternedState
     from modelcheck.explicit.cpython.parameter_domains import Arguments
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
-    from modelcheck.explicit.limits import LimitMonitor
     from modelcheck.explicit.options import Options
     from modelcheck.ir.module import Claim
+    from modelcheck.limits import Deadline
 
 _FIRST_PREFIX, _PREFIX_GROWTH = 256, 4
 """After a limit, the states in the first prefix that is checked, and the factor to the next."""
@@ -79,7 +79,7 @@ class RecoveryGraph(Protocol):
 
 
 GraphSource: TypeAlias = (
-    "Callable[[Claim, int | None, LimitMonitor], tuple[RecoveryGraph, Sequence[Arguments]]]"
+    "Callable[[Claim, int | None, Deadline], tuple[RecoveryGraph, Sequence[Arguments]]]"
 )
 """Returns a graph of at most so many states, and the bindings on which to check a claim."""
 
@@ -89,7 +89,7 @@ def check_recovery(
     options: Options,
     graph_for: GraphSource,
     stopped: Reason | None,
-    monitor: LimitMonitor,
+    deadline: Deadline,
     failures: tuple[type[Exception], ...] = (),
 ) -> LivenessResult:
     """Return the verdicts on the selected claims, and on `evaluation` if a condition raises.
@@ -106,7 +106,7 @@ def check_recovery(
     untested: list[VacuousPass] = []
 
     def check(
-        claim: Claim, size: int | None, within: LimitMonitor, notes: list[VacuousPass]
+        claim: Claim, size: int | None, within: Deadline, notes: list[VacuousPass]
     ) -> tuple[RecoveryGraph, list[PropertyResult]]:
         graph, bindings = graph_for(claim, size, within)
         conditions = [RecoveryCondition(system, claim, each) for each in bindings]
@@ -114,13 +114,13 @@ def check_recovery(
 
     def check_whole() -> Reason | None:
         for claim in claims:
-            graph, verdicts = check(claim, None, monitor, untested)
+            graph, verdicts = check(claim, None, deadline, untested)
             if graph.cutoff in RESOURCE_LIMITS:  # of a search with less symmetry
                 return graph.cutoff
             results[claim.name] = verdicts
         return stopped
 
-    def check_prefixes(overtime: LimitMonitor) -> None:
+    def check_prefixes(overtime: Deadline) -> None:
         pending, size = [each for each in claims if each.name not in results], _FIRST_PREFIX
         while pending:
             for claim in tuple(pending):
@@ -133,11 +133,11 @@ def check_recovery(
 
     if stopped is None or stopped in PARTIAL_GRAPH_REASONS:
         try:
-            stopped = monitor.run_with_limits(check_whole)
+            stopped = deadline.run_with_limits(check_whole)
         except STOP_EXCEPTIONS as end:
             stopped = stop_reason(end)
     if claims and stopped in RESOURCE_LIMITS:
-        overtime = overtime_monitor(module, options, monitor, stopped)
+        overtime = overtime_deadline(module, options, deadline, stopped)
         with suppress(*STOP_EXCEPTIONS, *failures):
             overtime.run_with_limits(lambda: check_prefixes(overtime))
     if stopped is not None:

@@ -26,14 +26,6 @@ from modelcheck.explicit.abi.kernel_structs import (
 from modelcheck.explicit.capacities.widening import LayoutOverflow
 from modelcheck.explicit.jit.compiler import Kernel, Tier
 from modelcheck.explicit.jit.future import Future
-from modelcheck.explicit.limits import (
-    STOP_EXCEPTIONS,
-    LimitMonitor,
-    Prefix,
-    Progress,
-    is_memory_low,
-    stop_reason,
-)
 from modelcheck.explicit.search.interface import (
     Checkpoint,
     Fallback,
@@ -46,6 +38,14 @@ from modelcheck.explicit.search.thread_pool import ThreadPool, thread_pool
 from modelcheck.explicit.store.array_store import ArrayStateStore
 from modelcheck.explicit.store.memory import MemoryBudget
 from modelcheck.explicit.store.worker_buffers import WorkerBuffers, max_buffer_capacity
+from modelcheck.limits import (
+    STOP_EXCEPTIONS,
+    Deadline,
+    Prefix,
+    Progress,
+    is_memory_low,
+    stop_reason,
+)
 from modelcheck.semantics.results.verdict import Reason
 
 _KERNEL_TIME_SLICE_S: Final = 0.1
@@ -90,7 +90,7 @@ def parallel_bfs(
     initial: Iterable[bytes],
     fallback: Fallback,
     config: SearchConfig,
-    monitor: LimitMonitor | None = None,
+    deadline: Deadline | None = None,
     optimised_kernel: Callable[[], Kernel] | None = None,
     has_initial_violation: Callable[[], bool] = lambda: False,
     resumption: Resumption | None = None,
@@ -100,14 +100,14 @@ def parallel_bfs(
     """Search the states reachable from the `initial` batches of packed states.
 
     A long search switches to the kernel from `optimised_kernel`, if given.  `has_initial_violation`
-    reports violations in initial states that the kernel cannot see.  Without a `monitor` the clock
+    reports violations in initial states that the kernel cannot see.  Without a `deadline` the clock
     starts here.  If the system has too few threads, fewer workers run.  With a `resumption`, the
     search goes on from an earlier one, whose store it empties; `initial` is only consumed.
     `on_violation` gets the search so far, before it goes on from a level with a new violation.
     Raises: `MemoryError` if there is not enough memory to start.
     Cost: time linear in the generated states, memory linear in the distinct states.
     """
-    active_monitor = monitor or LimitMonitor(config.limits, None)
+    active_deadline = deadline or Deadline.start(config.limits)
     with thread_pool(config.workers) as pool:
         actual_config = replace(config, workers=max(1, pool.thread_count))
         bfs = _ParallelBFS(
@@ -116,7 +116,7 @@ def parallel_bfs(
             masks,
             fallback,
             actual_config,
-            active_monitor,
+            active_deadline,
             pool,
             has_initial_violation,
             resumption,
@@ -132,7 +132,7 @@ class _ParallelBFS:
         masks: ClaimMasks,
         fallback: Fallback,
         config: SearchConfig,
-        monitor: LimitMonitor,
+        deadline: Deadline,
         pool: ThreadPool,
         has_initial_violation: Callable[[], bool],
         resumption: Resumption | None,
@@ -147,7 +147,7 @@ class _ParallelBFS:
         self._config = config
         self._pool = pool
         self._has_initial_violation = has_initial_violation
-        self._monitor = monitor
+        self._deadline = deadline
         words, id_format = kernel.words, kernel.id_format
         self._buffers = self._allocate_buffers(config.buffer_capacity)
         self._slow_path_buffer = WorkerBuffers(config.workers, words, id_format, 1, config.actions)
@@ -203,7 +203,7 @@ class _ParallelBFS:
 
         try:
             next_pause = partial(next, pauses(), None)
-            while inspect := self._monitor.run_with_limits(next_pause):
+            while inspect := self._deadline.run_with_limits(next_pause):
                 if inspect(self.build_result(Reason.STATES)):
                     return Reason.STOPPED
         except _StopSearch as stop:
@@ -250,7 +250,7 @@ class _ParallelBFS:
         self._first_final_error = search.first_final_error
 
         def poll() -> None:
-            reason = self._monitor.poll(partial(self._progress, arrays=search.arrays))
+            reason = self._deadline.poll(partial(self._progress, arrays=search.arrays))
             if reason is not None:
                 raise _StopSearch(reason)
 
@@ -556,7 +556,7 @@ class _ParallelBFS:
         return Prefix(self._expanded, arrays.stored_count, arrays.distinct_count, generated)
 
     def _poll_limits(self) -> None:
-        reason = self._monitor.poll(self._progress)
+        reason = self._deadline.poll(self._progress)
         if self.arrays.used_bytes - self._bytes_at_last_check > _MEMORY_CHECK_INTERVAL_BYTES:
             self._bytes_at_last_check = self.arrays.used_bytes
             if is_memory_low():

@@ -13,15 +13,15 @@ from modelcheck.explicit.capacities.widening import LayoutOverflow
 from modelcheck.explicit.jit.compiler import Kernel
 from modelcheck.explicit.jit.native_engine_options import NativeOptions
 from modelcheck.explicit.jit.tiered_compilation import CompiledSpec
-from modelcheck.explicit.limits import Prefix
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.store.array_store import ArrayStateStore
 from modelcheck.explicit.store.state_store import StateStore, StoredStates
 from modelcheck.ir.module import Module
+from modelcheck.limits import Prefix
 from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Reason
 
 if TYPE_CHECKING:
-    from modelcheck.explicit.limits import Progress
+    from modelcheck.limits import Progress
 
 _REHASH_BATCH: Final = 1 << 18
 """The states that one native call rehashes, so that an interrupt need not wait long."""

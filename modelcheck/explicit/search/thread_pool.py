@@ -11,9 +11,9 @@ from contextlib import contextmanager, suppress
 from threading import Lock
 from typing import Any, Final, TypeVar
 
-from modelcheck.explicit.limits import STOP_EXCEPTIONS
 from modelcheck.host.daemon_thread import start_daemon_thread
 from modelcheck.host.watchdog import POLL_INTERVAL_S
+from modelcheck.limits import STOP_EXCEPTIONS
 
 _T = TypeVar("_T")
 

@@ -17,7 +17,6 @@ from modelcheck.explicit.abi.kernel_structs import DEADLOCK
 from modelcheck.explicit.abi.packing import unpack_state
 from modelcheck.explicit.capacities.widening import LayoutOverflow, require_capacity
 from modelcheck.explicit.checkpoints.checkpoint import Checkpoint
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, Progress, stop_reason
 from modelcheck.explicit.search.interface import NONDETERMINISTIC_STOPS
 from modelcheck.explicit.search.python_fallback import SymmetryUnsound
 from modelcheck.explicit.sharded import phases
@@ -33,6 +32,7 @@ from modelcheck.explicit.store.worker_buffers import WORD_BYTES
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP
 from modelcheck.host.interrupts import current_latch
 from modelcheck.host.overrun import exempt
+from modelcheck.limits import STOP_EXCEPTIONS, Progress, stop_reason
 from modelcheck.semantics.results.verdict import Reason, Sharding
 from modelcheck.source.diagnostic import InternalError
 
@@ -42,10 +42,10 @@ if TYPE_CHECKING:
     from modelcheck.explicit.checkpoints.folder import StoreFolder
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
     from modelcheck.explicit.jit.native_engine_options import NativeOptions
-    from modelcheck.explicit.limits import LimitMonitor
     from modelcheck.explicit.options import Options
     from modelcheck.explicit.sharded.cluster import Cluster
     from modelcheck.explicit.symmetry.permutations import SymmetryGroup
+    from modelcheck.limits import Deadline
 
 CHECKPOINT_INTERVAL_S: Final = 50.0
 """Leaves time to finish a slice and to write the checkpoint within a minute."""
@@ -76,7 +76,7 @@ class ShardedSearch:
     group: SymmetryGroup
     options: Options
     native: NativeOptions
-    monitor: LimitMonitor
+    deadline: Deadline
     cluster: Cluster
     folder: StoreFolder | None
 
@@ -86,7 +86,7 @@ class Coordinator:
 
     def __init__(self, search: ShardedSearch, capacities: Capacities) -> None:
         """`capacities` are those for a search from the start."""
-        self._search, self._cluster, self._monitor = search, search.cluster, search.monitor
+        self._search, self._cluster, self._deadline = search, search.cluster, search.deadline
         self._capacities, self._first_extents = capacities, capacities.extents
         native, folder = search.native, search.folder
         self._config = NodeConfig(
@@ -298,7 +298,7 @@ class Coordinator:
         search = self._search
         while True:
             try:
-                code = self._monitor.run_with_limits(
+                code = self._deadline.run_with_limits(
                     lambda: build_spec_code(
                         search.system,
                         self._capacities.module,
@@ -340,7 +340,7 @@ class Coordinator:
         self, overflow: LayoutOverflow, states: Iterable[int] = (), layout: Layout | None = None
     ) -> None:
         values = [] if layout is None else [unpack_state(each, layout) for each in states]
-        self._monitor.run_with_limits(lambda: self._capacities.widen(overflow, values))
+        self._deadline.run_with_limits(lambda: self._capacities.widen(overflow, values))
 
     def _repartition(self, code: SpecCode, old: Layout) -> None:
         """Move the complete levels from the `old` layout to that of `code`."""
@@ -456,12 +456,12 @@ class Coordinator:
             self._checkpoint()
 
     def _poll(self) -> None:
-        reason = self._monitor.poll(self._progress, checks_memory=False)
+        reason = self._deadline.poll(self._progress, checks_memory=False)
         if reason is not None and time.monotonic() >= self._grace_until:
             raise _StopSearch(reason)
 
     def _report(self, note: str | None = None) -> None:
-        self._monitor.report(lambda seconds: replace(self._progress(seconds), note=note))
+        self._deadline.report(lambda seconds: replace(self._progress(seconds), note=note))
 
     def _progress(self, seconds: float) -> Progress:
         record, counts = self.record, self.record.statistics

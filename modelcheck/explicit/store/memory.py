@@ -8,8 +8,8 @@ import sys
 from dataclasses import dataclass
 from typing import Final
 
-from modelcheck.explicit.limits import RESERVED_BYTES
 from modelcheck.host.resources import available_bytes, resident_bytes, total_bytes
+from modelcheck.limits import RESERVED_BYTES
 
 _PAGE: Final = mmap.PAGESIZE
 _MAP_NORESERVE: Final = 0x4000 if sys.platform == "linux" else 0

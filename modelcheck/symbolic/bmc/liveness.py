@@ -17,6 +17,7 @@ from typing import TypeAlias, assert_never
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Module, Typed
 from modelcheck.ir.values import Value
+from modelcheck.limits import Deadline
 from modelcheck.passes.atomic_propositions import ground_proposition_claims, taken_predicates
 from modelcheck.passes.normal_form import normalise
 from modelcheck.semantics.interpreter.environment import Env
@@ -29,7 +30,7 @@ from modelcheck.symbolic.encoding.action_predicates import ActionPredicates
 from modelcheck.symbolic.encoding.encoder import SpecialisedTransitions
 from modelcheck.symbolic.encoding.transition_system import ClaimInstance
 from modelcheck.symbolic.encoding.unrolling import Unrolling
-from modelcheck.symbolic.smt.solver import Deadline, Sat, Solver, Unknown
+from modelcheck.symbolic.smt.solver import Sat, Solver, Unknown
 from modelcheck.symbolic.smt.terms import (
     Formula,
     conj,

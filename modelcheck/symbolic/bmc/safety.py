@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.limits import CancelledError, Deadline
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Binding, Step, Trace
 from modelcheck.symbolic.bmc.partial_order_reduction import peephole_constraint
@@ -20,11 +21,10 @@ from modelcheck.symbolic.encoding.transition_system import TransitionSystem
 from modelcheck.symbolic.encoding.unrolling import Unrolling
 from modelcheck.symbolic.smt.cancellation import (
     CancellationCheck,
-    CancelledError,
     never_cancel,
     translate_z3_errors,
 )
-from modelcheck.symbolic.smt.solver import Deadline, Sat, Solver, Unknown, Unsat
+from modelcheck.symbolic.smt.solver import Sat, Solver, Unknown, Unsat
 from modelcheck.symbolic.smt.terms import Formula, Term, conj, disj, disj_all, is_true_in, neg
 from modelcheck.symbolic.values.algebra import EncodingError
 

@@ -11,6 +11,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from typing import Final, TypeAlias
 
+from modelcheck.limits import Deadline
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.symbolic.chc.formula_to_python import to_python
 from modelcheck.symbolic.chc.linear_invariants import AuxiliaryInvariants, auxiliary_invariants
@@ -32,7 +33,7 @@ from modelcheck.symbolic.smt.linear_arithmetic import (
     to_linear_constraint,
 )
 from modelcheck.symbolic.smt.simplification import junction_operands, to_nnf
-from modelcheck.symbolic.smt.solver import Deadline, Unknown, Unsat
+from modelcheck.symbolic.smt.solver import Unknown, Unsat
 from modelcheck.symbolic.smt.terms import Formula, Term, conj, conj_all, z3
 from modelcheck.symbolic.values.algebra import EncodingError
 

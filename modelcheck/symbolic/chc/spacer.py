@@ -19,10 +19,11 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final, TypeAlias
 
+from modelcheck.limits import Deadline
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.symbolic.chc.preprocessing import Rule, RuleSystem
 from modelcheck.symbolic.induction.k_induction import Goal
-from modelcheck.symbolic.smt.solver import Deadline, Unknown
+from modelcheck.symbolic.smt.solver import Unknown
 from modelcheck.symbolic.smt.terms import Formula, Term, Z3Error, as_term, conj, neg, z3
 
 PORTFOLIO: Final[Mapping[str, Mapping[str, bool]]] = {
@@ -184,7 +185,7 @@ def _await_first_answer(
     while pending:
         if deadline.has_expired:
             return Unknown(Reason.TIME, "")
-        seconds = min(deadline.remaining_ms / 1000, _POLL_INTERVAL_S)
+        seconds = min(deadline.remaining_s, _POLL_INTERVAL_S)
         done, pending = wait(pending, seconds, FIRST_COMPLETED)
         for each in done:
             answer, options = each.result(), running[each].options

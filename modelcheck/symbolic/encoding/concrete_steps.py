@@ -10,11 +10,12 @@ from typing import Final, Protocol
 from modelcheck.ir.module import Claim
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import Value, format_value
+from modelcheck.limits import Deadline
 from modelcheck.semantics.trace import Binding, State, Step
 from modelcheck.symbolic.encoding.transition_system import Transition, TransitionSystem
 from modelcheck.symbolic.encoding.unrolling import Unrolling
 from modelcheck.symbolic.smt.integers import SymbolicInt
-from modelcheck.symbolic.smt.solver import Deadline, Sat, Solver
+from modelcheck.symbolic.smt.solver import Sat, Solver
 from modelcheck.symbolic.smt.terms import (
     Formula,
     Substitution,

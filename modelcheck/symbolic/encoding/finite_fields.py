@@ -13,6 +13,7 @@ from typing import Final
 
 from modelcheck.ir.bit_width import is_bounded
 from modelcheck.ir.module import Field, NormalModule, Typed
+from modelcheck.limits import CancelledError, Deadline
 from modelcheck.semantics.interpreter.guarded_commands import (
     normal_initial_states,
     normal_successors,
@@ -22,9 +23,9 @@ from modelcheck.symbolic.encoding.encoder import encode_system
 from modelcheck.symbolic.encoding.operators import constant_ranges
 from modelcheck.symbolic.encoding.transition_system import TransitionSystem
 from modelcheck.symbolic.encoding.unrolling import Unrolling
-from modelcheck.symbolic.smt.cancellation import CancellationCheck, CancelledError
+from modelcheck.symbolic.smt.cancellation import CancellationCheck
 from modelcheck.symbolic.smt.integers import BitVectorEncoding, UnboundedIntEncoding
-from modelcheck.symbolic.smt.solver import Deadline, Sat, Solver, Unknown
+from modelcheck.symbolic.smt.solver import Sat, Solver, Unknown
 from modelcheck.symbolic.smt.terms import conj, disj_all, neg
 from modelcheck.symbolic.values.algebra import EncodingError, check_unrollable
 from modelcheck.symbolic.values.inferred_bounds import infer_bounds

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Final, TypeAlias
 
+from modelcheck.limits import Deadline
 from modelcheck.semantics.results.certificate import CardinalityAxiom, Hints
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import InternalError
@@ -24,7 +25,7 @@ from modelcheck.symbolic.first_order.verification_conditions import (
     symbol_names,
 )
 from modelcheck.symbolic.induction.k_induction import EVALUATION
-from modelcheck.symbolic.smt.solver import Deadline, Sat, SolverAnswer, Unknown, Unsat
+from modelcheck.symbolic.smt.solver import Sat, SolverAnswer, Unknown, Unsat
 from modelcheck.symbolic.smt.terms import Formula
 
 _DOMAIN: Final = "the types of the fields"

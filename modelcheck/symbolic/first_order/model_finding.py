@@ -18,6 +18,7 @@ from dataclasses import dataclass, field, replace
 from itertools import product
 from typing import Final
 
+from modelcheck.limits import Deadline
 from modelcheck.semantics.results.certificate import CardinalityAxiom
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.symbolic.first_order.cardinality_axioms import (
@@ -38,14 +39,7 @@ from modelcheck.symbolic.first_order.negation_normal_form import (
     substitute,
 )
 from modelcheck.symbolic.first_order.signature import sort_size_constant
-from modelcheck.symbolic.smt.solver import (
-    Deadline,
-    Sat,
-    SolverAnswer,
-    Unknown,
-    Unsat,
-    check_with_deadline,
-)
+from modelcheck.symbolic.smt.solver import Sat, SolverAnswer, Unknown, Unsat, check_with_deadline
 from modelcheck.symbolic.smt.terms import (
     Formula,
     Substitution,

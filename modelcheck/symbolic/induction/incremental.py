@@ -6,7 +6,8 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from modelcheck.symbolic.smt.solver import Deadline, Solver, SolverAnswer, Unsat
+from modelcheck.limits import Deadline
+from modelcheck.symbolic.smt.solver import Solver, SolverAnswer, Unsat
 from modelcheck.symbolic.smt.terms import Formula, conj, neg
 
 if TYPE_CHECKING:

@@ -19,6 +19,7 @@ from dataclasses import dataclass, replace
 from typing import TypeAlias
 
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.limits import Deadline
 from modelcheck.semantics.results.proof import BOUNDS_LEMMA_PREFIX
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Step, Trace
@@ -32,7 +33,7 @@ from modelcheck.symbolic.induction.model_minimisation import (
 )
 from modelcheck.symbolic.induction.virtual_substitution import init_exists_condition
 from modelcheck.symbolic.smt.integers import BitVectorEncoding
-from modelcheck.symbolic.smt.solver import Deadline, Sat, Solver, SolverAnswer, Unknown, Unsat
+from modelcheck.symbolic.smt.solver import Sat, Solver, SolverAnswer, Unknown, Unsat
 from modelcheck.symbolic.smt.terms import Formula, conj, conj_all, disj, disj_all, is_true_in, neg
 from modelcheck.symbolic.values.algebra import EncodingError
 

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
+from modelcheck.limits import Deadline
 from modelcheck.symbolic.encoding.transition_system import TransitionSystem
 from modelcheck.symbolic.encoding.unrolling import Unrolling
-from modelcheck.symbolic.smt.solver import Deadline, Sat, Solver, Unknown
+from modelcheck.symbolic.smt.solver import Sat, Solver, Unknown
 from modelcheck.symbolic.smt.terms import Formula, Term, conj_all, is_true_in, neg, z3
 from modelcheck.symbolic.values.flattening import BoolLeaf
 

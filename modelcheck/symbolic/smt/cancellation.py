@@ -10,6 +10,7 @@ from typing import Final, TypeAlias
 
 from modelcheck.host.daemon_thread import start_daemon_thread
 from modelcheck.host.resources import resident_bytes
+from modelcheck.limits import CancelledError, Deadline, always_false
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.symbolic.smt.terms import Z3Error, z3
 
@@ -19,22 +20,8 @@ CancellationCheck: TypeAlias = Callable[[], None]
 """Called between units of work; raises `CancelledError` to stop."""
 
 
-class CancelledError(Exception):
-    """Work was cancelled before it finished."""
-
-    def __init__(self, reason: Reason) -> None:
-        """Record why the work was cancelled."""
-        super().__init__(reason)
-        self.reason = reason
-
-
 def never_cancel() -> None:
     """Do nothing: the `CancellationCheck` for work without limits."""
-
-
-def always_false() -> bool:
-    """Return `False`: the default for a limit that cannot be reached."""
-    return False
 
 
 @contextmanager
@@ -91,3 +78,15 @@ def translate_z3_errors(is_out_of_memory: Callable[[], bool] = always_false) -> 
         if KeyboardInterrupt.__name__ in str(error):
             raise KeyboardInterrupt from None
         raise
+
+
+@contextmanager
+def catch_cancellation(deadline: Deadline) -> Generator[None]:
+    """Suppress cancellation and Ctrl-C in the block, and record the reason in `deadline`."""
+    try:
+        with translate_z3_errors(deadline.is_out_of_memory):
+            yield
+    except CancelledError as error:
+        deadline.stopped = error.reason
+    except KeyboardInterrupt:
+        deadline.stopped = Reason.INTERRUPTED

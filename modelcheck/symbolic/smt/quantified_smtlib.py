@@ -11,9 +11,10 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from typing import Final
 
+from modelcheck.limits import Deadline
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.symbolic.smt.smtlib import check_script, sanitise_name
-from modelcheck.symbolic.smt.solver import Deadline, SolverAnswer, Unknown
+from modelcheck.symbolic.smt.solver import SolverAnswer, Unknown
 from modelcheck.symbolic.smt.terms import Formula, Term, as_term, z3
 
 _OPERATORS: Final = {

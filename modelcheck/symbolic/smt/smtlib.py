@@ -12,7 +12,8 @@ import re
 from collections.abc import Iterable
 from typing import Final
 
-from modelcheck.symbolic.smt.solver import Deadline, SolverAnswer, check_with_deadline
+from modelcheck.limits import Deadline
+from modelcheck.symbolic.smt.solver import SolverAnswer, check_with_deadline
 from modelcheck.symbolic.smt.terms import Formula, Term, Z3Error, as_term, subterms_with_op, z3
 
 _SAFE_SYMBOL: Final = re.compile(r"[A-Z][A-Z0-9_]*|.*@\d+", re.DOTALL)

@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import math
-import time
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final, TypeAlias
 
+from modelcheck.limits import Deadline
 from modelcheck.semantics.results.verdict import Reason
-from modelcheck.symbolic.smt.cancellation import CancelledError, always_false
 from modelcheck.symbolic.smt.interrupts import interruptible_check
 from modelcheck.symbolic.smt.terms import Formula, Term, Z3Error, as_term, z3
 
@@ -40,54 +38,9 @@ class Unknown:
 SolverAnswer: TypeAlias = Sat | Unsat | Unknown
 
 
-@dataclass(frozen=True, slots=True)
-class Deadline:
-    """A time limit, with checks for interruption and for the memory limit.
-
-    `expires_at` is a reading of `now`, or `None` for no limit.
-    """
-
-    expires_at: float | None
-    is_interrupted: Callable[[], bool] = always_false
-    is_out_of_memory: Callable[[], bool] = always_false
-    now: Callable[[], float] = time.monotonic
-
-    @staticmethod
-    def after(seconds: float | None, is_interrupted: Callable[[], bool] = always_false) -> Deadline:
-        """Return a deadline `seconds` from now."""
-        deadline = None if seconds is None else time.monotonic() + seconds
-        return Deadline(deadline, is_interrupted)
-
-    @property
-    def remaining_ms(self) -> int:
-        """The remaining time as a z3 timeout, at least 1."""
-        if self.expires_at is None:
-            return _NO_LIMIT_MS
-        return max(1, int((self.expires_at - self.now()) * 1000))
-
-    @property
-    def remaining_s(self) -> float:
-        """The remaining time, or 0 once the deadline has passed."""
-        if self.expires_at is None:
-            return math.inf
-        return max(0.0, self.expires_at - self.now())
-
-    @property
-    def has_expired(self) -> bool:
-        """Whether the deadline has passed."""
-        return self.expires_at is not None and self.now() >= self.expires_at
-
-    def check_cancelled(self) -> None:
-        """Raise if work must stop; this is a `CancellationCheck`.
-
-        Raises: `CancelledError` at the time or memory limit; `KeyboardInterrupt` after Ctrl-C.
-        """
-        if self.is_interrupted():
-            raise KeyboardInterrupt
-        if self.is_out_of_memory():
-            raise CancelledError(Reason.MEMORY)
-        if self.has_expired:
-            raise CancelledError(Reason.TIME)
+def timeout_ms(deadline: Deadline) -> int:
+    """Return the remaining time as a z3 timeout, at least 1."""
+    return _NO_LIMIT_MS if deadline.expires_at is None else max(1, int(deadline.remaining_s * 1000))
 
 
 class Solver:
@@ -141,7 +94,7 @@ class Solver:
         """Return the literals over `variables` that `assumptions` imply; none on a timeout."""
         if self._deadline.has_expired:
             return ()
-        self._solver.set(timeout=self._deadline.remaining_ms)
+        self._solver.set(timeout=timeout_ms(self._deadline))
         answer, result = self._solver.consequences([*assumptions], [*variables])
         return tuple(each.arg(1) for each in result) if answer == z3.sat else ()
 
@@ -158,7 +111,7 @@ def check_with_deadline(solver: Term, deadline: Deadline, *assumptions: Term) ->
     if deadline.has_expired:
         return Unknown(Reason.TIME, "")
     try:
-        result = interruptible_check(solver, deadline.remaining_ms, *assumptions)
+        result = interruptible_check(solver, timeout_ms(deadline), *assumptions)
         if result == z3.sat:
             return Sat(solver.model())
         if result == z3.unsat:

@@ -9,7 +9,7 @@ import pytest
 
 from modelcheck.cli.main import run
 from modelcheck.commands.conformance import stall_timer
-from modelcheck.explicit.limits import TimeLimitExceeded
+from modelcheck.limits import TimeLimitExceeded
 
 CLUB = """
 from modelcheck import Spec, Symmetric, action, assume, init, invariant, require
@@ -111,10 +111,10 @@ def test_infinitely_many_hidden_steps_end_with_the_suspect_line(conform, monkeyp
 )
 def test_a_search_is_stopped_only_once_it_gets_no_farther(explained, stopped_at) -> None:
     now = [0]
-    timer = stall_timer.StallTimer(lambda: now[0])
+    _, observe = stall_timer.stall_deadline(lambda: now[0])
     try:
         for now[0] in range(1, 1000):
-            timer.observe(explained(now[0]))
+            observe(explained(now[0]))
     except TimeLimitExceeded:
         assert now[0] == stopped_at
     else:

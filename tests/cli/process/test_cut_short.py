@@ -18,9 +18,9 @@ import pytest
 import z3
 from support.fuzzing import example_count
 
+from modelcheck import limits
 from modelcheck.cli.main import run
-from modelcheck.explicit import limits
-from modelcheck.symbolic.smt import cancellation, solver
+from modelcheck.symbolic.smt import cancellation
 
 SPEC = """
 from modelcheck.lang import *
@@ -165,7 +165,7 @@ class LimitInjector:
         monkeypatch.setattr(time, "monotonic", lambda: monotonic() + 1e6 * self.is_over("time"))
         for module in (limits, cancellation):
             monkeypatch.setattr(module, "resident_bytes", lambda: self.is_over("memory") << 50)
-        for owner, name in ((limits.LimitMonitor, "poll"), (solver.Deadline, "check_cancelled")):
+        for owner, name in ((limits.Deadline, "poll"), (limits.Deadline, "check_cancelled")):
             monkeypatch.setattr(owner, name, self._polling(getattr(owner, name)))
         monkeypatch.setattr(limits, "run_with_watchdog", self._watched)
 

@@ -27,9 +27,9 @@ from modelcheck.commands.common.engines import explore as explore_with_engine
 from modelcheck.commands.common.loader import prepare_single_spec
 from modelcheck.explicit.engines.native import NativeOptions, explore
 from modelcheck.explicit.jit.compiler import OptLevel
-from modelcheck.explicit.limits import LimitMonitor, Progress
 from modelcheck.explicit.options import Options
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.limits import Deadline, Progress
 from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Limits, Reason, Violated
 
@@ -94,7 +94,7 @@ def test_a_search_that_is_stopped_again_and_again_has_the_same_result(tmp_path: 
         expected = explore(program, ALL, with_store(tmp_path / "whole"))
         for run in range(20):
             poll = stop_after(6 * run + 4)  # a widening must fit into one run
-            with patch.object(LimitMonitor, "poll", poll), simulated_cluster(1 + run % 3):
+            with patch.object(Deadline, "poll", poll), simulated_cluster(1 + run % 3):
                 actual = explore(program, ALL, with_store(tmp_path))
             if actual.stopped is not Reason.TIME:
                 break
@@ -105,7 +105,7 @@ def test_a_search_that_is_stopped_again_and_again_has_the_same_result(tmp_path: 
 
 def time_out(*arguments: Any) -> None:
     """Stand in for a phase whose last argument polls the limits."""
-    with patch.object(LimitMonitor, "poll", stop_after(0)):
+    with patch.object(Deadline, "poll", stop_after(0)):
         arguments[-1]()
 
 

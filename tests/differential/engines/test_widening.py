@@ -24,8 +24,8 @@ from modelcheck.explicit.engines.python_reachable_states import reference_reacha
 from modelcheck.explicit.engines.random_walk import SimulationOptions
 from modelcheck.explicit.engines.simulation import simulate
 from modelcheck.explicit.jit.compiler import OptLevel
-from modelcheck.explicit.limits import TimeLimitExceeded
 from modelcheck.explicit.search.python_fallback import ReferenceFallback
+from modelcheck.limits import TimeLimitExceeded
 from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Reason
 

@@ -13,12 +13,13 @@ from modelcheck.commands.proofs.certificates import serialize_certificate
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.recheck import recheck_certificate
 from modelcheck.commands.proofs.request import ProveRequest
+from modelcheck.limits import Deadline
 from modelcheck.manifests.discovery import find_specs
 from modelcheck.manifests.parser import DEFAULT_MODEL, get_model, read_manifest
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.certificate import InductionProof
 from modelcheck.symbolic.smt.smtlib import check_script, fresh_context
-from modelcheck.symbolic.smt.solver import Deadline, Sat, Unsat
+from modelcheck.symbolic.smt.solver import Sat, Unsat
 
 pytestmark = pytest.mark.thorough
 

@@ -25,6 +25,7 @@ from modelcheck.commands.proofs.manifest_proofs import reprove_claims
 from modelcheck.commands.proofs.recheck import recheck_certificate
 from modelcheck.commands.proofs.request import ProveRequest
 from modelcheck.commands.proofs.smt_encoding import encode_spec
+from modelcheck.limits import Deadline
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.certificate import Hints
 from modelcheck.semantics.results.verdict import Holds, Result, Violated
@@ -38,7 +39,7 @@ from modelcheck.symbolic.induction.k_induction import (
     houdini,
     prove_by_induction,
 )
-from modelcheck.symbolic.smt.solver import Deadline, Sat, Solver
+from modelcheck.symbolic.smt.solver import Sat, Solver
 from modelcheck.symbolic.smt.terms import iff, neg
 
 pytestmark = pytest.mark.thorough

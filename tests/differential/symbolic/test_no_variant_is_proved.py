@@ -11,7 +11,7 @@ from support.spec_library import variant_names
 from modelcheck.commands.common.loader import Target, load_target, prepare_spec
 from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
 from modelcheck.ir.types import SortType
-from modelcheck.symbolic.smt.solver import Deadline
+from modelcheck.limits import Deadline
 
 pytestmark = pytest.mark.thorough
 

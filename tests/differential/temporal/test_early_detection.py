@@ -17,13 +17,13 @@ from support.oracles.partial_graphs import first_levels, is_violated
 
 from modelcheck.cli.main import run
 from modelcheck.explicit.engines import native, python_engine
-from modelcheck.explicit.limits import LimitMonitor, Prefix, TimeLimitExceeded
 from modelcheck.explicit.liveness.automata.graph import StateLasso
 from modelcheck.explicit.liveness.early_detection import EarlyDetection
 from modelcheck.explicit.liveness.result import LivenessResult
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.search.bfs import _ParallelBFS
 from modelcheck.host.interrupts import latch_interrupts
+from modelcheck.limits import Deadline, Prefix, TimeLimitExceeded
 from modelcheck.semantics.results.verdict import (
     NO_LIMITS,
     Holds,
@@ -285,7 +285,7 @@ def test_a_search_stops_at_the_lasso_if_no_default_check_can_fail(path):
 
 def test_a_search_has_its_whole_time_limit(checked, monkeypatch):
     clock = SimpleNamespace(monotonic=lambda: 0.0)
-    monkeypatch.setattr("modelcheck.explicit.limits.time", clock)
+    monkeypatch.setattr("modelcheck.limits.time", clock)
     stop_after_levels(monkeypatch, 6, lambda: setattr(clock, "monotonic", lambda: 999.0))
     assert python_engine.explore(checked, Options(Limits(seconds=1000))).complete
 
@@ -380,7 +380,7 @@ def test_the_fairness_of_a_refinement_is_checked_early(explore, path):
 @pytest.mark.parametrize("level_sizes", [[7] * 3000, [2**n for n in range(30)], [9, 10**6, 5, 5]])
 def test_the_early_checks_see_at_most_a_quarter_of_the_steps(level_sizes, checked):
     options = Options(properties=frozenset({"stops"}))
-    detection = EarlyDetection(checked.module, options, LimitMonitor(NO_LIMITS, None), 1)
+    detection = EarlyDetection(checked.module, options, Deadline.start(NO_LIMITS), 1)
     steps, sizes = 0, []
 
     def check(prefix, *_):

@@ -23,7 +23,6 @@ from modelcheck.explicit.cpython.temporal_claims import TemporalInstance
 from modelcheck.explicit.cpython.transition_system import TransitionSystem
 from modelcheck.explicit.engines import native
 from modelcheck.explicit.engines.python_engine import explore as explore_in_python
-from modelcheck.explicit.limits import LimitMonitor
 from modelcheck.explicit.liveness.lasso_finder import ReferenceLassoFinder
 from modelcheck.explicit.liveness.lasso_validation import lasso_violates
 from modelcheck.explicit.liveness.native import checker as native_checker
@@ -35,6 +34,7 @@ from modelcheck.explicit.model import StepError
 from modelcheck.explicit.options import Options
 from modelcheck.explicit.symmetry.group import symmetry_group
 from modelcheck.ir.temporal import FairKind
+from modelcheck.limits import Deadline
 from modelcheck.semantics.results.verdict import Holds, Limits, Verdict, Violated
 
 pytestmark = pytest.mark.thorough
@@ -244,8 +244,8 @@ def compare_verdicts(program: Program, depth: int | None, text: str) -> None:
     options = Options(properties=names, keep_going=True, limits=Limits(depth=depth))
     expected, machine = explore_in_python(program, options), TransitionSystem(program)
     with use_context(machine.context):
-        monitor = LimitMonitor(options.limits, None)
-        actual = check_on_quotient(quotient_of(machine, depth), options, expected.stopped, monitor)
+        deadline = Deadline.start(options.limits)
+        actual = check_on_quotient(quotient_of(machine, depth), options, expected.stopped, deadline)
     assert {each.name: summarise(each.verdict) for each in actual.properties} == {
         each.name: summarise(each.verdict) for each in expected.properties if each.name in names
     }, f"{text}\ndepth {depth}"
@@ -275,8 +275,8 @@ def test_fairness_follows_an_element_around_a_self_loop(tmp_path: Path, fair: Fa
     program = load_text(tmp_path, ROTATION.format(fair=fair), "Rotation")
     machine, options = TransitionSystem(program), Options()
     with use_context(machine.context):
-        monitor = LimitMonitor(options.limits, None)
-        result = check_on_quotient(quotient_of(machine), options, None, monitor)
+        deadline = Deadline.start(options.limits)
+        result = check_on_quotient(quotient_of(machine), options, None, deadline)
     assert [summarise(each.verdict) for each in result.properties] == ["cycle", Holds]
 
 

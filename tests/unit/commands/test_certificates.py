@@ -22,6 +22,7 @@ from modelcheck.commands.proofs.certificates import read_certificate, serialize_
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.recheck import recheck_certificate
 from modelcheck.commands.proofs.request import ProveRequest
+from modelcheck.limits import CancelledError
 from modelcheck.semantics.results.certificate import (
     Certificate,
     ExpectedStatus,
@@ -30,7 +31,6 @@ from modelcheck.semantics.results.certificate import (
 )
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.symbolic.smt.cancellation import CancelledError
 
 if TYPE_CHECKING:
     from collections.abc import Callable

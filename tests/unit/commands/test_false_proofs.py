@@ -11,6 +11,7 @@ from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.limits import CancelledError
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Violated
 from modelcheck.source.exit_codes import ExitCode
@@ -20,7 +21,6 @@ from modelcheck.symbolic.induction.k_induction import (
     ProofResult,
     prove_by_induction,
 )
-from modelcheck.symbolic.smt.cancellation import CancelledError
 
 _CTYPES_INTERRUPT_MESSAGE = "argument 1: KeyboardInterrupt: "
 ALL_N = Path(__file__).parents[3] / "specs" / "all_n"

@@ -13,10 +13,10 @@ from modelcheck.commands.proofs.manifest_proofs import reprove_claims
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
 from modelcheck.commands.proofs.smt_encoding import encode_spec
+from modelcheck.limits import Deadline
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.verdict import Holds
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.symbolic.smt.solver import Deadline
 
 SPEC = """\
 from collections import deque

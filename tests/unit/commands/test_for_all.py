@@ -9,8 +9,8 @@ import pytest
 
 from modelcheck.commands.common.loader import Target, load_target, prepare_spec
 from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
+from modelcheck.limits import Deadline
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.symbolic.smt.solver import Deadline
 
 HEAD: Final = """
 from typing import Annotated, Final

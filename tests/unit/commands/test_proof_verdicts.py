@@ -13,6 +13,7 @@ from modelcheck.commands.proofs import parameterized_proofs, smt_encoding
 from modelcheck.commands.proofs import prove as prove_module
 from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
+from modelcheck.limits import CancelledError
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Violated
 from modelcheck.source.diagnostic import InternalError
@@ -21,7 +22,6 @@ from modelcheck.symbolic.first_order.model_finding import ModelFinder
 from modelcheck.symbolic.first_order.transition_system import FirstOrderSystem, Transition
 from modelcheck.symbolic.induction.k_induction import Refuted
 from modelcheck.symbolic.smt import solver
-from modelcheck.symbolic.smt.cancellation import CancelledError
 from modelcheck.symbolic.smt.solver import Unknown
 from modelcheck.symbolic.smt.terms import conj, z3
 

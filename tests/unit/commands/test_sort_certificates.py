@@ -20,6 +20,7 @@ from modelcheck.commands.common.loader import load_target, prepare_spec, resolve
 from modelcheck.commands.proofs.certificates import read_certificate, serialize_certificate
 from modelcheck.commands.proofs.parameterized_proofs import ParameterizedProver
 from modelcheck.commands.proofs.recheck import build_parameterized_certificate, recheck_certificate
+from modelcheck.limits import Deadline
 from modelcheck.semantics.results.certificate import (
     CardinalityAxiom,
     Certificate,
@@ -36,7 +37,7 @@ from modelcheck.symbolic.first_order.signature import sort_size_constant
 from modelcheck.symbolic.induction.certificate_obligations import InvalidCertificateError
 from modelcheck.symbolic.smt import quantified_smtlib
 from modelcheck.symbolic.smt.smtlib import check_script
-from modelcheck.symbolic.smt.solver import Deadline, SolverAnswer, Unknown
+from modelcheck.symbolic.smt.solver import SolverAnswer, Unknown
 from modelcheck.symbolic.smt.terms import as_term, z3
 
 # `Bool`, `distinct` and `ite` are reserved in SMT-LIB.

@@ -15,8 +15,8 @@ from modelcheck.commands.common.engine_options import EngineOptions
 from modelcheck.commands.common.loader import prepare_single_spec
 from modelcheck.explicit.engines.python_engine import empty_result
 from modelcheck.explicit.jit import compiler
-from modelcheck.explicit.limits import Progress
 from modelcheck.explicit.options import Options
+from modelcheck.limits import Progress
 from modelcheck.semantics.results.verdict import Limits, Reason
 
 if TYPE_CHECKING:
@@ -86,7 +86,7 @@ def test_without_a_time_limit_a_busy_machine_does_not_cut_the_growth_probe_short
     timer = prepare_single_spec(f"{INFINITE}::Timer", ())
     # A walk reads the clock at each step, and needs 240 steps to tell.
     clock = SimpleNamespace(monotonic=count(step=0.01).__next__)
-    monkeypatch.setattr("modelcheck.explicit.limits.time", clock)
+    monkeypatch.setattr("modelcheck.limits.time", clock)
     watch = growth_watch.GrowthWatch(timer, Limits(depth=12), None)
     assert watch.add_growth(empty_result(timer.program, Options(), Reason.DEPTH)).growth
 

@@ -17,9 +17,9 @@ from modelcheck.explicit.cpython.loaded_spec import Program
 from modelcheck.explicit.cpython.spec_model import spec_model
 from modelcheck.explicit.engines.growth_probe import find_growth
 from modelcheck.explicit.engines.python_engine import Options, explore
-from modelcheck.explicit.limits import Progress
 from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.python_tier.declare import declare
+from modelcheck.limits import Progress
 from modelcheck.report.explanations.bounds import exceeded_bound_advice
 from modelcheck.report.json_report import json_report
 from modelcheck.report.results.outcome import Outcome
@@ -75,8 +75,8 @@ def test_growth_is_found_on_the_python_tier() -> None:
 def test_growth_is_reported_during_the_search_and_in_json(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("modelcheck.commands.common.growth_watch.PROBE_AFTER_S", 0)
     monkeypatch.setattr("modelcheck.commands.common.growth_watch._MAX_PROBE_S", 600)
-    monkeypatch.setattr("modelcheck.explicit.limits._PROGRESS_INTERVAL_S", 0)
-    monkeypatch.setattr("modelcheck.explicit.limits.is_memory_low", lambda: False)
+    monkeypatch.setattr("modelcheck.limits._PROGRESS_INTERVAL_S", 0)
+    monkeypatch.setattr("modelcheck.limits.is_memory_low", lambda: False)
     reports: list[Progress] = []
     request = CheckRequest(
         f"{INFINITE}::Ticker", limits=Limits(states=9), engine_options=EngineOptions(Engine.PYTHON)

@@ -31,10 +31,10 @@ from support.manual_kernels import (
 from modelcheck.explicit.abi.claim_bits import ClaimMasks
 from modelcheck.explicit.abi.kernel_structs import DEADLOCK
 from modelcheck.explicit.abi.state_ids import IDS_32, IDS_64, StateIdFormat
-from modelcheck.explicit.limits import LimitMonitor, Progress
 from modelcheck.explicit.search.bfs import parallel_bfs
 from modelcheck.explicit.search.interface import SearchConfig
 from modelcheck.explicit.store.memory import MemoryBudget, Region
+from modelcheck.limits import Deadline, Progress
 from modelcheck.semantics.results.verdict import Limits, Reason
 
 SMALL = SearchConfig(
@@ -291,9 +291,9 @@ def test_ctrl_c_stops_the_search_and_keeps_the_partial_result() -> None:
         raise KeyboardInterrupt
 
     config = SearchConfig(7, initial_work=1)
-    monitor = LimitMonitor(config.limits, interrupt)
+    deadline = Deadline.start(config.limits, interrupt)
     result = parallel_bfs(
-        grid_kernel(7, 1), ClaimMasks(), [bytes(8)], NoFallback(), config, monitor
+        grid_kernel(7, 1), ClaimMasks(), [bytes(8)], NoFallback(), config, deadline
     )
     assert result.stopped is Reason.INTERRUPTED
     assert 0 < result.distinct < 8**7

@@ -12,13 +12,13 @@ from types import FrameType
 
 import pytest
 
-from modelcheck.explicit.limits import LimitMonitor, Progress
 from modelcheck.host.interrupts import current_latch, latch_interrupts, sigterm_as_interrupt
 from modelcheck.host.supervisor import ProgressCallback, stream_from_child
+from modelcheck.limits import Deadline, Progress
 from modelcheck.semantics.results.verdict import NO_LIMITS, Reason
 from modelcheck.symbolic.smt.cancellation import translate_z3_errors
 from modelcheck.symbolic.smt.interrupts import interruptible_check
-from modelcheck.symbolic.smt.solver import Deadline, Solver, check_with_deadline
+from modelcheck.symbolic.smt.solver import Solver, check_with_deadline
 from modelcheck.symbolic.smt.terms import Term, z3
 
 
@@ -44,10 +44,10 @@ def pigeonhole_formula(holes: int) -> list[Term]:
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
 def test_an_interrupt_whose_exception_is_swallowed_still_stops_the_search() -> None:
     with latch_interrupts():
-        monitor = LimitMonitor(NO_LIMITS, None)
+        deadline = Deadline.start(NO_LIMITS)
         freed = InterruptedFinaliser()
         del freed  # Python prints the exception and continues
-        assert monitor.poll(lambda seconds: Progress(0, 0, 0, 0, seconds)) is Reason.INTERRUPTED
+        assert deadline.poll(lambda seconds: Progress(0, 0, 0, 0, seconds)) is Reason.INTERRUPTED
 
 
 def test_nested_latches_share_one_state() -> None:

@@ -83,7 +83,7 @@ def finish_slowly(how: str) -> str:
         if how == "postponed":
             postpone_deadline(3600)
         else:
-            with cooperating(None):
+            with cooperating(3600):
                 pass
         supervision = overrun.SUPERVISION.get()
         assert supervision is not None

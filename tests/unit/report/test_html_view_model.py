@@ -499,7 +499,7 @@ def test_a_limit_drops_the_point_of_no_return_but_not_the_violation(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     def endless(*_: object) -> None:
-        monkeypatch.setattr("modelcheck.explicit.limits.is_memory_low", lambda: True)
+        monkeypatch.setattr("modelcheck.limits.is_memory_low", lambda: True)
         Event().wait(60)
         pytest.fail("the analysis was not stopped")
 

@@ -8,12 +8,9 @@ from threading import Event, Thread, current_thread, main_thread
 
 import pytest
 
+from modelcheck.limits import CancelledError
 from modelcheck.semantics.results.verdict import Reason
-from modelcheck.symbolic.smt.cancellation import (
-    CancelledError,
-    memory_watchdog,
-    translate_z3_errors,
-)
+from modelcheck.symbolic.smt.cancellation import memory_watchdog, translate_z3_errors
 from modelcheck.symbolic.smt.terms import z3
 
 

@@ -25,6 +25,7 @@ from modelcheck.commands.proofs.prove import prove_all
 from modelcheck.commands.proofs.request import ProveRequest
 from modelcheck.commands.proofs.smt_encoding import encode_spec
 from modelcheck.frontend.loader.loader import LoadedFile
+from modelcheck.limits import Deadline
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.proof import ClaimProof
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Verdict, Violated
@@ -38,7 +39,6 @@ from modelcheck.symbolic.induction.k_induction import (
     houdini,
     prove_by_induction,
 )
-from modelcheck.symbolic.smt.solver import Deadline
 from modelcheck.symbolic.smt.terms import z3
 
 pytestmark = pytest.mark.thorough

@@ -9,12 +9,11 @@ from pathlib import Path
 import pytest
 
 from modelcheck.commands.common.loader import prepare_single_spec
+from modelcheck.limits import CancelledError, Deadline
 from modelcheck.passes.normal_form import normalise
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.symbolic.encoding.encoder import encode_system
-from modelcheck.symbolic.smt.cancellation import CancelledError
 from modelcheck.symbolic.smt.integers import BitVectorEncoding
-from modelcheck.symbolic.smt.solver import Deadline
 
 SPECS = Path(__file__).parents[3] / "specs"
 

@@ -10,10 +10,11 @@ from hypothesis import given, seed, settings
 from hypothesis import strategies as st
 from support.oracles.first_order_comparison import expand_quantifiers
 
+from modelcheck.limits import Deadline
 from modelcheck.symbolic.first_order.model_finding import make_model_finder
 from modelcheck.symbolic.first_order.negation_normal_form import NnfConverter
 from modelcheck.symbolic.first_order.signature import exists, sort_size_constant
-from modelcheck.symbolic.smt.solver import Deadline, Unsat
+from modelcheck.symbolic.smt.solver import Unsat
 from modelcheck.symbolic.smt.terms import Term, as_term, z3
 
 SORT: Final[Term] = z3.DeclareSort("Thing")

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from modelcheck.limits import Deadline
 from modelcheck.symbolic.smt.simplification import junction_operands, simplify_in_context, to_nnf
-from modelcheck.symbolic.smt.solver import Deadline, Solver
+from modelcheck.symbolic.smt.solver import Solver
 from modelcheck.symbolic.smt.terms import Formula, z3
 
 a, b, c = z3.Bools("a b c")

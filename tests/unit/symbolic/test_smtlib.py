@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING
 import pytest
 from support.oracles.cvc5_solver import solve_with_cvc5
 
+from modelcheck.limits import Deadline
 from modelcheck.symbolic.smt.smtlib import check_script, fresh_context, to_smtlib
-from modelcheck.symbolic.smt.solver import Deadline, Sat, Unknown, Unsat
+from modelcheck.symbolic.smt.solver import Sat, Unknown, Unsat
 from modelcheck.symbolic.smt.terms import z3
 
 if TYPE_CHECKING:

@@ -15,7 +15,7 @@ from modelcheck.explicit.conformance.trail.hidden_steps import HiddenSteps
 from modelcheck.explicit.conformance.trail.schedule import Schedule
 from modelcheck.explicit.conformance.trail.stepper import Stepper
 from modelcheck.explicit.cpython.choice_enumeration import use_context
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, LimitMonitor, Progress, stop_reason
+from modelcheck.limits import STOP_EXCEPTIONS, Deadline, Progress, stop_reason
 from modelcheck.semantics.results.verdict import NO_LIMITS, Reason
 
 if TYPE_CHECKING:
@@ -58,7 +58,7 @@ def is_trackable(program: Program, problem: Problem) -> bool:
 def search_in_place(
     program: Program,
     problem: Problem,
-    monitor: LimitMonitor | None = None,
+    deadline: Deadline | None = None,
     max_steps: int | None = None,
 ) -> SearchResult:
     """Return a trace that explains the log, or else the farthest one that it found.
@@ -70,11 +70,11 @@ def search_in_place(
     """
     if not is_trackable(program, problem):
         return SearchResult(Status.LIMIT, ())
-    monitor = monitor or LimitMonitor(NO_LIMITS, None)
-    search = _Search(program, problem, monitor, max_steps)
+    deadline = deadline or Deadline.start(NO_LIMITS)
+    search = _Search(program, problem, deadline, max_steps)
     try:
         with use_context(search.stepper.context):
-            status = monitor.run_with_limits(search.run)
+            status = deadline.run_with_limits(search.run)
     except _Stopped as stop:
         return replace(search.result(Status.LIMIT), detail=stop.reason.value)
     except STOP_EXCEPTIONS as error:
@@ -89,10 +89,10 @@ def explained_count(moves: Sequence[Move]) -> int:
 
 class _Search:
     def __init__(
-        self, program: Program, problem: Problem, monitor: LimitMonitor, max_steps: int | None
+        self, program: Program, problem: Problem, deadline: Deadline, max_steps: int | None
     ) -> None:
         self._problem = problem
-        self._monitor = monitor
+        self._deadline = deadline
         self._max_steps = max_steps
         self._attempts = 0
         self.stepper = Stepper(program, self._count_attempt)
@@ -138,15 +138,15 @@ class _Search:
             return Status.LIMIT
         self.stepper.initialise()
         search = Backtracker(self.stepper, chains)
-        status, record, deadline = Status.LIMIT, -1, 0
+        status, record, max_attempts = Status.LIMIT, -1, 0
         while not search.extend():
             if len(search.farthest) > record:
                 record = len(search.farthest)
-                deadline = self._attempts + _FREE_ATTEMPTS + _ATTEMPTS_PER_EVENT * record
+                max_attempts = self._attempts + _FREE_ATTEMPTS + _ATTEMPTS_PER_EVENT * record
             if not search.backtrack():
                 status = Status.EXHAUSTED
                 break
-            if self._attempts > deadline:
+            if self._attempts > max_attempts:
                 break
         else:
             self._moves = [start, *search.moves]
@@ -191,7 +191,7 @@ class _Search:
         if self._max_steps is not None and self._attempts > self._max_steps:
             raise _Stopped(Reason.STATES)
         if self._attempts % _POLL_INTERVAL == 1:
-            reason = self._monitor.poll(self._progress)
+            reason = self._deadline.poll(self._progress)
             if reason is not None:
                 raise _Stopped(reason)
 

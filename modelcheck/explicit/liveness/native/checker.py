@@ -15,7 +15,6 @@ from typing import TYPE_CHECKING, Final
 from modelcheck.explicit.abi.fallback_exceptions import NeedsReferenceEngine, Unsupported
 from modelcheck.explicit.jit.bailout_diagnosis import UNKNOWN_CAUSE, SiteRecorder
 from modelcheck.explicit.jit.tiered_compilation import compile_spec
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, stop_reason
 from modelcheck.explicit.liveness.checker import (
     PARTIAL_GRAPH_REASONS,
     check_liveness,
@@ -34,6 +33,7 @@ from modelcheck.explicit.store.memory import max_budget_bytes
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Typed
+from modelcheck.limits import STOP_EXCEPTIONS, stop_reason
 from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
 from modelcheck.semantics.results.verdict import Reason
 
@@ -44,11 +44,11 @@ if TYPE_CHECKING:
     from modelcheck.explicit.cpython.transition_system import TransitionSystem
     from modelcheck.explicit.jit.native_engine_options import NativeOptions
     from modelcheck.explicit.jit.tiered_compilation import CompiledSpec
-    from modelcheck.explicit.limits import LimitMonitor, Prefix
     from modelcheck.explicit.liveness.early_detection import EarlyDetection, PrefixCheck
     from modelcheck.explicit.liveness.native.compilation import LivenessCode
     from modelcheck.explicit.liveness.native.emptiness import LivenessKernel
     from modelcheck.explicit.options import Options
+    from modelcheck.limits import Deadline, Prefix
 
 
 _NATIVE_THRESHOLD: Final = 1000
@@ -80,7 +80,7 @@ def check_liveness_natively(
     machine: TransitionSystem,
     options: Options,
     native: NativeOptions,
-    monitor: LimitMonitor,
+    deadline: Deadline,
     stopped: Reason | None,
     initial: Sequence[bytes],
     searched: CompleteSearch | ReducedSearch,
@@ -100,18 +100,18 @@ def check_liveness_natively(
 
     def search_all(reduced: ReducedSearch) -> CompleteSearch:
         return _search_all_states(
-            machine, options, native, monitor, initial, reduced, code, detection
+            machine, options, native, deadline, initial, reduced, code, detection
         )
 
     try:
         complete = (
             searched
             if isinstance(searched, CompleteSearch)
-            else monitor.run_with_limits(lambda: search_all(searched))
+            else deadline.run_with_limits(lambda: search_all(searched))
         )
     except STOP_EXCEPTIONS as end:
         return unchecked_liveness_result(module, names, stop_reason(end))
-    liveness = _check_stored_graph(machine, options, monitor, complete, code)
+    liveness = _check_stored_graph(machine, options, deadline, complete, code)
     if searched is complete:
         return liveness
     if detection is not None:
@@ -125,10 +125,10 @@ def check_liveness_natively(
 def _prefix_check(
     machine: TransitionSystem, searched: CompleteSearch, code: LivenessCode
 ) -> PrefixCheck:
-    def check(prefix: Prefix, options: Options, monitor: LimitMonitor) -> LivenessResult:
+    def check(prefix: Prefix, options: Options, deadline: Deadline) -> LivenessResult:
         truncated = replace(searched, result=searched.result.truncated(prefix))
         # Diagnosing a bailout replaces the predicates, which later checks still need.
-        return _check_stored_graph(machine, options, monitor, truncated, copy(code))
+        return _check_stored_graph(machine, options, deadline, truncated, copy(code))
 
     return check
 
@@ -136,7 +136,7 @@ def _prefix_check(
 def _check_stored_graph(
     machine: TransitionSystem,
     options: Options,
-    monitor: LimitMonitor,
+    deadline: Deadline,
     searched: CompleteSearch,
     code: LivenessCode,
 ) -> LivenessResult:
@@ -157,7 +157,7 @@ def _check_stored_graph(
 
         def check_with(finder: NativeLassoFinder | None) -> LivenessResult:
             return check_liveness(
-                machine, graph, cut_starts, options, result.stopped, monitor, finder
+                machine, graph, cut_starts, options, result.stopped, deadline, finder
             )
 
         def finder(functions: LivenessKernel) -> NativeLassoFinder:
@@ -174,7 +174,7 @@ def _check_stored_graph(
             return recorder.take_cause() or searched.reference.log.expansion_cause or UNKNOWN_CAUSE
 
         try:
-            return check_with(monitor.run_with_limits(lambda: finder(code.load_kernel(result))))
+            return check_with(deadline.run_with_limits(lambda: finder(code.load_kernel(result))))
         except (Unsupported, NeedsReferenceEngine) as error:
             liveness = check_with(None)
             if len(graph) < _NATIVE_THRESHOLD:
@@ -182,7 +182,7 @@ def _check_stored_graph(
             cause = error.cause if isinstance(error, Unsupported) else UNKNOWN_CAUSE
             if isinstance(error, NeedsReferenceEngine):
                 with suppress(*STOP_EXCEPTIONS):
-                    cause = monitor.run_with_limits(diagnose_bailout)
+                    cause = deadline.run_with_limits(diagnose_bailout)
             return replace(liveness, slowdowns=(Slowdown(cause, (Effect.LIVENESS,)),))
         except STOP_EXCEPTIONS as end:
             return unchecked_liveness_result(module, names, stop_reason(end))
@@ -192,7 +192,7 @@ def _search_all_states(
     machine: TransitionSystem,
     options: Options,
     native: NativeOptions,
-    monitor: LimitMonitor,
+    deadline: Deadline,
     initial: Sequence[bytes],
     reduced: ReducedSearch,
     liveness_code: LivenessCode,
@@ -228,7 +228,7 @@ def _search_all_states(
             initial,
             reference,
             config,
-            monitor,
+            deadline,
             code.compile_optimised,
             observer=early,
         ),

@@ -33,10 +33,10 @@ if TYPE_CHECKING:
     from modelcheck.explicit.cpython.fairness import FairnessConstraint
     from modelcheck.explicit.cpython.parameter_domains import Arguments
     from modelcheck.explicit.cpython.temporal_claims import TemporalInstance
-    from modelcheck.explicit.limits import LimitMonitor
     from modelcheck.explicit.liveness.quotient.order_check import OrderCheck
     from modelcheck.explicit.liveness.result import LivenessResult
     from modelcheck.explicit.options import Options
+    from modelcheck.limits import Deadline
     from modelcheck.semantics.results.verdict import Reason
 
 
@@ -44,7 +44,7 @@ def check_on_quotient(
     quotient: Quotient,
     options: Options,
     stopped: Reason | None,
-    monitor: LimitMonitor,
+    deadline: Deadline,
     order_check: OrderCheck | None = None,
 ) -> LivenessResult:
     """Return the verdicts of `check_liveness`, without building the full graph.
@@ -53,10 +53,10 @@ def check_on_quotient(
     Requires: no fair refinement is selected.
     Raises: `NeedsFullGraph`, also for an evaluation error; one of `STOP_EXCEPTIONS`.
     """
-    finder = monitor.run_with_limits(lambda: QuotientLassoFinder(quotient, order_check))
+    finder = deadline.run_with_limits(lambda: QuotientLassoFinder(quotient, order_check))
     cut_starts = quotient.fixing(()).cut_starts
     return check_liveness(
-        quotient.machine, finder.states, lambda: cut_starts, options, stopped, monitor, finder
+        quotient.machine, finder.states, lambda: cut_starts, options, stopped, deadline, finder
     )
 
 

@@ -5,24 +5,24 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
-from modelcheck.explicit.limits import STOP_EXCEPTIONS, stop_reason
 from modelcheck.explicit.liveness.checker import liveness_claims, unchecked_liveness_result
 from modelcheck.explicit.liveness.fair_refinement import fair_refinements
 from modelcheck.explicit.liveness.quotient.finder import check_on_quotient
 from modelcheck.explicit.liveness.quotient.graph import NeedsFullGraph, Quotient
 from modelcheck.explicit.liveness.quotient.labelling import Labelling
 from modelcheck.explicit.liveness.quotient.order_check import order_check
+from modelcheck.limits import STOP_EXCEPTIONS, stop_reason
 from modelcheck.semantics.results.verdict import Reason
 
 if TYPE_CHECKING:
     from modelcheck.explicit.jit.cache import Cache
-    from modelcheck.explicit.limits import LimitMonitor
     from modelcheck.explicit.liveness.result import LivenessResult
     from modelcheck.explicit.options import Options
     from modelcheck.explicit.search.interface import SearchResult
     from modelcheck.explicit.search.python_fallback import ReferenceFallback
     from modelcheck.explicit.symmetry.permutations import SymmetryGroup
     from modelcheck.ir.module import Module
+    from modelcheck.limits import Deadline
 
 _NODE_COST: Final = 500
 """A node of the quotient takes as long as this many states of the full graph."""
@@ -39,7 +39,7 @@ def check_if_cheaper(
     group: SymmetryGroup,
     options: Options,
     stopped: Reason | None,
-    monitor: LimitMonitor,
+    deadline: Deadline,
     cache: Cache,
 ) -> LivenessResult | None:
     """Return the liveness verdicts from the quotient, or `None` if the full graph should be used.
@@ -54,14 +54,14 @@ def check_if_cheaper(
     if not is_level_complete or stopped is not search.stopped or not is_supported(module, names):
         return None
     try:
-        quotient = monitor.run_with_limits(
+        quotient = deadline.run_with_limits(
             lambda: _cheaper_quotient(search, packer, group, options)
         )
         if quotient is None:
             return None
         claims = liveness_claims(packer.compiled, names)
-        check = monitor.run_with_limits(lambda: order_check(packer, claims, cache))
-        return check_on_quotient(quotient, options, stopped, monitor, check)
+        check = deadline.run_with_limits(lambda: order_check(packer, claims, cache))
+        return check_on_quotient(quotient, options, stopped, deadline, check)
     except (NeedsFullGraph, Unsupported):
         return None
     except STOP_EXCEPTIONS as end:

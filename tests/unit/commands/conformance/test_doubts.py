@@ -13,7 +13,7 @@ from modelcheck.commands.conformance import slow_search
 from modelcheck.commands.conformance.debug import prepare_log_breakpoint
 from modelcheck.commands.conformance.log_loader import LogLoader
 from modelcheck.commands.conformance.request import ConformRequest, LogOptions
-from modelcheck.explicit.limits import MemoryLimitExceeded
+from modelcheck.limits import MemoryLimitExceeded
 from modelcheck.report.conformance.text import headline
 from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.diagnostic import ConfigError

@@ -10,8 +10,8 @@ from annotated_types import Interval
 from support.manual_programs import program_from_class
 
 from modelcheck.explicit.engines.python_engine import Options, explore
-from modelcheck.explicit.limits import LimitMonitor, Progress
 from modelcheck.lang import Ordered, Spec, action, cover, final, init, invariant, oneof, require
+from modelcheck.limits import Deadline, Progress
 from modelcheck.semantics.results.verdict import (
     NO_LIMITS,
     Completeness,
@@ -161,8 +161,8 @@ def test_the_time_limit_is_polled_between_initial_states(monkeypatch: pytest.Mon
 
 def test_no_progress_is_reported_in_the_first_200_ms() -> None:
     reports: list[Progress] = []
-    monitor = LimitMonitor(NO_LIMITS, reports.append)
-    assert monitor.poll(lambda seconds: Progress(1, 1, 1, 0, seconds)) is None
+    deadline = Deadline.start(NO_LIMITS, reports.append)
+    assert deadline.poll(lambda seconds: Progress(1, 1, 1, 0, seconds)) is None
     assert reports == []
 
 
@@ -193,7 +193,7 @@ def test_low_system_memory_stops_a_search_without_a_limit(
 ) -> None:
     use_fast_clock(monkeypatch)
     assert explore_grid(NO_LIMITS).stopped is None
-    monkeypatch.setattr("modelcheck.explicit.limits.is_memory_low", lambda: True)
+    monkeypatch.setattr("modelcheck.limits.is_memory_low", lambda: True)
     assert explore_grid(NO_LIMITS).stopped is Reason.MEMORY
 
 

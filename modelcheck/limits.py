@@ -1,13 +1,14 @@
-"""Time, memory and interrupt limits of a search, and progress reporting."""
+"""Time, memory and interrupt limits of a search or a proof, and progress reporting."""
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field
 from typing import Final, TypeAlias, TypeVar
 
-from modelcheck.host.interrupts import InterruptLatch, current_latch
+from modelcheck.host.interrupts import current_latch
 from modelcheck.host.overrun import acknowledge_deadline, cooperating, postpone_deadline
 from modelcheck.host.resources import available_bytes, resident_bytes
 from modelcheck.host.watchdog import LimitExceeded, run_with_watchdog
@@ -78,6 +79,15 @@ class MemoryLimitExceeded(LimitExceeded):
     """The memory limit was reached, or the machine is low on memory."""
 
 
+class CancelledError(Exception):
+    """Work that polls its deadline was cancelled before it finished."""
+
+    def __init__(self, reason: Reason) -> None:
+        """Record why the work was cancelled."""
+        super().__init__(reason)
+        self.reason = reason
+
+
 STOP_EXCEPTIONS: Final = (TimeLimitExceeded, MemoryLimitExceeded, KeyboardInterrupt, MemoryError)
 """The exceptions that may stop a search at any point.  They yield a partial result, not an error.
 """
@@ -94,62 +104,102 @@ def stop_reason(error: BaseException) -> Reason:
             return Reason.MEMORY
 
 
-class LimitMonitor:
-    """Enforces the time and memory limits and Ctrl-C, and reports progress every 0.2 s.
+def always_false() -> bool:
+    """Return `False`: the default for a limit that cannot be reached."""
+    return False
 
-    Even without a memory limit it stops before the machine runs out.  Loops call `poll`; code that
-    cannot runs under `run_with_limits`.
+
+def _wall_clock() -> float:
+    return time.monotonic()
+
+
+@dataclass(eq=False)
+class Deadline:
+    """When work must stop: at a time, at a memory limit or after Ctrl-C.
+
+    A search calls `poll`, a solver's caller `check_cancelled`, and code that cannot do either runs
+    under `run_with_limits`.  If all of that fails, the supervisor ends the process
+    (`host/overrun.py`).
     """
 
-    def __init__(
-        self,
-        limits: Limits,
-        observer: ProgressObserver | None,
-        interrupts: InterruptLatch | None = None,
-    ) -> None:
-        """Start the clock."""
-        self._limits = limits
-        self._observer = observer
-        self._start = time.monotonic()
-        self._next_report = self._start + _PROGRESS_INTERVAL_S
-        seconds = limits.seconds
-        self._deadline = float("inf") if seconds is None else self._start + seconds
-        self._interrupts = interrupts or current_latch()
+    expires_at: float | None
+    """A reading of `now`, or `None` for no time limit."""
+    is_interrupted: Callable[[], bool] = always_false
+    is_out_of_memory: Callable[[], bool] = always_false
+    """Whether a thread has seen the memory limit exceeded; a solver polls too often to look."""
+    now: Callable[[], float] = _wall_clock
+    max_bytes: int | None = None
+    observer: ProgressObserver | None = None
+    stopped: Reason | None = None
+    """The limit that ended a part of the work, for those that go on with the rest."""
+    _start: float = field(default_factory=_wall_clock)
+    _next_report: float = field(default_factory=lambda: _wall_clock() + _PROGRESS_INTERVAL_S)
 
-    def for_subtask(self, max_s: float) -> LimitMonitor:
-        """Return a monitor without an observer, which also stops after `max_s` seconds."""
-        seconds = min(max_s, self._deadline - time.monotonic())
-        return LimitMonitor(replace(self._limits, seconds=seconds), None)
+    @staticmethod
+    def after(seconds: float | None, is_interrupted: Callable[[], bool] = always_false) -> Deadline:
+        """Return a deadline `seconds` from now."""
+        return Deadline(None if seconds is None else _wall_clock() + seconds, is_interrupted)
 
-    def after_limit(self, min_s: float, max_s: float) -> LimitMonitor:
-        """Return a monitor for the work that follows a limit or Ctrl-C.
+    @staticmethod
+    def start(limits: Limits, observer: ProgressObserver | None = None) -> Deadline:
+        """Return the deadline of a search that starts now, and that Ctrl-C ends."""
+        deadline = Deadline.after(limits.seconds, current_latch().was_interrupted)
+        deadline.max_bytes, deadline.observer = limits.memory_bytes, observer
+        return deadline
+
+    @property
+    def remaining_s(self) -> float:
+        """The remaining time, or 0 once the deadline has passed."""
+        return math.inf if self.expires_at is None else max(0.0, self.expires_at - self.now())
+
+    @property
+    def has_expired(self) -> bool:
+        """Whether the deadline has passed."""
+        return self.expires_at is not None and self.now() >= self.expires_at
+
+    def for_subtask(self, max_s: float) -> Deadline:
+        """Return a deadline without an observer, which also expires after `max_s` seconds."""
+        seconds = min(max_s, self.remaining_s)
+        return Deadline.start(Limits(seconds=seconds, memory_bytes=self.max_bytes))
+
+    def after_limit(self, min_s: float, max_s: float) -> Deadline:
+        """Return a deadline for the work that follows a limit or Ctrl-C.
 
         It allows the remaining time, within these bounds, and a little more memory.  Only another
         Ctrl-C interrupts it.
         """
-        seconds = max(min_s, min(max_s, self._deadline - time.monotonic()))
+        seconds = max(min_s, min(max_s, self.remaining_s))
         postpone_deadline(seconds)
-        max_bytes = self._limits.memory_bytes
-        if max_bytes is not None:
-            max_bytes += max_bytes // _MEMORY_MARGIN_DIVISOR
-        return LimitMonitor(Limits(seconds=seconds, memory_bytes=max_bytes), None, InterruptLatch())
+        deadline = Deadline.after(seconds)
+        if self.max_bytes is not None:
+            deadline.max_bytes = self.max_bytes + self.max_bytes // _MEMORY_MARGIN_DIVISOR
+        return deadline
+
+    def check_cancelled(self) -> None:
+        """Raise `CancelledError` at the time or memory limit, `KeyboardInterrupt` after Ctrl-C."""
+        if self.is_interrupted():
+            raise KeyboardInterrupt
+        if self.is_out_of_memory():
+            raise CancelledError(Reason.MEMORY)
+        if self.has_expired:
+            raise CancelledError(Reason.TIME)
 
     def poll(
         self, progress: Callable[[float], Progress], *, checks_memory: bool = True
     ) -> Reason | None:
-        """Return the reason to stop, if any, and report progress when that is due.
+        """Return the reason to stop, if any, and report progress every 0.2 s.
 
-        `progress` is called with the elapsed seconds.  A search that keeps to the memory limit by
-        itself turns `checks_memory` off.
+        Even without a memory limit, it is to stop before the machine runs out.  `progress` is
+        called with the elapsed seconds.  A search that keeps to the memory limit by itself turns
+        `checks_memory` off.
         """
-        if self._interrupts.is_set:
+        if self.is_interrupted():
             return Reason.INTERRUPTED
-        now = time.monotonic()
-        if now >= self._deadline:
+        now = self.now()
+        if self.expires_at is not None and now >= self.expires_at:
             acknowledge_deadline()
             return Reason.TIME
-        max_bytes = self._limits.memory_bytes
-        if checks_memory and max_bytes is not None and resident_bytes() > max_bytes:
+        if checks_memory and self.max_bytes is not None and resident_bytes() > self.max_bytes:
             return Reason.MEMORY
         if now < self._next_report:
             return None
@@ -161,15 +211,15 @@ class LimitMonitor:
 
     def report(self, progress: Callable[[float], Progress]) -> None:
         """Report progress now, whether or not it is due."""
-        if self._observer is not None:
-            self._observer(progress(time.monotonic() - self._start))
+        if self.observer is not None:
+            self.observer(progress(self.now() - self._start))
 
     def run_with_limits(self, work: Callable[[], _T]) -> _T:
         """Call `work` under a watchdog.
 
         Raises: `TimeLimitExceeded` or `MemoryLimitExceeded`, shortly after a limit is reached.
         """
-        with cooperating(self._deadline):
+        with cooperating(self.remaining_s):
             return run_with_watchdog(work, self._exceeded_limit)
 
     def run_with_grace_period(self, work: Callable[[], _T]) -> _T:
@@ -177,7 +227,8 @@ class LimitMonitor:
 
         Raises: `TimeLimitExceeded`.
         """
-        self._deadline = max(self._deadline, time.monotonic() + _REPORT_GRACE_S - _GRACE_S)
+        if self.expires_at is not None:
+            self.expires_at = max(self.expires_at, self.now() + _REPORT_GRACE_S - _GRACE_S)
         return self.run_with_time_limit(work)
 
     def run_with_time_limit(self, work: Callable[[], _T]) -> _T:
@@ -185,15 +236,17 @@ class LimitMonitor:
 
         Raises: `TimeLimitExceeded`.
         """
-        with cooperating(self._deadline):
+        with cooperating(self.remaining_s):
             return run_with_watchdog(work, self._exceeded_time_limit)
 
     def _exceeded_time_limit(self) -> type[LimitExceeded] | None:
-        return TimeLimitExceeded if time.monotonic() >= self._deadline + _GRACE_S else None
+        if self.expires_at is None or self.now() < self.expires_at + _GRACE_S:
+            return None
+        self.stopped = Reason.TIME
+        return TimeLimitExceeded
 
     def _exceeded_limit(self) -> type[LimitExceeded] | None:
-        max_bytes = self._limits.memory_bytes
-        is_over = max_bytes is not None and resident_bytes() > max_bytes
+        is_over = self.max_bytes is not None and resident_bytes() > self.max_bytes
         return self._exceeded_time_limit() or (
             MemoryLimitExceeded if is_over or is_memory_low() else None
         )
