@@ -21,7 +21,7 @@ from modelcheck.commands.common.rejected_spec import RejectedSpec
 from modelcheck.commands.mutants.operators import find_mutations
 from modelcheck.commands.mutants.runner import MutantRunner, check_baseline
 from modelcheck.frontend.tiers import require_compiled
-from modelcheck.host.supervisor import ChildCrash, run_in_parallel
+from modelcheck.host.supervisor import ChildCrash, ChildOverrun, keep, run_in_parallel
 from modelcheck.manifests.parser import manifest_path, read_manifest
 from modelcheck.report.phrases import inconclusive_reason_text
 from modelcheck.report.results.mutants import Mutant, MutantStatus, MutationResult
@@ -175,12 +175,12 @@ def _load_first_spec(target: Target, parameters: RawParameters) -> PreparedSpec:
 
 
 def _run_batches(batches: list[_Batch], processes: int) -> Iterator[tuple[int, _BatchResult]]:
-    """Run the batches in parallel. The mutants of a crashed worker are undecided."""
+    """Run the batches in parallel. The mutants that a dead worker has not kept are undecided."""
     work = {number: (batch,) for number, batch in enumerate(batches)}
     for number, batch_result in run_in_parallel(_run_batch, work, processes):
         yield (
             number,
-            _undecided_batch(batches[number])
+            _unfinished_batch(batches[number], batch_result)
             if isinstance(batch_result, ChildCrash)
             else batch_result,
         )
@@ -191,9 +191,15 @@ def _run_batch(batch: _Batch) -> _BatchResult:
     start = time.process_time()
     spec = _load_first_spec(batch.target, batch.parameters)
     runner = MutantRunner(spec, batch.target.path, batch.limits)
-    mutants = tuple(map(runner.check_mutant, batch.mutations))
-    return mutants, time.process_time() - start
+    mutants: list[Mutant] = []
+    for mutation in batch.mutations:
+        mutants.append(runner.check_mutant(mutation))
+        keep(mutants[-1])
+    return tuple(mutants), time.process_time() - start
 
 
-def _undecided_batch(batch: _Batch) -> _BatchResult:
-    return tuple(Mutant(each, MutantStatus.UNDECIDED) for each in batch.mutations), 0.0
+def _unfinished_batch(batch: _Batch, crash: ChildCrash) -> _BatchResult:
+    kept = crash.kept if isinstance(crash, ChildOverrun) else ()
+    done = [each for each in kept if isinstance(each, Mutant)]
+    rest = (Mutant(each, MutantStatus.UNDECIDED) for each in batch.mutations[len(done) :])
+    return (*done, *rest), 0.0

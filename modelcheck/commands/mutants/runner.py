@@ -23,6 +23,7 @@ from modelcheck.frontend.loader.loader import load_spec_file
 from modelcheck.frontend.lowering.core.effects import root_place
 from modelcheck.frontend.pipeline import lower
 from modelcheck.host.interrupts import current_latch
+from modelcheck.host.overrun import enforced
 from modelcheck.ir.digest import module_digest
 from modelcheck.ir.expr import Literal
 from modelcheck.ir.monotonic import monotonic_sorts
@@ -77,7 +78,8 @@ def check_baseline(spec: PreparedSpec, limits: Limits) -> tuple[Reason | None, L
 
 def _check_interruptibly(spec: PreparedSpec, limits: Limits) -> Result:
     """Check a spec. Ctrl-C aborts the whole command, not only this check."""
-    result = explore(spec, Options(limits, picks_best_traces=False), _ENGINE_OPTIONS)
+    with enforced(limits.seconds, limits.memory_bytes):
+        result = explore(spec, Options(limits, picks_best_traces=False), _ENGINE_OPTIONS)
     current_latch().raise_if_interrupted()
     return relative_to_constraints(result, spec.loaded.module, ())
 
