@@ -121,7 +121,7 @@ def for_each_spec(
     file runs in this process, which the caller has set aside for it.  With `isolates`, it gets a
     child too if this process may be killed, so that an outcome is left to report.
     """
-    isolates &= SUPERVISION.get() is not None and not keeps_outcome()
+    isolates = isolates and SUPERVISION.get() is not None and not keeps_outcome()
     for target in resolve_targets(request.spec, request.on_note):
         run = partial(run_on_target, target, request, work, model)
         results = (

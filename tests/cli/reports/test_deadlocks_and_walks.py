@@ -86,7 +86,7 @@ def mc(
         Path("spec.py").write_text(source, encoding="utf-8")
         engine = ["--engine", "python"] if command == "check" else []
         run([command, "spec.py", *engine, *options])
-        return capsys.readouterr().out
+        return "".join(capsys.readouterr())
 
     return output
 
