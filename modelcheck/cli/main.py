@@ -9,7 +9,7 @@ import os
 import sys
 from typing import TYPE_CHECKING, Final, NoReturn
 
-from modelcheck.host.interrupts import latch_interrupts
+from modelcheck.host.interrupts import DUPLICATE_SIGNAL_S, latch_interrupts
 from modelcheck.source.exit_codes import ExitCode
 
 if TYPE_CHECKING:
@@ -31,7 +31,7 @@ def main() -> NoReturn:
         )
         sys.exit(int(ExitCode.USAGE))
     try:
-        with latch_interrupts():
+        with latch_interrupts(DUPLICATE_SIGNAL_S):  # `timeout`, for one, sends each signal twice.
             from modelcheck.cli.supervised_run import run_supervised_and_exit
 
             run_supervised_and_exit(run, sys.argv[1:])

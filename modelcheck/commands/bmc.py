@@ -33,6 +33,7 @@ from modelcheck.explicit.traces.validation import complete_by_replay
 from modelcheck.frontend.checks.call_graph import CallGraph
 from modelcheck.frontend.tiers import require_compiled
 from modelcheck.host.interrupts import current_latch, latch_interrupts
+from modelcheck.host.overrun import postpone_deadline
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Possible
 from modelcheck.ir.module import Module
@@ -48,7 +49,7 @@ from modelcheck.semantics.results.verdict import (
 )
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import InternalError
-from modelcheck.symbolic.bmc.safety import BmcOptions, BmcResult
+from modelcheck.symbolic.bmc.safety import BmcOptions, BmcResult, Counterexample
 from modelcheck.symbolic.bmc.safety import run_bmc as run_safety_bmc
 from modelcheck.symbolic.encoding.encoder import (
     MAX_EXPANDED_BINDINGS,
@@ -67,7 +68,8 @@ from modelcheck.symbolic.smt.integers import BitVectorEncoding, TooWideError
 from modelcheck.symbolic.values.algebra import EncodingError
 
 DEFAULT_MAX_DEPTH: Final = 20
-
+_WIND_DOWN_S: Final = 10.0
+"""The time for the replays and the cross-check, which bound their work but have no deadline."""
 
 ProgressCallback = Callable[[int, float], None]
 """Called with the trace length being checked and the elapsed seconds."""
@@ -112,6 +114,7 @@ def run_bmc(
         progress = _BmcProgress(deadline)
         safety, steps, system = _check_safety(spec, options, progress)
         liveness = _check_liveness(spec, options, progress, safety, steps)
+    postpone_deadline(_WIND_DOWN_S)
     # An error may be a table's missing entry, or a search's choice without options.  Even a real
     # error hides the later ones.
     has_error = any(each.kind is ClaimKind.EVALUATION for each in safety.counterexamples)
@@ -122,7 +125,8 @@ def run_bmc(
         result = _build_result(spec, options, safety, liveness)
     if result is None or (may_miss and result.complete):
         depth = DEFAULT_MAX_DEPTH if options.limits.depth is None else options.limits.depth
-        bounded = replace(options, limits=replace(options.limits, depth=depth))
+        seconds = None if options.limits.seconds is None else deadline.remaining_s
+        bounded = replace(options, limits=replace(options.limits, depth=depth, seconds=seconds))
         why = describe_table_miss(spec) if may_miss else describe_searches(loops)
         note = f"{why}, so the states were searched without z3"
         return replace(explore(spec, bounded, EngineOptions(cross_check=cross_check)), note=note)
@@ -181,7 +185,14 @@ def _check_safety(
 ) -> tuple[BmcResult, SpecialisedTransitions | None, TransitionSystem | None]:
     """Run the safety search; also return its formulas, if encoding finished."""
     max_depth = DEFAULT_MAX_DEPTH if options.limits.depth is None else options.limits.depth
-    bounds = BmcOptions(max_depth, options.properties, options.keep_going)
+
+    def report(found: Counterexample) -> None:
+        if options.keep_going and options.on_violation is not None:
+            safety = replace(_empty_result(Reason.STOPPED), counterexamples=(found,))
+            with suppress(InternalError):  # A false deadlock at an inferred bound does not replay.
+                options.on_violation(_build_result(spec, options, safety, LivenessResult(())))
+
+    bounds = BmcOptions(max_depth, options.properties, options.keep_going, report)
     try:
         # A `KeyboardInterrupt` raised in a z3 destructor is lost, so latch it and poll.
         with translate_z3_errors(progress.deadline.is_out_of_memory), current_latch().deferred():

@@ -16,7 +16,6 @@ from modelcheck.commands.common.engines import explore, preload_engines
 from modelcheck.commands.common.errors import ExclusiveOptions
 from modelcheck.commands.common.exit_status import compare_violations, variant_status
 from modelcheck.commands.common.growth_watch import GrowthWatch
-from modelcheck.commands.common.isolation import keeps_outcome
 from modelcheck.commands.common.loader import (
     PreparedSpec,
     applicable_parameters,
@@ -32,34 +31,39 @@ from modelcheck.commands.common.spec_runner import (
     for_each_spec,
     validate_claim_names,
     validate_constraint_names,
+    violation_keeper,
 )
 from modelcheck.commands.common.store_selection import select_resources, validate_sharding
 from modelcheck.explicit.options import Options
 from modelcheck.frontend.loader.loader import SpecClass
 from modelcheck.host.interrupts import sigterm_as_interrupt
-from modelcheck.host.supervisor import ProgressCallback, keep
+from modelcheck.host.supervisor import ProgressCallback
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline, ProgressObserver
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.holds_within import relative_to_constraints
 from modelcheck.semantics.results.state_graph import StateGraph
-from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Result, Violated
+from modelcheck.semantics.results.verdict import Limits, Result, Violated
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 Search: TypeAlias = Callable[[PreparedSpec, Options, ProgressCallback | None], Result]
 """A search engine: checks a spec with the given options."""
 
 
-def check(request: CheckRequest, observer: ProgressObserver | None = None) -> Iterator[SpecResult]:
+def check(
+    request: CheckRequest, observer: ProgressObserver | None = None, *, in_process: bool = False
+) -> Iterator[SpecResult]:
     """Check each requested spec in turn, followed by its selected variants.
 
+    With `in_process`, a single file is never checked in a child.
     Raises: `ConfigError` if the request itself is invalid.
     """
     validate_sharding(request.engine_options)
     _validate_graph(request)
     if Path(request.spec).is_dir():
         preload_engines()
-    return check_with_search(request, partial(_explicit_search, request), observer)
+    search = partial(_explicit_search, request)
+    return check_with_search(request, search, observer, in_process=in_process)
 
 
 def _validate_graph(request: CheckRequest) -> None:
@@ -85,8 +89,6 @@ def _explicit_search(
     store, cluster, memory_bytes = select_resources(request, spec)
     engine_options = replace(request.engine_options, store=store, cluster=cluster)
     options = replace(options, limits=replace(options.limits, memory_bytes=memory_bytes))
-    if keeps_outcome():
-        options = replace(options, on_violation=partial(_keep_violations, spec))
     watch = GrowthWatch(spec, options.limits, observer)
     with sigterm_as_interrupt() if engine_options.is_sharded else nullcontext():
         observe = with_lasso_notes(spec.loaded.module, watch.observe)
@@ -95,13 +97,6 @@ def _explicit_search(
         return result
     limits = options.limits.remaining_after(time.perf_counter() - start)
     return _add_points_of_no_return(spec, result, limits)
-
-
-def _keep_violations(spec: PreparedSpec, result: Result) -> None:
-    """Leave the violations so far with the supervisor, since a later step may never end."""
-    from modelcheck.commands.common.cross_check import cross_check  # not needed before
-
-    keep(cross_check(spec, result, NO_LIMITS))
 
 
 def _add_points_of_no_return(spec: PreparedSpec, result: Result, limits: Limits) -> Result:
@@ -132,10 +127,7 @@ def check_with_search(
     *,
     in_process: bool = False,
 ) -> Iterator[SpecResult]:
-    """Like `check`, but with a custom `search`; the request's engine options are ignored.
-
-    With `in_process`, a single file is never checked in a child.
-    """
+    """Like `check`, but with a custom `search`; the request's engine options are ignored."""
     if request.properties and request.variant is not None:
         reason = "a variant is checked against all claims"
         raise ConfigError(ExclusiveOptions("--property", "--variant", reason))
@@ -163,7 +155,9 @@ def _check_spec_and_variants(
         validate_constraint_names(spec, request.within)
 
         def run() -> Result:
-            return search(spec, _with_remaining_time(options, context), context.on_progress)
+            own = _with_remaining_time(options, context)
+            keeper = violation_keeper(spec, request.engine_options.cross_check)
+            return search(spec, replace(own, on_violation=keeper), context.on_progress)
 
         if (request.has_graph or request.has_dot_report) and not graphs:
             from modelcheck.commands.state_graph import search_with_graph  # slow to load

@@ -23,9 +23,7 @@ from modelcheck.commands.common.spec_runner import (
     validate_claim_names,
 )
 from modelcheck.explicit.engines.random_walk import SimulationOptions
-from modelcheck.limits import (
-    ProgressObserver,
-)
+from modelcheck.limits import ProgressObserver
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.verdict import (

@@ -51,6 +51,7 @@ from modelcheck.gate.proof_check import failed_proofs, preload_prover
 from modelcheck.gate.request import GateRequest
 from modelcheck.gate.stores import delete_finished_stores, with_resources
 from modelcheck.gate.summary_pages import stale_pages
+from modelcheck.host.overrun import postpone_deadline
 from modelcheck.host.supervisor import ChildCrash, ChildOverrun, call_in_child, run_in_parallel
 from modelcheck.ir.module import Module
 from modelcheck.manifests.errors import IncompleteCheck
@@ -241,6 +242,7 @@ def _search_with_and_without_symmetry(
         module = spec.loaded.module
         is_compiled = not spec.loaded.reasons
         if is_compiled and _has_orbits(job, module) and native_unavailable_reason() is None:
+            postpone_deadline(limits.seconds or 0)  # Each search has the whole time limit.
             result = explore(spec, options, with_resources(job, engine_options), log)
             orbits = relative_to_constraints(result, module, ())
         delete_finished_stores([unreduced] if orbits is None else [unreduced, orbits])

@@ -79,7 +79,7 @@ class InterruptLatch:
 
 
 @contextmanager
-def latch_interrupts() -> Generator[InterruptLatch]:
+def latch_interrupts(debounce_s: float = 0.0) -> Generator[InterruptLatch]:
     """Install a latch as the SIGINT handler, unless one is installed already.
 
     With a custom handler, or outside the main thread, the yielded latch is never set.
@@ -88,7 +88,7 @@ def latch_interrupts() -> Generator[InterruptLatch]:
     if previous is not signal.default_int_handler or current_thread() is not main_thread():
         yield current_latch()
         return
-    latch = InterruptLatch()
+    latch = InterruptLatch(debounce_s)
     signal.signal(signal.SIGINT, latch)
     try:
         yield latch

@@ -11,6 +11,7 @@ The functions for the child do nothing in a process, or on a thread, without a s
 from __future__ import annotations
 
 import os
+import sys
 import time
 from collections.abc import Callable, Generator
 from contextlib import contextmanager, suppress
@@ -194,7 +195,8 @@ class OverrunDetector:
         is_runnable, processor_s = False, 0.0
         with suppress(psutil.Error, OSError):
             process = psutil.Process(self._pid)
-            is_runnable = process.status() == psutil.STATUS_RUNNING
+            # Other systems also call a blocked process "running".
+            is_runnable = sys.platform == "linux" and process.status() == psutil.STATUS_RUNNING
             processor_s = sum(process.cpu_times()[:2])
         last, self._since = self._since or (now, processor_s), (now, processor_s)
         elapsed_s = min(now - last[0], _MAX_TICK_S)

@@ -74,6 +74,18 @@ def test_membership_in_a_long_range_is_not_unrolled(write, start, code):
     assert run(["prove", write(claim=f"self.x in range({start}, 2**50)")]) == code
 
 
+def test_compiled_code_tests_membership_in_a_range_without_a_loop(write):
+    ranges = ["0, 2**60", "-7, 2**60, 3", "2**60, -3, -4", "5, -2**60, -2", "4, 4", "-2, 3, -1"]
+    numbers = range(-9, 10)
+    masks = [sum(1 << n + 9 for n in numbers if n in eval(f"range({x})")) for x in ranges]  # noqa: S307
+    claim = " and ".join(
+        f"(self.x in range({each})) == ({mask} >> self.x + 9 & 1 == 1)"
+        for each, mask in zip(ranges, masks, strict=True)
+    )
+    path = write(step="self.x = (self.x + 10) % 19 - 9", claim=claim)
+    assert run(["check", path, "--engine", "native"]) == 0
+
+
 def test_a_violation_is_explained_without_listing_a_range(write, capsys):
     path = write(claim="self.x in range(1, 2**50)")
     assert run(["check", path, "--engine", "python"]) == 12

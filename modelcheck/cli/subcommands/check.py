@@ -27,6 +27,7 @@ from modelcheck.cli.report_on_failure import ReportCommand
 from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.commands.common.errors import ExclusiveOptions
 from modelcheck.host.interrupts import sigterm_as_interrupt
+from modelcheck.host.supervisor import can_fork
 from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.diagnostic import ConfigError
 
@@ -181,11 +182,13 @@ def command(
         titled=Path(spec).is_dir() or variant is not None,
         locates_failures=watch,
     )
-    results = check(request, reporter.show_search_progress)
+    # A spawned child could not tell the watcher which files the spec imports.
+    results = check(request, reporter.show_search_progress, in_process=watch and not can_fork())
     if graph is not None:
         from modelcheck.cli.graph_writer import check_graph_path, write_graphs
 
         check_graph_path(graph, spec)
         results = write_graphs(results, graph)
-    with sigterm_as_interrupt() if options.is_sharded else nullcontext():
+    may_have_store = options.is_sharded or request.model is not None
+    with sigterm_as_interrupt() if may_have_store else nullcontext():
         return reporter.report_results(results)

@@ -14,10 +14,10 @@ from modelcheck.cli.options import (
     full_option,
     parameter_option,
     report_options,
+    resource_limit_options,
     spec_argument,
 )
 from modelcheck.cli.output import print_note
-from modelcheck.cli.param_types import DurationType
 from modelcheck.cli.report_on_failure import ReportCommand
 from modelcheck.semantics.results.verdict import Limits
 
@@ -58,7 +58,7 @@ If no violation is found, the verdict is inconclusive and the exit code is 20.
     "[default: 1 with --full or --runs 1, otherwise 0]",
 )
 @click.option("--property", "properties", multiple=True, metavar="NAME")
-@click.option("--time", "seconds", type=DurationType())
+@resource_limit_options
 @cross_check_option
 @report_options(*CHECK_FORMATS)
 @full_option
@@ -73,6 +73,7 @@ def command(
     traces: int | None,
     properties: tuple[str, ...],
     seconds: float | None,
+    memory: int | None,
     cross_check: int | None,
     writer: ReportWriter,
 ) -> int:
@@ -82,7 +83,7 @@ def command(
 
     if traces is None:
         traces = int(runs == 1 or writer.render_options.is_full)
-    limits = Limits(seconds=seconds)
+    limits = Limits(seconds=seconds, memory_bytes=memory)
     request = SimulateRequest(
         spec,
         runs,

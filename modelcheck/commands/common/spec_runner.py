@@ -37,13 +37,11 @@ from modelcheck.host.overrun import SUPERVISION, enforced
 from modelcheck.host.supervisor import ProgressCallback, keep
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.ir.module import Module
-from modelcheck.limits import (
-    Deadline,
-    TimeLimitExceeded,
-)
+from modelcheck.limits import Deadline, TimeLimitExceeded
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.results.outcome import Outcome, Timings
 from modelcheck.semantics.results.verdict import (
+    NO_LIMITS,
     AssumptionResult,
     CoverResult,
     Inconclusive,
@@ -323,6 +321,20 @@ def compute_outcome(
             each for each in run(with_all_lemmas).properties if each.name in skipped
         )
     return replace(outcome_of(result), skipped_lemmas=skipped_results)
+
+
+def violation_keeper(spec: PreparedSpec, budget: int | None) -> Callable[[Result], None] | None:
+    """Return a function that leaves the violations so far with a supervisor that wants them.
+
+    They are replayed on a live instance first, unless the cross-check's `budget` is 0.
+    """
+
+    def keep_violations(result: Result) -> None:
+        from modelcheck.commands.common.cross_check import cross_check  # not needed before
+
+        keep(result if budget == 0 else cross_check(spec, result, NO_LIMITS))
+
+    return keep_violations if keeps_outcome() and not spec.is_variant else None
 
 
 def _abstract_assumptions_note(spec: PreparedSpec, result: Result) -> str | None:

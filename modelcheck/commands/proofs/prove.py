@@ -13,7 +13,12 @@ from typing import Final
 
 from modelcheck.commands.common.check_request import CheckRequest
 from modelcheck.commands.common.loader import PreparedSpec
-from modelcheck.commands.common.spec_runner import SpecResult, run_engine, validate_claim_names
+from modelcheck.commands.common.spec_runner import (
+    SpecResult,
+    run_engine,
+    validate_claim_names,
+    violation_keeper,
+)
 from modelcheck.commands.proofs.assumption_analysis import AssumptionAnalysis
 from modelcheck.commands.proofs.counterexample_replay import confirm_violation, instantiate_spec
 from modelcheck.commands.proofs.counterexample_search import SEARCH_TIMEOUT_S, find_counterexamples
@@ -249,6 +254,7 @@ class _ProofSession:
     def _prove_by_induction(self, base_context: ProofContext) -> None:
         """Prove the selected claims, at first from the lemmas alone."""
         self.violations = self._find_violated_lemmas()
+        self._keep_violations([])
         all_lemmas = candidate_lemmas(base_context.system)
         candidates = tuple(each for each in all_lemmas if each.name not in self.violations)
         missing = find_size_without_init(base_context)
@@ -384,6 +390,7 @@ class _ProofSession:
     def _prove_by_strengthening(self, names: Sequence[str]) -> list[tuple[Goal, ProofResult]]:
         """Prove these claims with inferred lemmas."""
         self.violations = find_counterexamples(self.spec, names, self.proof_deadline).violations
+        self._keep_violations([])
         names = [each for each in names if each not in self.violations]
         limits = Limits(memory_bytes=self.request.memory_bytes)
         inference = prove_with_inferred_lemmas(
@@ -512,6 +519,8 @@ class _ProofSession:
                     results.setdefault(each.name, unknown)
                     continue
                 proof = results[each.name] = prove_by_induction(context, each, self.request.k)
+                if isinstance(proof, Refuted):
+                    self._keep_violations([(each, proof)])
                 if isinstance(proof, Proved):
                     self.inductions.append(InductionProof((each.name,), proof.k))
                 if isinstance(proof, Proved) and not each.over_steps:
@@ -520,6 +529,12 @@ class _ProofSession:
             unproved = [each for each in undecided if not isinstance(results[each.name], Proved)]
             if not unproved or len(unproved) == len(undecided) or self.proof_deadline.has_expired:
                 return context
+
+    def _keep_violations(self, refuted: list[tuple[Goal, ProofResult]]) -> None:
+        """Leave violations with the supervisor, unless they may need other parameters."""
+        keeper = violation_keeper(self.spec, self.request.cross_check)
+        if keeper is not None and (refuted or self.violations) and not self.request.for_all:
+            keeper(self._build_result(refuted, None))
 
     def _claim_kind(self, goal: Goal) -> ClaimKind:
         if goal.name == EVALUATION:

@@ -43,6 +43,8 @@ class BmcOptions:
     depth: int
     names: frozenset[str] | None = None
     keep_going: bool = False
+    on_counterexample: Callable[[Counterexample], None] = lambda _: None
+    """Receives each violation at once, unless it is an evaluation error."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,7 +109,7 @@ class _BmcSearch:
     unrolling: Unrolling
     solver: Solver
     pending: list[_Query]
-    keep_going: bool
+    options: BmcOptions
     counterexamples: list[Counterexample] = field(default_factory=list[Counterexample])
     witnesses: list[CoverWitness] = field(default_factory=list[CoverWitness])
     depth: int = 0
@@ -239,6 +241,7 @@ class _BmcSearch:
             self.pending = [each for each in self.pending if each.raiser != query.name]
         elif query.raiser is None:
             self.counterexamples.append(Counterexample(query.name, query.kind, trace, binding))
+            self.options.on_counterexample(self.counterexamples[-1])
         else:
             self._record_error(trace, query.raiser, binding)
 
@@ -253,7 +256,7 @@ class _BmcSearch:
     @property
     def should_stop(self) -> bool:
         """Whether a violation has ended the search."""
-        return bool(self.counterexamples) and not self.keep_going
+        return bool(self.counterexamples) and not self.options.keep_going
 
     @property
     def has_error(self) -> bool:
@@ -275,7 +278,7 @@ def run_bmc(
     queries, unchecked = _build_queries(system, options.names)
     unrolling = Unrolling(system)
     solver = Solver(deadline, finite=True)
-    search = _BmcSearch(system, unrolling, solver, queries, options.keep_going)
+    search = _BmcSearch(system, unrolling, solver, queries, options)
     try:
         with translate_z3_errors(deadline.is_out_of_memory):
             unknown, complete = _search_to_depth(search, options, on_depth, check_cancelled)

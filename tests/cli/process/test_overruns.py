@@ -14,6 +14,9 @@ import psutil
 import pytest
 
 import modelcheck
+from modelcheck.cli.main import run
+from modelcheck.host import overrun
+from modelcheck.host.supervisor import call_in_child, can_fork
 
 MC = str(Path(sys.executable).with_name("mc"))
 SPEC = """\
@@ -78,6 +81,34 @@ def test_a_killed_check_keeps_its_violations(tmp_path: Path) -> None:
     assert KILLED in process.stderr
 
 
+@pytest.mark.parametrize(
+    ("words", "last_phase"),
+    [
+        (["bmc", "--keep-going", "--max-depth", "2"], "bmc._check_liveness"),
+        (["prove", "--time", "1h"], "proofs.prove._ProofSession._build_certificate"),
+    ],
+)
+def test_a_killed_solver_keeps_its_violations(
+    words: list[str],
+    last_phase: str,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capfd: pytest.CaptureFixture[str],
+) -> None:
+    def stall(*_: object) -> None:
+        with overrun.enforced(0):
+            time.sleep(3600)
+
+    if not can_fork():
+        pytest.skip("a spawned child would not be patched")
+    monkeypatch.setattr(overrun, "MARGIN_S", 0.05)
+    monkeypatch.setattr(f"modelcheck.commands.{last_phase}", stall)
+    spec = write_spec(tmp_path, "self.x = 0", limit=0)
+    assert call_in_child(run, [*words, str(spec), "--json"]) == 12
+    small, natural = json.loads(capfd.readouterr().out)["properties"]
+    assert (small["verdict"], natural["verdict"]) == ("violated", "inconclusive")
+
+
 @pytest.mark.thorough
 def test_a_killed_native_search_keeps_its_violations(tmp_path: Path) -> None:
     write_spec(tmp_path, "self.x = (self.x << 16_000_000_000) % 7", limit=1, depth=5000)
@@ -98,6 +129,7 @@ def test_a_killed_native_search_keeps_its_violations(tmp_path: Path) -> None:
         "debug spec.py",
         "conform spec.py log.jsonl",
         "gate .",
+        "simulate spec.py",
     ],
 )
 def test_a_command_is_inconclusive_and_names_the_step(command: str, tmp_path: Path) -> None:

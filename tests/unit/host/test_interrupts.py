@@ -50,6 +50,13 @@ def test_an_interrupt_whose_exception_is_swallowed_still_stops_the_search() -> N
         assert deadline.poll(lambda seconds: Progress(0, 0, 0, 0, seconds)) is Reason.INTERRUPTED
 
 
+def test_a_signal_that_is_sent_twice_may_count_once() -> None:
+    with latch_interrupts(debounce_s=3600) as latch, latch.deferred():
+        signal.raise_signal(signal.SIGINT)
+        signal.raise_signal(signal.SIGINT)
+    assert latch.count == 1
+
+
 def test_nested_latches_share_one_state() -> None:
     with latch_interrupts() as outer, latch_interrupts() as inner:
         assert inner is outer is current_latch()

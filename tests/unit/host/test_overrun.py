@@ -6,7 +6,9 @@ import signal
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import replace
+from types import SimpleNamespace
 
+import psutil
 import pytest
 
 from modelcheck.host import overrun, supervisor
@@ -63,6 +65,20 @@ def report_forever(on_progress: Callable[[], None]) -> Iterator[str]:
 def test_progress_reports_do_not_put_off_the_end() -> None:
     with pytest.raises(ChildOverrun):
         next(stream_from_child(report_forever))
+
+
+def sleep_past_the_deadline() -> None:
+    with enforced(0):
+        time.sleep(3600)
+
+
+def test_a_blocked_child_is_ended_where_it_counts_as_running(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(overrun, "sys", SimpleNamespace(platform="darwin"))
+    monkeypatch.setattr(psutil.Process, "status", lambda _: psutil.STATUS_RUNNING)
+    with pytest.raises(ChildOverrun):
+        call_in_child(sleep_past_the_deadline)
 
 
 def allocate() -> int:

@@ -8,7 +8,7 @@ from typing import TypeAlias
 from modelcheck.explicit.abi.bailouts import Bailout
 from modelcheck.explicit.abi.fallback_exceptions import Unsupported
 from modelcheck.explicit.codegen import llvm
-from modelcheck.explicit.codegen.llvm.emitter import I1, FunctionEmitter
+from modelcheck.explicit.codegen.llvm.emitter import I1, FunctionEmitter, Value
 from modelcheck.explicit.codegen.lowering.arithmetic import cannot_overflow, checked_arith
 from modelcheck.explicit.codegen.lowering.combinations import SubsetUnranker
 from modelcheck.explicit.codegen.lowering.context import LoweringContext, Scope
@@ -63,8 +63,8 @@ def for_each(context: LoweringContext, iterable: Expr, scope: Scope, body: LoopB
     match iterable:
         case Domain(of=of):
             for_each_value(emitter, of, body)
-        case Range(start=start, stop=stop, step=step):
-            _for_each_in_range(context, iterable, (start, stop, step), scope, body)
+        case Range():
+            _for_each_in_range(context, iterable, scope, body)
         case Keys(operand=operand):
             for_each_element(emitter, context.emit_value(operand, scope), body)
         case MapValues(operand=operand):
@@ -99,15 +99,11 @@ def for_each_element(emitter: FunctionEmitter, value: TypedValue, body: LoopBody
     for_each_entry(emitter, value, body, with_items=False)
 
 
-def _for_each_in_range(
-    context: LoweringContext,
-    expr: Expr,
-    parts: tuple[Expr, Expr, Expr],
-    scope: Scope,
-    body: LoopBody,
-) -> None:
+def emit_range(context: LoweringContext, expr: Range, scope: Scope) -> tuple[Value, Value, Value]:
+    """Emit the start, the step and the length of a range; bail out if its extent overflows."""
     emitter = context.emitter
     builder = emitter.builder
+    parts = (expr.start, expr.stop, expr.step)
     first, last, increment = (context.emit_value(part, scope) for part in parts)
     start, stop, step = first.only, last.only, increment.only
     zero, one = emitter.constant(0), emitter.constant(1)
@@ -125,7 +121,13 @@ def _for_each_in_range(
     type_ = increment.type if cannot_overflow(first.type) and cannot_overflow(last.type) else INT
     rounded = checked_arith(emitter, "sadd", distance, rounding, type_, type_)
     is_nonempty = builder.icmp_signed(">", distance, zero)
-    count = builder.select(is_nonempty, builder.sdiv(rounded, stride), zero)
+    return start, step, builder.select(is_nonempty, builder.sdiv(rounded, stride), zero)
+
+
+def _for_each_in_range(context: LoweringContext, expr: Range, scope: Scope, body: LoopBody) -> None:
+    emitter = context.emitter
+    builder = emitter.builder
+    start, step, count = emit_range(context, expr, scope)
     type_ = element_type(inferred_type(expr, scope))
     emitter.for_range(
         count, lambda n: body(TypedValue(type_, (builder.add(start, builder.mul(n, step)),)))

@@ -16,6 +16,7 @@ from modelcheck.explicit.codegen.lowering.lookups import find_key
 from modelcheck.explicit.codegen.lowering.loops import (
     LoopBody,
     emit_generators,
+    emit_range,
     for_each,
     for_each_element,
     for_each_literal_item,
@@ -49,6 +50,7 @@ from modelcheck.ir.expr import (
     MinMax,
     Quantified,
     Quantifier,
+    Range,
     Relation,
     SetLiteral,
     Sum,
@@ -101,6 +103,8 @@ def emit_membership(
     """Emit `element in container`."""
     emitter = context.emitter
     member = context.emit_value(element, scope)
+    if isinstance(container, Range) and isinstance(member.type, IntType):
+        return _emit_in_range(emitter, member.only, *emit_range(context, container, scope))
     if isinstance(container.type, IterableType):
         return _emit_linear_search(
             context,
@@ -124,6 +128,21 @@ def emit_membership(
             return _emit_linear_search(
                 context, member, lambda visit: for_each_element(emitter, collection, visit)
             )
+
+
+def _emit_in_range(
+    emitter: FunctionEmitter, number: Value, start: Value, step: Value, length: Value
+) -> Value:
+    """Emit whether `number` is `start + i * step` for some `0 <= i < length`."""
+    builder, zero = emitter.builder, emitter.constant(0)
+    is_up = builder.icmp_signed(">", step, zero)
+    # Before the start, the offset wraps around to beyond the end of the range.
+    offset = builder.select(is_up, builder.sub(number, start), builder.sub(start, number))
+    stride = builder.select(is_up, step, builder.sub(zero, step))
+    return builder.and_(
+        builder.icmp_unsigned("<", builder.udiv(offset, stride), length),
+        builder.icmp_unsigned("==", builder.urem(offset, stride), zero),
+    )
 
 
 def _emit_linear_search(
