@@ -134,6 +134,13 @@ def postpone_deadline(seconds: float) -> None:
         supervision.announce(replace(supervision.allowance, expires_at=expires_at))
 
 
+def allow_memory(min_bytes: int) -> None:
+    """Allow at least this much memory in all, until the end of the `enforced` block."""
+    if (supervision := SUPERVISION.get()) is not None:
+        max_bytes = max(supervision.allowance.max_bytes, min_bytes)
+        supervision.announce(replace(supervision.allowance, max_bytes=max_bytes))
+
+
 def acknowledge_deadline() -> None:
     """Tell the parent that this process is stopping, if its enforced deadline has passed."""
     supervision = SUPERVISION.get()

@@ -37,6 +37,7 @@ from modelcheck.explicit.store.state_store import evenly_spaced
 from modelcheck.explicit.symmetry.group import asymmetric_constants, symmetry_group
 from modelcheck.explicit.symmetry.permutations import TRIVIAL_GROUP, SymmetryGroup
 from modelcheck.explicit.vacuity.unused_ghosts import packed_wasteful_ghosts
+from modelcheck.host.overrun import allow_memory
 from modelcheck.ir.digest import module_digest
 from modelcheck.ir.module import Typed
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline, ProgressObserver
@@ -48,6 +49,8 @@ if TYPE_CHECKING:
     from modelcheck.explicit.search.interface import SearchResult
     from modelcheck.limits import Prefix
 
+_MIN_SHARDED_BYTES: Final = 512 << 20
+"""Room for the compiler, however little memory a sharded search has for its states."""
 _EARLY_CHECK_STEPS: Final = 1 << 18
 """A search of fewer steps ends too soon to gain from checking liveness early."""
 
@@ -77,8 +80,10 @@ def explore(
     Cost: time linear in the generated states, memory linear in the distinct states.
     """
     program = replace(program, module=spec_to_compile(program.module, options.properties))
-    # The nodes of a sharded search keep within the memory limit by themselves.
-    limits = replace(options.limits, memory_bytes=None) if native.is_sharded else options.limits
+    limits = options.limits
+    if native.is_sharded:  # Its nodes keep their states within the memory limit by themselves.
+        limits = replace(limits, memory_bytes=None)
+        allow_memory(_MIN_SHARDED_BYTES)
     module, deadline, group = program.module, Deadline.start(limits, observer), TRIVIAL_GROUP
     if native.is_symmetric:
         group = deadline.run_with_limits(lambda: symmetry_group(module))

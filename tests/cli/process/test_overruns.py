@@ -143,6 +143,17 @@ def test_a_command_is_inconclusive_and_names_the_step(command: str, tmp_path: Pa
 
 
 @pytest.mark.thorough
+def test_a_store_with_little_memory_leaves_room_for_the_compiler(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(overrun, "_MEMORY_MARGIN_BYTES", 40 << 20)  # enough to load the spec
+    monkeypatch.setattr(overrun, "_MEMORY_MARGIN_DIVISOR", 1000)
+    spec, store = write_spec(tmp_path, "self.x = 0"), tmp_path / "store"
+    words = ["check", str(spec), "--store", str(store), "--memory", "16M"]
+    assert call_in_child(run, words) == 0
+
+
+@pytest.mark.thorough
 def test_the_api_returns_an_inconclusive_result(tmp_path: Path) -> None:
     result = modelcheck.check(write_spec(tmp_path, ALLOCATE), memory=150 << 20)
     assert (result.verdict, result.reason) == ("inconclusive", "memory")
