@@ -34,6 +34,7 @@ from modelcheck.frontend.checks.call_graph import CallGraph
 from modelcheck.frontend.tiers import require_compiled
 from modelcheck.host.interrupts import current_latch, latch_interrupts
 from modelcheck.host.overrun import postpone_deadline
+from modelcheck.host.supervisor import keep
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Possible
 from modelcheck.ir.module import Module
@@ -100,6 +101,7 @@ def run_bmc(
     replay.
     """
     require_compiled(spec.loaded, "`mc bmc`")
+    keep(Method.BOUNDED)
     memory_limit = options.limits.memory_bytes
     with (
         _reporting_encoding_errors(spec),

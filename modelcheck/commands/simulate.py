@@ -23,12 +23,14 @@ from modelcheck.commands.common.spec_runner import (
     validate_claim_names,
 )
 from modelcheck.explicit.engines.random_walk import SimulationOptions
+from modelcheck.host.supervisor import keep
 from modelcheck.limits import ProgressObserver
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.verdict import (
     NO_LIMITS,
     Limits,
+    Method,
     Result,
 )
 
@@ -65,6 +67,7 @@ def _simulate_spec(request: SimulateRequest, context: SpecContext) -> Iterator[O
 
     def engine(spec: PreparedSpec) -> Result:
         validate_claim_names(spec, request.properties)
+        keep(Method.SIMULATION)
         start = time.perf_counter()
         limits = request.limits.remaining_after(start - context.start)
         options = SimulationOptions(

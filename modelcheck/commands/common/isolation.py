@@ -21,7 +21,7 @@ from modelcheck.host.supervisor import (
 )
 from modelcheck.report.results.outcome import Outcome, Timings
 from modelcheck.report.saved_traces.errors import crash_diagnostic
-from modelcheck.semantics.results.verdict import Inconclusive, Reason, Result, Violated
+from modelcheck.semantics.results.verdict import Inconclusive, Method, Reason, Result, Violated
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.exit_codes import ExitCode
 
@@ -72,7 +72,7 @@ def _keeping_outcome(work: Work[_T], on_progress: ProgressCallback) -> Iterable[
 
 
 def keeps_outcome() -> bool:
-    """Return whether to `keep` an undecided `Outcome`, and then each `Result` with violations."""
+    """Return whether to `keep` an undecided `Outcome`, its `Method`, and each `Result` so far."""
     return _KEEPS_OUTCOME.get()
 
 
@@ -90,6 +90,7 @@ def _overrun_outcome(outcome: Outcome, crash: ChildOverrun, selected: Collection
     result = replace(
         undecided,
         statistics=[undecided, *found][-1].statistics,
+        method=next((each for each in crash.kept if isinstance(each, Method)), undecided.method),
         stopped=reason,
         properties=tuple(claims.values()),
         covers=tuple(each for each in undecided.covers if not selected or each.name in selected),

@@ -43,6 +43,7 @@ from modelcheck.frontend.parametric.unbounded_sorts import sorts_among
 from modelcheck.frontend.tiers import require_compiled
 from modelcheck.host.interrupts import InterruptLatch, latch_interrupts
 from modelcheck.host.overrun import enforced
+from modelcheck.host.supervisor import keep
 from modelcheck.ir.bit_width import is_bounded
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Module
@@ -53,6 +54,7 @@ from modelcheck.semantics.results.verdict import (
     Holds,
     Inconclusive,
     Limits,
+    Method,
     PropertyResult,
     Reason,
     Result,
@@ -118,6 +120,7 @@ def prove_all(request: ProveRequest) -> Iterator[SpecResult]:
 
 def _prove_spec(request: ProveRequest, spec: PreparedSpec, file: LoadedFile) -> Result:
     require_compiled(spec.loaded, "`mc prove`")
+    keep(Method.FOR_ALL if request.for_all else Method.INDUCTION)
     with (
         enforced(request.seconds, request.memory_bytes),
         latch_interrupts() as interrupts,
