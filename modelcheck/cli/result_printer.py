@@ -76,8 +76,7 @@ class Reporter:
             self._print_blockers(progress.spec, progress.tier_note)
             return
         if progress.note is not None:
-            self._progress.clear()
-            self._print_note_once(progress.note)
+            self.print_note_once(progress.note)
         if progress.sharding is not None:
             self._show_sharded_progress(progress, progress.sharding)
             return
@@ -90,10 +89,12 @@ class Reporter:
         )
 
     def _show_sharded_progress(self, progress: Progress, sharding: Sharding) -> None:
-        if (note := resume_note(sharding)) is not None and note not in self._printed_notes:
-            self._progress.clear()
-            self._print_note_once(note)
+        self.print_note_once(resume_note(sharding))
         show_sharded_progress(self._progress, progress, sharding)
+
+    def clear_progress(self) -> None:
+        """Erase the progress line."""
+        self._progress.clear()
 
     def show_bmc_progress(self, length: int, seconds: float) -> None:
         """Update the progress line of bounded model checking."""
@@ -122,8 +123,8 @@ class Reporter:
                             )
                         )
                     for note in result_notes(each):
-                        self._print_note_once(note)
-                    self._print_note_once(unused_parameters_text(each))
+                        self.print_note_once(note)
+                    self.print_note_once(unused_parameters_text(each))
                     self._print_warnings(each)
                     self._print_outcome(each)
                     if self.locates_failures:
@@ -161,10 +162,11 @@ class Reporter:
 
         self.writer.report_failure(classify_exception(error))
 
-    def _print_note_once(self, note: str | None) -> None:
+    def print_note_once(self, note: str | None) -> None:
         """Print `note` unless it was printed before."""
         if note is not None and note not in self._printed_notes:
             self._printed_notes.add(note)
+            self._progress.clear()
             print_error(f"note: {note}")
 
     def _print_blockers(self, name: str, note: PythonTierNote) -> None:
@@ -192,7 +194,7 @@ class Reporter:
         if (note := python_tier_note(outcome)) is not None:
             self._print_blockers(outcome.module.name, note)  # in case no search has started
             if note.skipped and (is_abbreviated or self.writer.stdout_format != "text"):
-                self._print_note_once(self._wrap_note(f"not run: {note.skipped}"))
+                self.print_note_once(self._wrap_note(f"not run: {note.skipped}"))
         match self.writer.stdout_format:
             case "text" if not is_abbreviated:
                 options = replace(self.writer.render_options, lists_blockers=False)

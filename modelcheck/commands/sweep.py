@@ -26,7 +26,6 @@ from modelcheck.frontend.loader.parameter_overrides import index_overrides
 from modelcheck.frontend.syntax.parser import read_source
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.cross_check import cross_check_notes
-from modelcheck.report.python_tier import python_tier_note
 from modelcheck.report.results.outcome import OverallVerdict
 from modelcheck.report.results.sweep import Axis, Cell, CellVerdict, Point, Sweep
 from modelcheck.report.slowdowns import slowdown_notes
@@ -168,10 +167,8 @@ def _check_cell(
 
 
 def _cell_from_outcome(point: Point, outcome: Outcome) -> Cell:
-    result, note = outcome.result, python_tier_note(outcome)
-    speed_notes = (
-        slowdown_notes(outcome) if note is None else [f"{outcome.module.name} is {note.text}"]
-    )
+    result = outcome.result
+    speed_notes = () if outcome.not_compiled else slowdown_notes(outcome)
     cut_note = result.note if result.stopped in NONDETERMINISTIC_STOPS else None
     return Cell(
         point,

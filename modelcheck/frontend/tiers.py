@@ -59,6 +59,7 @@ _RELY_ON_DECLARED_TYPES: Final = (
     UnknownMethod,
 )
 _MAX_LINES_LISTED: Final = 5
+_NAMING_ATTRIBUTES: Final = ("name", "other", "changed", "sort", "what", "operation")
 _VARIABLE: Final = re.compile(r"""(?<![\w.'"])(?!\d)\w+""")
 
 
@@ -122,9 +123,14 @@ def _without_generated_names(limits: Sequence[Diagnostic], file: LoadedFile) -> 
     known.update(kwlist)
 
     def generated_names(limit: Diagnostic) -> tuple[str, ...]:
-        names = (getattr(limit, each, "") for each in ("name", "other", "changed", "sort", "what"))
-        quoted = (each for each in names if f"`{each}`" in limit.message)
-        return tuple(each for each in quoted if not known.issuperset(_VARIABLE.findall(each)))
+        named = [getattr(limit, each, "") for each in _NAMING_ATTRIBUTES]
+        # Other quotations are code to write, in which only a renamed local is known to be wrong.
+        return tuple(
+            each
+            for each in re.findall("`(.+?)`", f"{limit.message} {limit.help}")
+            for name in {*_VARIABLE.findall(each)} - known
+            if each in named or f"formatting `{each}`" in named or re.search(r"_\d+$", name)
+        )
 
     plain = [_line(each) for each in limits if not generated_names(each)]
     kept: list[Diagnostic] = []

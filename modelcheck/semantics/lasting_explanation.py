@@ -36,6 +36,7 @@ from modelcheck.semantics.truth_explanation import (
     Explanation,
     Fact,
     Witness,
+    bound_values,
     explain_claim,
     explain_expr,
 )
@@ -135,7 +136,7 @@ class _Explainer:
         elements: list[ElementExplanation] = []
         for element, env in scopes[0].items():
             inner = [each[element] for each in scopes if element in each]
-            names = tuple((name, env.locals[name]) for name in loop.targets if name in env.locals)
+            names = bound_values(loop.targets, env)
             if not has_witness:
                 why = self.first(loop.conditions, inner, truth=False)
                 if why := why or self.first([body], inner, truth=truth):

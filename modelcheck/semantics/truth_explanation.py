@@ -225,7 +225,12 @@ def _explain_quantifier(expr: Quantified, env: Env) -> Explanation:
     def explain(names: Binding, clause: Expr, inner: Env, index: int) -> ElementExplanation:
         if not is_implicit:
             return ElementExplanation(names, explain_expr(clause, inner))
-        if len(names) > 1 and isinstance(iterable, MapValues):
+        # The operand in `counter.values()` is a conversion, which has the span of the call.
+        if (
+            len(names) > 1
+            and isinstance(iterable, MapValues)
+            and iterable.operand.span != iterable.span
+        ):
             whole, selector = iterable.operand, f"[{format_value(names[0][1])}]"
         else:
             is_list = isinstance(iterable.type, ListType)
@@ -255,7 +260,7 @@ def _iterations_with_rejections(
     first, *others = generators
     for key, element in _keyed_elements(first.iterable, env):
         inner = env.with_loop_targets(first.targets, element, unpack=first.unpack)
-        names = (*outer, *key, *_bound_values(first.targets, inner))
+        names = (*outer, *key, *bound_values(first.targets, inner))
         failed = next((each for each in first.conditions if not evaluate_bool(each, inner)), None)
         if failed is not None or not others:
             yield names, inner, failed
@@ -273,9 +278,13 @@ def _keyed_elements(iterable: Expr, env: Env) -> Iterator[tuple[Binding, Value]]
     return (((), each) for each in iterate(iterable, env))
 
 
-def _bound_values(names: tuple[str, ...], env: Env) -> Binding:
-    """Return the values of those `names` that are bound in `env`."""
-    return tuple((name, env.locals[name]) for name in names if name in env.locals)
+def bound_values(names: tuple[str, ...], env: Env) -> Binding:
+    """Return the values of those `names` that are bound in `env`.
+
+    A variable that the compiler has introduced, as for `map(f, xs)`, has a space in its name.
+    """
+    bound = (each for each in names if each in env.locals)
+    return tuple(("element" if " " in each else each, env.locals[each]) for each in bound)
 
 
 def explain_claim(
@@ -312,7 +321,7 @@ def explain_error(
 
 
 def _explain_failed_operation(expr: Expr, env: Env) -> ErrorExplanation:
-    names = _bound_values(tuple(dict.fromkeys(each.name for each in free_variables(expr))), env)
+    names = bound_values(tuple(dict.fromkeys(each.name for each in free_variables(expr))), env)
     values: list[tuple[Expr, Value]] = []
     for operand in filter(is_expr, children(expr)):
         try:
@@ -402,7 +411,7 @@ def _trace_loop(loop: For, env: Env) -> _TraceResult:
     tests: tuple[_BranchTest, ...] = ()
     for key, element in _keyed_elements(loop.iterable, env):
         env = env.with_loop_targets(loop.targets, element, unpack=loop.unpack)
-        names = (*key, *_bound_values(loop.targets, env))
+        names = (*key, *bound_values(loop.targets, env))
         env, more, end = _trace_block(loop.body, env)
         tests += tuple(replace(each, why=_wrap_in_witness(each.why, names)) for each in more)
         if isinstance(end, _Return):

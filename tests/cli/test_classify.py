@@ -260,6 +260,14 @@ def test_each_history_of_a_file_has_a_row_on_both_tiers(classified, is_compiled:
     assert ("not compiled" in str(result["histories"][0]["notes"])) != is_compiled
 
 
+def test_the_blockers_of_a_spec_are_announced_once(capfd):
+    Path("nested.py").write_text(
+        NESTED.replace("        self.is_done = True\n", UNCOMPILED), "utf-8"
+    )
+    run(["classify", "nested.py::Nested", "--json"])
+    assert capfd.readouterr().err.count("is not compiled") == 1
+
+
 def test_a_range_has_a_row_per_value_even_outside_the_assumptions(capsys):
     words = "post.py nested.py::Plain -p N=1..2 --engine python --report markdown"
     assert run(["classify", *words.split()]) == 2

@@ -111,7 +111,9 @@ def test_a_spec_and_its_variants_get_one_note(capfd: pytest.CaptureFixture[str])
     assert "unreached clauses, unused parameters, vacuous liveness" in out
 
 
-@pytest.mark.parametrize("command", ["check", "check --json", "simulate --runs 1"])
+@pytest.mark.parametrize(
+    "command", ["check", "check --json", "simulate --runs 1", "sweep -p Node=1..2"]
+)
 def test_the_note_precedes_the_first_step(command: str, capfd: pytest.CaptureFixture[str]) -> None:
     loud = SPEC.replace('"""Send a request."""', 'print("a step", file=__import__("sys").stderr)')
     Path("bank.py").write_text(loud, encoding="utf-8")
@@ -167,6 +169,17 @@ def test_a_local_that_the_compiler_renames_is_not_named(capfd: pytest.CaptureFix
     Path("commit.py").write_text(BLOCKED.replace("self.n = int(self.n > 3 / 2)", loop), "utf-8")
     _, _, err = mc("check commit.py --engine native", capfd)
     assert "error[MC188]: an intermediate value is read here" in err
+
+
+@pytest.mark.parametrize("use", ['y = f"{x}"', "y = x > self.n / 2", 'y = f"{self.reset()}"'])
+def test_no_message_or_help_names_a_temporary(use: str, capfd: pytest.CaptureFixture[str]) -> None:
+    body = (
+        f"x = [1]; x = self.n; self.reset(); {use}\n    def reset(self): self.n = 0; return self.n"
+    )
+    Path("commit.py").write_text(BLOCKED.replace("self.n = int(self.n > 3 / 2)", body), "utf-8")
+    _, _, err = mc("check commit.py --engine native", capfd)
+    assert "commit.py:9" in err
+    assert not re.search(r"x_\d|`value", err)
 
 
 def test_a_violation_quotes_the_claim_and_its_fields(capfd: pytest.CaptureFixture[str]) -> None:

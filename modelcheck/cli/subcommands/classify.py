@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from typing import TYPE_CHECKING
 
 import click
@@ -16,18 +15,16 @@ from modelcheck.cli.options import (
     parse_engine_options,
     report_options,
 )
-from modelcheck.cli.output import print_diagnostics, print_error, print_note
+from modelcheck.cli.output import print_diagnostics, print_error
 from modelcheck.cli.param_types import NonEmptyStringType
 from modelcheck.cli.report_on_failure import ReportCommand
 from modelcheck.cli.report_writer import format_spec_error, join_spec_reports
-from modelcheck.report.terminal.progress import ProgressLine
 from modelcheck.semantics.results.verdict import Limits
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from modelcheck.cli.report_writer import ReportWriter
-    from modelcheck.limits import Progress
     from modelcheck.manifests.parameters import RawParameters
     from modelcheck.report.classification.result import Classification, Unclassified
     from modelcheck.report.no_verdict import NoVerdict
@@ -103,32 +100,19 @@ def command(
     SPEC is `path.py`, `path.py::Class`, or a folder of specs.  A parameter may take a range, as in
     `-p N=3..4` or `-p FIXED=false..true`.
     """
+    from modelcheck.cli.result_printer import Reporter
     from modelcheck.commands.classification.classify import ClassifyRequest, classify
 
-    progress = ProgressLine(sys.stderr)
-
-    def observe(status: Progress) -> None:
-        if status.note is not None:
-            progress.clear()
-            print_note(status.note)
-        progress.show_statistics(
-            distinct=status.distinct,
-            generated=status.generated,
-            frontier=status.frontier,
-            depth=status.depth,
-            seconds=status.seconds,
-        )
-
-    def note(text: str) -> None:
-        progress.clear()
-        print_note(text)
-
+    reporter = Reporter(writer, brief=False)
     limits = Limits(max_states, max_depth, seconds, memory)
     options = parse_engine_options(engine, symmetry, workers, cross_check)
     result = classify(
-        ClassifyRequest(specs, parameters, limits, options, variant, model, within, note), observe
+        ClassifyRequest(
+            specs, parameters, limits, options, variant, model, within, reporter.print_note_once
+        ),
+        reporter.show_search_progress,
     )
-    progress.clear()
+    reporter.clear_progress()
     _print_errors(result)
     if writer.path is not None:
         writer.append_to_file(_render(result, writer.file_format, writer.render_options.for_file()))

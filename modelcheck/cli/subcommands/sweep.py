@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from typing import TYPE_CHECKING
 
 import click
@@ -21,12 +20,10 @@ from modelcheck.cli.output import print_diagnostics, print_error
 from modelcheck.cli.report_on_failure import ReportCommand
 from modelcheck.cli.report_writer import format_spec_error
 from modelcheck.report.terminal.layout import RenderOptions
-from modelcheck.report.terminal.progress import ProgressLine
 from modelcheck.semantics.results.verdict import Limits
 
 if TYPE_CHECKING:
     from modelcheck.cli.report_writer import ReportWriter
-    from modelcheck.limits import Progress
     from modelcheck.manifests.parameters import RawParameters
     from modelcheck.report.no_verdict import NoVerdict
     from modelcheck.report.results.sweep import Sweep
@@ -87,31 +84,21 @@ def command(
     A parameter takes a range (`-p N=3..7`, `-p FIXED=false..true`), a value, or the value of
     another (`-p T=F`).
     """
+    from modelcheck.cli.result_printer import Reporter
     from modelcheck.commands.sweep import SweepRequest, sweep
     from modelcheck.report.text.sweep import legend_lines
 
-    progress = ProgressLine(sys.stderr)
-
-    def observe(status: Progress) -> None:
-        progress.show_statistics(
-            distinct=status.distinct,
-            generated=status.generated,
-            frontier=status.frontier,
-            depth=status.depth,
-            seconds=status.seconds,
-        )
-
+    reporter = Reporter(writer, brief=False)
     limits = Limits(max_states, max_depth, seconds, memory)
     result = sweep(
         SweepRequest(
             spec, parameters, limits, parse_engine_options(engine, symmetry, workers, cross_check)
         ),
-        observe,
+        reporter.show_search_progress,
     )
-    progress.clear()
+    reporter.clear_progress()
     _print_rejected_cells(result)
-    if note := next(filter(None, (cell.note for cell in result.cells)), None):
-        print_error(f"note: {note}")
+    reporter.print_note_once(next(filter(None, (cell.note for cell in result.cells)), None))
     writer.append_to_file(_render_sweep(result, writer.file_format, RenderOptions()))
     writer.finish()
     is_brief = writer.stdout_format == "summary"

@@ -9,9 +9,11 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass, field, replace
+from operator import ne
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.values import Atom, Record, Value, format_value
+from modelcheck.passes.effects import block_effects
 from modelcheck.report.processes.lanes import external_sender, fault_fields
 from modelcheck.report.processes.locations import Location, Selector
 from modelcheck.report.processes.state_flattening import StateItem, is_channel_type, is_scalar
@@ -25,6 +27,8 @@ if TYPE_CHECKING:
 
 _CHANNEL_KEY_COUNT: Final = 2
 """The number of process keys that address a channel: sender and receiver."""
+
+_RECEIVING_VERBS: Final = ("receive", "recv", "rcv", "deliver", "consume")
 
 
 @dataclass(frozen=True, slots=True)
@@ -188,7 +192,8 @@ def _track_items(
         changed = [*added, *written]
         updated = _filter_processes([(*each.path, each.value)[0] for each in changed], lanes)
         is_fault = module.action(step.action).fault
-        may_receive = not is_fault or any(each.field not in marks for each in changed)
+        is_drop = _only_discards(module, step.action, fact)
+        is_crash = is_fault and all(each.field in marks for each in changed)
         for item in removed:
             sent = history.pending.pop(item, None)
             is_member = not item.path and item.value in processes - {actor, fact.thread}
@@ -197,13 +202,13 @@ def _track_items(
             message = _consumed_message(sent, actor, number, updated, lanes, is_fault=is_fault)
             if message is None:
                 continue
-            if message.is_lost or (may_receive and _is_inspected(module, fact, item)):
+            if message.is_lost or (not (is_drop or is_crash) and _is_inspected(module, fact, item)):
                 history.consumed.append((item, message))
             elif is_fault and _is_key(item, actor, fact.thread):
                 history.consumed.append((item, replace(message, is_lost=True)))
         # A step that takes from a queue does not receive the other messages in it.
         queues = {(each.field, each.path) for each in removed if each.path}
-        for item in fact.read_set:
+        for item in () if is_drop else fact.read_set:
             sent = writers.get(item) or history.pending.get(item)
             if sent is None or sent.source == actor or (item.field, item.path) in queues:
                 continue
@@ -218,8 +223,12 @@ def _track_items(
                     _message_label(item), lanes[sent.source], lanes[actor], sent.step, number
                 )
                 history.consumed.append((item, message))
+        # What a step copies into another's part of the same field is replicated state.
+        kept = {(x.field, x.value) for x in fact.read_set if x.path and x not in gone}
         history.pending.update(
-            (each, _SentItem(each, actor, number, fact.thread)) for each in _sort_items(added)
+            (each, _SentItem(each, actor, number, fact.thread))
+            for each in _sort_items(added)
+            if (each.field, each.value) not in kept or _is_key(each, actor, fact.thread)
         )
         for each in replaced:
             writers.pop(each, None)
@@ -230,6 +239,29 @@ def _track_items(
             if each.value is not None and not isinstance(previous, Record):
                 writers[each] = _SentItem(each, actor, number, fact.thread, previous is None)
     return history
+
+
+def _only_discards(module: Module, action: str, fact: StepFacts) -> bool:
+    """Return whether a step only removes items, and its action can write no other field.
+
+    Only the action's name can then tell a receipt from a loss.
+    """
+    (added, gone), (written, replaced) = fact.item_changes, fact.entry_changes
+    old = {(each.field, each.path): each.value for each in replaced}
+
+    def is_update(entry: StateItem) -> bool:
+        match old.get((entry.field, entry.path)), entry.value:
+            case Record(values=before), Record(values=after) if gone:  # besides the removal
+                return sum(map(ne, before, after)) > 1
+            case _:
+                return entry.value is not None
+
+    return (
+        bool(gone or replaced)
+        and not action.rpartition(".")[2].startswith(_RECEIVING_VERBS)
+        and not (added or any(map(is_update, written)))
+        and len(block_effects(module.action(action).function.body).fields) == 1
+    )
 
 
 def _is_key(item: StateItem, process: Atom | None, thread: Value) -> bool:

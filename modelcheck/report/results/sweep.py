@@ -56,7 +56,7 @@ class Cell:
     seconds: float = 0.0
     findings: tuple[Diagnostic, ...] = ()
     note: str | None = None
-    """The note on a spec that is outside the compiled subset."""
+    """The first note on why the check was cut short, doubtful or slow."""
 
     @property
     def is_decided(self) -> bool:

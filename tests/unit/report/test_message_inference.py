@@ -48,6 +48,8 @@ class S(Spec):
 """
 
 SEND = 'self.nodes[q].inbox.append("hi")'
+POP = "require(self.nodes[p].inbox); self.nodes[p].inbox.pop(0)"
+DELETE = 'require(self.slot[p] == "a"); del self.slot[p]'
 
 
 @pytest.fixture(autouse=True)
@@ -79,6 +81,12 @@ def view_of(first: str, second: str, *, fault: bool = False) -> TraceView:
         ("self.ids.add(1)", "require(1 in self.ids)"),
         ("self.waiting.add(p)", "require(q in self.waiting); self.waiting.remove(q)"),
         ('self.seen[p].add("a")', 'require("a" in self.seen[q])'),
+        (SEND, POP),
+        ('self.slot[q] = "a"', DELETE),
+        (
+            'self.seen[p].add("a"); self.seen[q] |= self.seen[p]',
+            'require("a" in self.seen[p]); self.seen[p].remove("a"); self.flag[p] = True',
+        ),
     ],
 )
 def test_shared_state_is_not_a_received_message(first: str, second: str) -> None:
@@ -88,9 +96,10 @@ def test_shared_state_is_not_a_received_message(first: str, second: str) -> None
 @pytest.mark.parametrize(
     ("first", "second", "label"),
     [
-        (SEND, "require(self.nodes[p].inbox); self.nodes[p].inbox.pop(0)", 'nodes.inbox: "hi"'),
+        (SEND, f"{POP}; self.nodes[p].leader = True", 'nodes.inbox: "hi"'),
+        (SEND, f"{POP}; self.flag[p] = False", 'nodes.inbox: "hi"'),
         (SEND, 'require("hi" in self.nodes[p].inbox)', 'nodes.inbox: "hi"'),
-        ('self.slot[q] = "a"', 'require(self.slot[p] == "a"); del self.slot[p]', 'slot: "a"'),
+        ('self.slot[q] = "a"', f"{DELETE}; self.flag[p] = True", 'slot: "a"'),
         ('self.seen[p].add("a")', "self.seen[p] |= self.seen[q]", 'seen: "a"'),
         ("self.flag[p] = True", "require(sum(self.flag[r] for r in P) == 1)", "flag: True"),
     ],
