@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 _MAX_STEPS: Final = 1000
 """A longer trace is not reported: nobody would read it."""
-_MAX_NODES: Final = 10_000
+_MAX_NODES: Final = 2 * _MAX_STEPS
 """The trace only illustrates a warning, so it is not worth a long search."""
 
 _Obligations: TypeAlias = frozenset[tuple[int, int]]
