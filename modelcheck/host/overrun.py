@@ -10,7 +10,6 @@ The functions for the child do nothing in a process, or on a thread, without a s
 
 from __future__ import annotations
 
-import os
 import sys
 import time
 from collections.abc import Callable, Generator
@@ -60,8 +59,7 @@ class Supervision:
     """A child's view of its parent."""
 
     send: Callable[[str, object], None]
-    side_channel: int | None
-    """The descriptor for stack dumps, until a byte on it has acknowledged Ctrl-C."""
+    is_interrupt_noticed: bool = False
     allowance: Allowance = Allowance()
 
     def announce(self, allowance: Allowance) -> None:
@@ -149,12 +147,15 @@ def acknowledge_deadline() -> None:
 
 
 def acknowledge_interrupt() -> None:
-    """Tell the parent, once, that Ctrl-C is being acted on.  A signal handler may call this."""
+    """Tell the parent, once, that Ctrl-C is being acted on.
+
+    A signal handler may call this, unless it has interrupted the sending of another message.
+    """
     supervision = SUPERVISION.get()
-    if supervision is not None and supervision.side_channel is not None:
-        channel, supervision.side_channel = supervision.side_channel, None
+    if supervision is not None and not supervision.is_interrupt_noticed:
+        supervision.is_interrupt_noticed = True
         with suppress(OSError):
-            os.write(channel, b"\0")
+            supervision.send("noticed", None)
 
 
 # In the parent
@@ -163,12 +164,13 @@ def acknowledge_interrupt() -> None:
 class OverrunDetector:
     """Decides when a child has to be killed."""
 
-    def __init__(self, pid: int, has_noticed_interrupt: Callable[[], bool]) -> None:
+    def __init__(self, pid: int) -> None:
         """Watch the process `pid`."""
         self.allowance = Allowance()
         self.interrupts = 0
         """How often the child has been sent Ctrl-C."""
-        self._pid, self._has_noticed_interrupt = pid, has_noticed_interrupt
+        self.is_interrupt_noticed = False
+        self._pid = pid
         self._since: tuple[float, float] | None = None
         """During an overrun, the time and the child's processor time at the last poll."""
         self._overrun_s = 0.0
@@ -187,7 +189,7 @@ class OverrunDetector:
             overrun, margin_s = Overrun.INTERRUPTED, _SECOND_INTERRUPT_MARGIN_S
         elif now >= allowance.expires_at and not allowance.is_stopping:
             overrun, margin_s = Overrun.TIME, MARGIN_S
-        elif self.interrupts and not self._has_noticed_interrupt():
+        elif self.interrupts and not self.is_interrupt_noticed:
             overrun, margin_s = Overrun.INTERRUPTED, MARGIN_S
         else:
             self._since, self._overrun_s = None, 0.0

@@ -166,29 +166,24 @@ class Child(Generic[_T]):
         self._message: tuple[str, Any] | None = None
         """The next message for `results`, once it has been received."""
         self._kept: list[object] = []
-        self._side_text = b""
         self.connection: _Connection
         self.connection, child_end = Pipe()
-        self._side_channel, side_end = Pipe(duplex=False)
-        side = None if _DUMP_SIGNAL is None else side_end.fileno()
         self._process: _ForkedProcess | subprocess.Popen[bytes]
         _flush_streams()
-        with child_end, side_end:
+        with child_end:
             if output is None and not isinstance(work, Service) and can_fork():
-                self._process = _ForkedProcess(partial(self._forked_main, child_end, side, work))
+                self._process = _ForkedProcess(partial(self._forked_main, child_end, work))
             else:
                 task = pickle.dumps((work, is_interruptible))
-                self._process = _spawn(child_end, side, output)
+                self._process = _spawn(child_end, output)
                 with suppress(OSError):  # `results` reports a child that is dead already.
                     self.connection.send((sys.path, sys.argv))
-                    self.connection.send((os.getpid(), side, task))
-        self._detector = OverrunDetector(
-            self.pid, lambda: side is None or b"\0" in self._read_side_channel(0)
-        )
+                    self.connection.send((os.getpid(), task))
+        self._detector = OverrunDetector(self.pid)
 
-    def _forked_main(self, parent: _Connection, side: int | None, work: Work[_T]) -> NoReturn:
+    def _forked_main(self, parent: _Connection, work: Work[_T]) -> NoReturn:
         self.connection.close()
-        _child_main(parent, side, work, self._is_interruptible)
+        _child_main(parent, work, self._is_interruptible)
 
     def __enter__(self) -> Self:
         """Return the child."""
@@ -203,7 +198,6 @@ class Child(Generic[_T]):
         self._process.kill()
         self._process.wait()
         self.connection.close()
-        self._side_channel.close()
 
     @property
     def pid(self) -> int:
@@ -229,6 +223,8 @@ class Child(Generic[_T]):
                 match self.connection.recv():
                     case "allowance", allowance:
                         self._detector.allowance = allowance
+                    case "noticed", _:
+                        self._detector.is_interrupt_noticed = True
                     case "kept", part:
                         self._kept.append(part)
                     case message:
@@ -246,23 +242,21 @@ class Child(Generic[_T]):
         return self._message is not None
 
     def stack(self) -> list[Frame]:
-        """Return what the child's main thread is running, if it can tell.  Kill it afterwards."""
+        """Return what the child's main thread is running, if it can tell.
+
+        The dump arrives as plain text among the messages, so only `kill` may follow.
+        """
         if _DUMP_SIGNAL is None:
             return []
         self.send_signal(_DUMP_SIGNAL)
         deadline, text = time.monotonic() + _DUMP_WAIT_S, b""
-        # The dump has no end marker, so wait until it stops growing.
-        while (longer := self._read_side_channel(_DUMP_PAUSE_S)) != text or b"File" not in text:
-            text = longer
-            if time.monotonic() > deadline:
+        while time.monotonic() < deadline:
+            if self.connection.poll(_DUMP_PAUSE_S):
+                with suppress(OSError):
+                    text += os.read(self.connection.fileno(), 1 << 16)
+            elif b'  File "' in text:  # It has no end marker.
                 break
         return parse_stack(text.decode(errors="replace"))
-
-    def _read_side_channel(self, timeout_s: float) -> bytes:
-        """Return all that the child has written to it."""
-        if self._side_channel.poll(timeout_s):
-            self._side_text += os.read(self._side_channel.fileno(), 1 << 16)
-        return self._side_text
 
     def results(self, on_progress: ProgressCallback | None = None) -> Generator[_T]:
         """Yield what the work yields.
@@ -423,12 +417,10 @@ class _ForkedProcess:
         return self._exit_code
 
 
-def _spawn(
-    connection: _Connection, side: int | None, output: IO[bytes] | None
-) -> subprocess.Popen[bytes]:
+def _spawn(connection: _Connection, output: IO[bytes] | None) -> subprocess.Popen[bytes]:
     """Start a new interpreter; unlike `multiprocessing`, do not run the caller's script in it."""
     handle = connection.fileno()
-    options: dict[str, Any] = {"pass_fds": [handle] if side is None else [handle, side]}
+    options: dict[str, Any] = {"pass_fds": [handle]}
     if sys.platform == "win32":
         os.set_handle_inheritable(handle, True)
         startup = subprocess.STARTUPINFO(lpAttributeList={"handle_list": [handle]})
@@ -442,7 +434,7 @@ def _spawn(
 
 def spawned_main(parent: _Connection) -> NoReturn:
     """Entry point of a spawned child."""
-    parent_pid, side, task = parent.recv()
+    parent_pid, task = parent.recv()
     if sys.platform == "linux":
         _die_with_parent(parent_pid)
     work, is_interruptible = pickle.loads(task)  # noqa: S301  # from our parent
@@ -451,7 +443,7 @@ def spawned_main(parent: _Connection) -> NoReturn:
         start_daemon_thread(_receive_until_parent_exits(parent, inbox))
     if isinstance(work, Service):
         work = partial(_serve, work, inbox)
-    _child_main(parent, side, work, is_interruptible)
+    _child_main(parent, work, is_interruptible)
 
 
 def _serve(service: Service[_T], inbox: SimpleQueue[bytes], _: ProgressCallback) -> Iterable[_T]:
@@ -466,15 +458,16 @@ def _receive_until_parent_exits(parent: _Connection, inbox: SimpleQueue[bytes]) 
     yield
 
 
-def _child_main(
-    parent: _Connection, side: int | None, work: Work[object], is_interruptible: bool
-) -> NoReturn:
+def _child_main(parent: _Connection, work: Work[object], is_interruptible: bool) -> NoReturn:
     is_ignored = not is_interruptible or is_sigint_ignored()
     latch = InterruptLatch(DUPLICATE_SIGNAL_S)
 
     def send(kind: str, payload: object) -> None:
         with latch.critical_section():  # Never send half a message.
-            if kind != "allowance":  # The parent may print in response to any other.
+            if kind not in {
+                "allowance",
+                "noticed",
+            }:  # The parent may print in response to any other.
                 _flush_streams()
             parent.send((kind, payload))
 
@@ -483,9 +476,9 @@ def _child_main(
 
     try:
         signal.signal(signal.SIGINT, signal.SIG_IGN if is_ignored else latch)
-        SUPERVISION.set(Supervision(send, side))
-        if _DUMP_SIGNAL is not None and side is not None:
-            faulthandler.register(_DUMP_SIGNAL, side, all_threads=False)
+        SUPERVISION.set(Supervision(send))
+        if _DUMP_SIGNAL is not None:
+            faulthandler.register(_DUMP_SIGNAL, parent.fileno(), all_threads=False)
         tune_runtime()
         for result in work(send_progress):
             send("result", result)
