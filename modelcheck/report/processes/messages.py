@@ -242,7 +242,7 @@ def _track_items(
 
 
 def _only_discards(module: Module, action: str, fact: StepFacts) -> bool:
-    """Return whether a step only removes items, and its action can write no other field.
+    """Return whether a step only removes items, and its action is not known to write another field.
 
     Only the action's name can then tell a receipt from a loss.
     """
@@ -260,7 +260,10 @@ def _only_discards(module: Module, action: str, fact: StepFacts) -> bool:
         bool(gone or replaced)
         and not action.rpartition(".")[2].startswith(_RECEIVING_VERBS)
         and not (added or any(map(is_update, written)))
-        and len(block_effects(module.action(action).function.body).fields) == 1
+        and (
+            not module.has_bodies
+            or len(block_effects(module.action(action).function.body).fields) == 1
+        )
     )
 
 
