@@ -140,14 +140,14 @@ def allow_memory(min_bytes: int) -> None:
 
 
 def acknowledge_deadline() -> None:
-    """Tell the parent that this process is stopping, if its enforced deadline has passed."""
+    """Notify the parent that this process is stopping, if its enforced deadline has passed."""
     supervision = SUPERVISION.get()
     if supervision is not None and time.monotonic() >= supervision.allowance.expires_at:
         supervision.announce(replace(supervision.allowance, is_stopping=True))
 
 
 def acknowledge_interrupt() -> None:
-    """Tell the parent, once, that Ctrl-C is being acted on.
+    """Notify the parent, once, that Ctrl-C is being acted on.
 
     A signal handler may call this, unless it has interrupted the sending of another message.
     """

@@ -79,7 +79,7 @@ class NotCompilable(Diagnostic):
     keeps_meaning: bool = field(default=False, kw_only=True, compare=False, repr=False)
     """Whether the help leaves every step and claim as it is, unless that raises an exception."""
     generated_names: tuple[str, ...] = field(default=(), kw_only=True, repr=False)
-    """The quoted names in the message that the compiler made up."""
+    """The quoted names in the message that the compiler generated."""
 
     @property
     def message(self) -> str:

@@ -30,7 +30,7 @@ class PythonTierStart(Progress):
 def announce_python_tier(
     spec: PreparedSpec, observer: ProgressObserver | None, *, is_exhaustive: bool
 ) -> None:
-    """Tell `observer` why `spec` is not compiled, if it is not."""
+    """Report to `observer` why `spec` is not compiled, if it is not."""
     module, reasons = spec.loaded.module, spec.loaded.reasons
     if reasons and observer is not None:
         note = PythonTierNote.from_reasons(reasons, module if is_exhaustive else None)

@@ -202,7 +202,7 @@ def _explain_dead_end(
         if not (is_lasting and future.is_complete):
             caveat = Line(0, "in later states, the reason may differ")
             return [Line(0, f"{_NO_WAY_BACK} there,"), *lines, caveat]
-    else:  # The whole method is quoted, so tell its fields apart.
+    else:  # The whole method is quoted, so distinguish its fields.
         lines = _explain_invariant(module, formatter, claim, binding, violated.trace)
         remarks = {
             f"self.{field.name}": " (can still change)"
