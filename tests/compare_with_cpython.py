@@ -1,4 +1,7 @@
-"""Cross-check generated specs: `python tests/compare_with_cpython.py --seed K --specs N`.
+"""Look for false alarms of the cross-check, on generated specs or on the library.
+
+    python tests/compare_with_cpython.py --seed K --specs N
+    python tests/compare_with_cpython.py --library 5000
 
 Each finding is printed with its spec, followed by a tally.  The exit code is 1 if there was one.
 """
@@ -9,27 +12,58 @@ import argparse
 import sys
 import traceback
 from collections import Counter
+from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from support.oracles.live_comparison import cross_check_generated
+from support.oracles.live_comparison import cross_check_completely, cross_check_generated
+
+from modelcheck.gate.job import Job
+from modelcheck.gate.job_collection import collect_jobs
+
+Check = tuple[str, Callable[[], Counter[str]]]
+
+
+def library_checks(max_transitions: int) -> Iterator[Check]:
+    for job in collect_jobs(Path(__file__).parents[1] / "specs", slow=True).steps:
+        assert isinstance(job, Job), job
+        if job.expected.generated is not None and job.expected.generated <= max_transitions:
+            yield job.command, partial(cross_check_completely, job)
+
+
+def generated_checks(seed: int, count: int) -> Iterator[Check]:
+    with TemporaryDirectory() as folder:
+        for number in range(count):
+            check = partial(cross_check_generated, seed, number, Path(folder))
+            yield f"seed {seed}, spec {number}", check
 
 
 def main(arguments: list[str]) -> int:
-    parser = argparse.ArgumentParser(description="Cross-check generated specs against CPython.")
-    parser.add_argument("--seed", type=int, required=True, help="seed of the spec generators")
+    parser = argparse.ArgumentParser(description="Cross-check specs against CPython.")
+    source = parser.add_mutually_exclusive_group(required=True)
+    source.add_argument("--seed", type=int, help="seed of the spec generators")
+    source.add_argument(
+        "--library",
+        type=int,
+        metavar="TRANSITIONS",
+        help="run `--cross-check all` on the models of the library that have at most so many",
+    )
     parser.add_argument("--specs", type=int, default=2000, help="number of specs (default: 2000)")
     options = parser.parse_args(arguments)
+    if options.library is None:
+        title, checks = f"seed {options.seed}", generated_checks(options.seed, options.specs)
+    else:
+        title, checks = "library", library_checks(options.library)
     tally = Counter[str]()
-    with TemporaryDirectory() as folder:
-        for number in range(options.specs):
-            try:
-                tally += cross_check_generated(options.seed, number, Path(folder))
-            except Exception:  # noqa: BLE001  # any exception is a failure to report
-                tally["different"] += 1
-                sys.stdout.write(f"{traceback.format_exc()}seed {options.seed}, spec {number}\n\n")
+    for name, check in checks:
+        try:
+            tally += check()
+        except Exception:  # noqa: BLE001  # any exception is a failure to report
+            tally["different"] += 1
+            sys.stdout.write(f"{traceback.format_exc()}{name}\n\n")
     summary = ", ".join(f"{count} {what}" for what, count in sorted(tally.items()))
-    sys.stdout.write(f"seed {options.seed}: {summary}\n")
+    sys.stdout.write(f"{title}: {summary}\n")
     return 1 if tally["different"] else 0
 
 

@@ -23,6 +23,8 @@ jobs:
           FUZZ_SPECS: "500"
       - run: python tests/compare_with_cpython.py --seed "$GITHUB_RUN_NUMBER" --specs 2000
         if: always()
+      - run: python tests/compare_with_cpython.py --library 5000
+        if: always()
       - run: python tests/compare_processes.py --seed "$GITHUB_RUN_NUMBER" --specs 2000
         if: always()
       - run: python -m pyright # finds a few errors that pyrefly misses, but is ten times slower

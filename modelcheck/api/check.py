@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable, Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Literal, TypeAlias, get_args
+from typing import TYPE_CHECKING, Literal, TypeAlias, cast, get_args
 
 from modelcheck.api import errors
 from modelcheck.api.child_process import run_in_child
@@ -38,7 +38,7 @@ def check(
     memory: int | None = None,
     store: str | os.PathLike[str] | None = None,
     cluster: str | None = None,
-    cross_check: int | Literal["off"] | None = None,
+    cross_check: int | Literal["all", "off"] | None = None,
 ) -> CheckResult:
     """Model-check a spec exhaustively, in a child process.
 
@@ -69,11 +69,12 @@ def check(
     errors.validate_count("max_states", max_states, 1)
     errors.validate_count("max_depth", max_depth, 0)
     errors.validate_count("memory", memory, 1)
-    steps = 0 if cross_check == "off" else cross_check
-    is_valid = cross_check in (None, "off") or (errors.has_type(steps, int) and (steps or 0) > 0)
+    is_count = errors.has_type(cross_check, int) and cast("int", cross_check) > 0
+    expected = "'all', a positive number of steps, or 'off'"
     errors.validate_argument(
-        "cross_check", cross_check, is_valid, "a positive number of steps, or 'off'"
+        "cross_check", cross_check, is_count or cross_check in (None, "all", "off"), expected
     )
+    steps = 0 if cross_check == "off" else cross_check
     errors.validate_time(time)
     errors.validate_argument(
         "engine", engine, engine in get_args(Engine), "'auto', 'native' or 'python'"
@@ -107,7 +108,7 @@ def check(
             workers,
             store=None if store is None else Path(store),
             cluster=cluster,
-            cross_check=steps,
+            cross_check=options.ALL_TRANSITIONS if steps == "all" else steps,
         ),
         variant=variant,
         within=within,

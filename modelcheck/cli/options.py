@@ -20,7 +20,7 @@ import click
 from modelcheck.cli.output import is_stdout, print_note
 from modelcheck.cli.param_types import DurationType, NonEmptyStringType, ParameterType, SizeType
 from modelcheck.conformance.request import LogKeys, LogOptions
-from modelcheck.engines.options import MAX_WORKERS, Engine, EngineOptions, Options
+from modelcheck.engines.options import ALL_TRANSITIONS, MAX_WORKERS, Engine, EngineOptions, Options
 from modelcheck.formats import OUTCOME
 from modelcheck.runner.errors import SymmetryUnsupported
 from modelcheck.runner.request import CheckRequest
@@ -112,13 +112,16 @@ def require_z3() -> None:
         raise click.UsageError(message) from error
 
 
-def _parse_cross_check(_: click.Context, __: click.Parameter, text: str | None) -> int | None:
+def _parse_cross_check(_: click.Context, option: click.Parameter, text: str | None) -> int | None:
     if text is None or text == "off":
         return None if text is None else 0
+    has_all = "all" in str(option.metavar)
+    if text == "all" and has_all:
+        return ALL_TRANSITIONS
     with suppress(ValueError):
         if (steps := int(text)) > 0:
             return steps
-    message = f"expected a positive number of steps or `off`, not `{text}`"
+    message = f"expected {'`all`, ' * has_all}a positive number of steps or `off`, not `{text}`"
     raise click.BadParameter(message)
 
 
@@ -231,6 +234,13 @@ engine_options: Final = _option_group(
     ),
 )
 cross_check_option: Final = click.option(
+    "--cross-check",
+    metavar="STEPS|all|off",
+    callback=_parse_cross_check,
+    help="Compare this many steps, or all transitions, with plain CPython before a green result "
+    "(default: automatic).",
+)
+sampled_cross_check_option: Final = click.option(
     "--cross-check",
     metavar="STEPS|off",
     callback=_parse_cross_check,

@@ -16,7 +16,7 @@ from modelcheck.report.progress import ProgressLine
 from modelcheck.report.terminal import wrap_words
 from modelcheck.report.text import check
 from modelcheck.runner.exit_status import worst_exit_code
-from modelcheck.runner.progress_log import InferenceProgress, PythonTierStart, show_sharded_progress
+from modelcheck.runner.progress_log import PythonTierStart, StageProgress, show_sharded_progress
 from modelcheck.runner.spec_loading import RejectedSpec
 from modelcheck.source.exit_codes import ExitCode
 
@@ -67,6 +67,9 @@ class Reporter:
         if isinstance(progress, PythonTierStart):
             self._print_blockers(progress.spec, progress.tier_note)
             return
+        if isinstance(progress, StageProgress):
+            self.show_inference_progress(progress)
+            return
         self.print_note_once(progress.note)
         if progress.sharding is not None:
             self.print_note_once(resume_note(progress.sharding))
@@ -91,7 +94,7 @@ class Reporter:
 
     def show_inference_progress(self, progress: Progress) -> None:
         """Update the progress line of a search for lemmas."""
-        if isinstance(progress, InferenceProgress):
+        if isinstance(progress, StageProgress):
             line = f"{progress.stage} (after {progress.seconds:.0f} s)"
             self._progress.show_or_log(line, progress.seconds)
 

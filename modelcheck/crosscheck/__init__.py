@@ -4,12 +4,14 @@ The engines rebuild objects from stored states, so they all lose what storing lo
 stores nothing: it executes the spec's file again, creates an instance and calls its methods in
 sequence.  It imports only `modelcheck.lang`.  Read it in this order:
 
-    rules      the only ways in which the live instance departs from plain CPython
-    values     the plain values in which both sides are compared
-    processes  the instances of `@process` methods, as real generators
-    instance   the live instance: steps, choices and claims
-    interface  what an engine must offer, and what is reported
-    arguments  candidate arguments that do not come from the engine
-    lockstep   random walks beside an engine, and the replay of its traces
-    compiled   compiled code against the class, on single states
+    rules        the only ways in which the live instance departs from plain CPython
+    values       the plain values in which both sides are compared
+    processes    the instances of `@process` methods, as real generators
+    instance     the live instance: steps, choices and claims
+    interface    what an engine must offer, and what is reported
+    arguments    candidate arguments that do not come from the engine
+    lockstep     walks beside an engine, and the replay of its traces
+    compiled     compiled code against the class, on single states
+    sampling     which steps are walked, and their lookup in the visited set
+    fair_cycles  liveness, decided again on a graph that was walked completely
 """

@@ -8,16 +8,18 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from operator import attrgetter
 from random import Random
-from typing import Final, NamedTuple, NoReturn
+from typing import Final, NamedTuple, NoReturn, TypeVar
 
 from modelcheck.crosscheck import processes, rules, values
 from modelcheck.lang import Component, Disabled
 from modelcheck.lang.components import default_components
-from modelcheck.lang.intrinsics import current_run
+from modelcheck.lang.intrinsics import Run, current_run
 from modelcheck.lang.marks import MARK, Mark, Role
 from modelcheck.lang.order import is_a
 from modelcheck.lang.processes import ProcessLayout, processes_of
 from modelcheck.lang.sorts import Sort
+
+_T = TypeVar("_T")
 
 MAX_ATTEMPTS: Final = 300
 """The number of sequences of choices that are tried in order to follow one step."""
@@ -182,7 +184,7 @@ class LiveInstance:
         self._call: Call | None = None
         self._wanted: list[Pick] = []
         self._random: Random | None = None
-        self._run(module.processes.start, [self.root])
+        self.run(module.processes.start, [self.root])
 
     def field(self, name: str) -> object:
         """Return the object in the field with this dotted name."""
@@ -216,7 +218,7 @@ class LiveInstance:
         call, changes = Call(move._replace(picks=())), self.module.processes.changes(self.root)
         try:
             self.begin(call, move, random)
-            self._run(self.method(move.action), call.arguments)
+            self.run(self.method(move.action), call.arguments)
             reader = values.Reader()
             objects = map(self.field, self.module.spec.fields)
             self.fields, self.parts = tuple(map(reader.read_field, objects)), reader.parts
@@ -245,11 +247,14 @@ class LiveInstance:
 
     def evaluate(self, claim: str, arguments: Sequence[values.Plain]) -> bool:
         """Return the value of a claim.  Raises: what the claim raises; `Undecidable`."""
-        return bool(self._run(self.method(claim), [*map(self.argument, arguments)]))
+        return bool(self.run(self.method(claim), [*map(self.argument, arguments)]))
 
-    def _run(self, method: Callable[..., object], arguments: Sequence[object]) -> object:
+    def run(
+        self, method: Callable[..., _T], arguments: Sequence[object], run: Run | None = None
+    ) -> _T:
+        """Call the spec's code; its intrinsics ask `run`, or else this instance."""
         self.module.hooks.iterations_left = rules.MAX_ITERATIONS
-        token = current_run.set(self)
+        token = current_run.set(run or self)
         try:
             return method(*arguments)
         finally:

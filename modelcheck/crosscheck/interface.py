@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
+from random import Random
 from typing import Any, NamedTuple, Protocol, TypeAlias
 
 from modelcheck.crosscheck.instance import Move
@@ -15,6 +16,9 @@ State: TypeAlias = Any
 
 Packed: TypeAlias = Any
 """A state in the representation of compiled code; it is hashable too."""
+
+Key: TypeAlias = Any
+"""A state as the visited set has it: the hashable representative of its orbit."""
 
 Hits: TypeAlias = Mapping[str, bool]
 """By name, whether a cover or `@final` is true, or another claim false; missing if unknown."""
@@ -53,6 +57,38 @@ class Engine(Protocol):
         """Return the values of each parameter of a claim, or `None` if they depend on the state."""
         ...
 
+    def bindings(self, name: str, /) -> Sequence[tuple[Plain, ...]]:
+        """Return all arguments of a temporal or recoverable claim, or of a `@fair` method."""
+        ...
+
+    def excludes(self, before: State | None, state: State, /) -> bool:
+        """Return whether a constraint excludes a state, or the step that leads to it."""
+        ...
+
+    def unshifted(self, state: State, /) -> State:
+        """Return the one state that stands for all shifts of this one's monotonic values."""
+        ...
+
+
+class VisitedSet(Protocol):
+    """The `size` states that an exhaustive search expanded, in levels from 0 to `depth`."""
+
+    size: int
+    depth: int
+    has_excluded_states: bool
+
+    def key(self, state: State, /) -> Key: ...
+
+    def find_missing(self, keys: Sequence[Key], /) -> Collection[Key]: ...
+
+    def path_to_depth(self, depth: int, random: Random, /) -> Sequence[Key]:
+        """Return the search tree's path to some state of this depth; none if no tree is kept."""
+        ...
+
+    def path_to_action(self, action: str, max_depth: int, /) -> Sequence[Key]:
+        """Return the tree's path to a state in which an action is enabled, if one is found."""
+        ...
+
 
 class CompiledCode(Protocol):
     """The machine code that searched an `Engine`'s states, in packed form."""
@@ -80,11 +116,16 @@ class CompiledCode(Protocol):
 class Verdicts(NamedTuple):
     """The claims and covers that a search checked, and those that it found violated.
 
-    Both may contain `deadlock` and `evaluation`.
+    Both may contain `deadlock` and `evaluation`.  An exhaustive search also says that those in
+    `unhit` are never violated or reached, whether each claim of `liveness` is violated, and which
+    actions have steps.
     """
 
     selected: Collection[str]
     violated: Collection[str]
+    unhit: Sequence[str]
+    liveness: Mapping[str, bool]
+    taken_actions: Sequence[str]
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""Seeded random walks of a live instance in lockstep with an engine, and the replay of traces.
+"""Walks of a live instance in lockstep with an engine, and the replay of traces.
 
 A walk tries disabled steps and evaluates claims on its one instance, which may disturb it.  So a
 finding counts only if it recurs in a fresh module, where nothing but its own moves has run.
@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from itertools import product
 from math import prod
 from random import Random
@@ -43,9 +43,7 @@ from modelcheck.lang.marks import Role
 MAX_BINDINGS: Final = 16
 """A claim with more bindings is evaluated for a random sample of them."""
 _GUESSES: Final = 2
-"""The arguments that are guessed for each method in each state."""
-_MAX_VISITS: Final = 3
-"""A walk may return to a state, with other hidden contents, but should not linger there."""
+"""The arguments that are guessed for each claim in each state."""
 _MAX_SHRUNK_MOVES: Final = 60
 _GOALS: Final = (Role.COVER, Role.FINAL)
 _NOT_INVARIANTS: Final = (
@@ -67,75 +65,93 @@ class _Offer(NamedTuple):
     difference: Difference | None = None
 
 
-class _Found(Exception):
+class Found(Exception):
+    """A walk has a finding, which is not yet confirmed."""
+
     def __init__(self, finding: Finding) -> None:
         self.finding = finding
 
 
+@dataclass
+class Walk:
+    """A live instance, and the engine's state after the same `length` moves: `None` before `@init`.
+
+    It `is_over` after a step that fails or leaves the constraints.
+    """
+
+    live: LiveInstance
+    state: State | None = None
+    length: int = 0
+    is_over: bool = False
+
+
 class CrossChecker:
-    """Compares an engine with live instances.  The same arguments give the same walks."""
+    """Compares an engine with live instances, on the moves that its caller selects.
+
+    The methods that take a walk raise `Found` or `Undecidable`, after which it must not go on.
+    """
 
     def __init__(
         self, module: LiveModule, engine: Engine, code: CompiledCode | None, verdicts: Verdicts
     ) -> None:
-        self._module, self._engine, self._code, self._verdicts = module, engine, code, verdicts
+        self.module, self.engine, self._code, self.verdicts = module, engine, code, verdicts
         self._checker = None if code is None else CodeChecker(engine, code, module.spec.fields)
         self._random = Random(0)  # noqa: S311  # for reproducible samples
         self._guesser = ArgumentGuesser(self._random)
-        self._taken = Counter[object]()
         self.steps = self.stored_states = 0
         """How much has been compared."""
-        self.is_confirming = False
-        """Whether a finding is being confirmed, so that a limit must not end in a green result."""
 
-    def run(self, max_steps: int, max_length: int) -> Finding | None:
-        """Walk for `max_steps` steps in all, then compare the stored states; return any finding."""
-        tries = 0
-        while tries < max_steps:
-            length = min(self._random.randint(max_length // 2, max_length) + 1, max_steps - tries)
-            start = self.steps
-            try:
-                self._walk(length)
-            except Undecidable:
-                pass
-            except _Found as found:
-                self.is_confirming = True
-                if finding := self._confirm(found.finding.moves):
-                    return finding
-                self.is_confirming = False
-            tries += max(1, self.steps - start)
+    def start(self) -> Walk:
+        """Return a walk on a new instance."""
+        return Walk(LiveInstance(self.module))
+
+    def inspect(self, walk: Walk, guesses: int) -> None:
+        """Check that the engine and its code lack no step here, with `guesses` for each action."""
+        moves, offer = tuple(walk.live.moves), self._offer(walk.state)
+        move = offer.lost[0].move if offer.lost else self._probe(walk.live, offer, guesses)
+        if move is None:
+            self._check_dead_end(walk.live, offer)
+            return
+        self._advance(walk, offer, move, judges=True)
+        raise Found(replace(offer.difference, moves=moves)) if offer.difference else Undecidable
+
+    def take(self, walk: Walk, move: Move) -> EngineStep:
+        """Make a move, compare the fields and the claims after it, and return the engine's step."""
+        offer = _Offer(walk.state, *self.engine.steps(walk.state))
+        step = self._advance(walk, offer, move, judges=True)
+        self.steps += 1
+        return step
+
+    def repeat(self, walk: Walk, step: EngineStep) -> None:
+        """Take a step to a state within the constraints, and compare only the fields."""
+        offer = _Offer(walk.state, *self.engine.steps(walk.state))
+        if self._advance(walk, offer, step.move, judges=False).target != step.target:
+            raise Undecidable
+
+    def _advance(self, walk: Walk, offer: _Offer, move: Move, *, judges: bool) -> EngineStep:
+        def attempt(live: LiveInstance, move: Move, *, is_clean: bool) -> EngineStep:
+            walk.live, step = self._follow(live, offer, move, is_clean=is_clean)
+            walk.is_over = judges and self._arrive(walk.live, offer, step, judges=True) is None
+            walk.state, walk.length = step.target, walk.length + 1
+            return step
+
+        try:
+            return attempt(walk.live, move, is_clean=False)
+        except Found as found:  # perhaps only because guesses have disturbed the instance
+            clean = self.module.replay(found.finding.moves[: walk.length])
+            return attempt(clean, found.finding.moves[-1], is_clean=True)
+
+    def compare_stored_states(self) -> Difference | None:
+        """Compare compiled code with the class on a sample of the stored states."""
         if self._code is None or self._checker is None:
             return None
         for packed in self._code.stored:
             if difference := self._checker.compare_stored(packed, self._random):
-                return replace(difference, state=self._engine.fields(self._code.unpack(packed)))
+                return replace(difference, state=self.engine.fields(self._code.unpack(packed)))
             self.stored_states += 1
         return None
 
-    def _walk(self, length: int) -> None:
-        """Make up to `length` moves on a new instance.  Raises: `_Found`; `Undecidable`."""
-        live, state, visits = LiveInstance(self._module), None, Counter[State]()
-        for _ in range(length):
-            moves, offer = tuple(live.moves), self._offer(state)
-            move = offer.lost[0].move if offer.lost else self._probe(live, offer)
-            if move is None and (offer.difference or not offer.steps):
-                self._check_dead_end(live, offer)
-                return
-            try:
-                live, step = self._follow(live, offer, move or self._select(offer), is_clean=False)
-                state = self._arrive(live, offer, step, judges=True)
-            except _Found as found:
-                live, move = self._module.replay(moves), found.finding.moves[-1]
-                live, step = self._follow(live, offer, move, is_clean=True)
-                state = self._arrive(live, offer, step, judges=True)
-            self.steps += 1
-            if offer.difference:
-                raise _Found(replace(offer.difference, moves=moves))
-            visits[state] += 1
-            if state is None or visits[state] > _MAX_VISITS:
-                return
-
-    def _confirm(self, moves: Sequence[Move]) -> Finding | None:
+    def confirm(self, moves: Sequence[Move]) -> Finding | None:
         """Repeat a walk in a fresh module; drop the moves that its finding does not need."""
         finding = self._repeat(moves)
         for index in reversed(range(1, len(moves) if len(moves) <= _MAX_SHRUNK_MOVES else 0)):
@@ -145,8 +161,8 @@ class CrossChecker:
         return finding
 
     def _repeat(self, moves: Sequence[Move]) -> Finding | None:
-        self._module = LiveModule(self._module.spec)
-        live, state = LiveInstance(self._module), None
+        self.module = LiveModule(self.module.spec)
+        live, state = LiveInstance(self.module), None
         try:
             for count, move in enumerate(moves, 1):
                 offer = self._offer(state)
@@ -156,34 +172,20 @@ class CrossChecker:
             self._check_dead_end(live, self._offer(state))
         except Undecidable:
             return None
-        except _Found as found:
+        except Found as found:
             return found.finding
         return None
 
-    # Selecting a move
+    # Looking for a step that the engine lacks
 
     def _offer(self, state: State | None) -> _Offer:
-        steps, partial = self._engine.steps(state)
+        steps, partial = self.engine.steps(state)
         if state is None or self._checker is None:
             return _Offer(state, steps, partial)
         lost, difference = self._checker.compare_steps(state)
         return _Offer(state, [s for s in steps if s not in lost], partial, lost, difference)
 
-    def _select(self, offer: _Offer) -> Move:
-        """Prefer the actions, and then the arguments, not yet taken: at all, or in this state."""
-        taken, state, steps = self._taken, offer.state, offer.steps
-        for size in (1, 2):
-            keys = [*dict.fromkeys(step.move[:size] for step in steps)]
-            weights = [(1 if taken[k] else 10) / (1 + taken[state, k]) for k in keys]
-            (chosen,) = self._random.choices(keys, weights)
-            taken.update([chosen, (state, chosen)])
-            steps = [step for step in steps if step.move[:size] == chosen]
-        move = self._random.choice(steps).move
-        # Its own choices show the options that the engine lacks, and the engine's the reverse.
-        chooses = move.action not in offer.partial and self._random.getrandbits(1)
-        return move._replace(picks=()) if chooses else move
-
-    def _probe(self, live: LiveInstance, offer: _Offer) -> Move | None:
+    def _probe(self, live: LiveInstance, offer: _Offer, guesses: int) -> Move | None:
         """Try moves that the engine does not offer; return one that CPython does not disable."""
         offered = {step.move[:2] for step in offer.steps}
         for step in offer.steps:
@@ -193,7 +195,7 @@ class CrossChecker:
         skipped = {*offer.partial, *(step.move.action for step in offer.steps if step.error)}
         for name, mark in live.marks().items() if offer.state is not None else ():
             if mark.role is Role.ACTION and name not in skipped and (is_idle or not mark.timeout):
-                for arguments in self._guesser.guess(live, name, _GUESSES):
+                for arguments in self._guesser.guess(live, name, guesses):
                     if (name, arguments) not in offered:
                         with suppress(Undecidable):
                             call = live.call(Move(name, arguments), self._random)
@@ -220,9 +222,9 @@ class CrossChecker:
         """Make a move, and return the instance with the engine's step that matches it.
 
         If nothing else has run on `live`, it `is_clean`; only then are other choices tried.
-        Raises: `_Found` if there is no such step, or the move raises; `Undecidable`.
+        Raises: `Found` if there is no such step, or the move raises; `Undecidable`.
         """
-        fields, moves, action = self._engine.fields, [*live.moves], move.action
+        fields, moves, action = self.engine.fields, [*live.moves], move.action
         expected = [step for step in offer.steps if step.move[:2] == move[:2]]
         if action and len(move.arguments) < len(self._guesser.domains(live, action)):
             raise Undecidable  # the domain of a parameter raises
@@ -230,21 +232,21 @@ class CrossChecker:
             for step in self._ordinary(live, offer.steps):
                 if step.error or not are_same(fields(step.target), live.fields):
                     python = f"disabled, since {step.move} can happen"
-                    raise _Found(_difference(moves, move, "the timeout", "enabled", python))
+                    raise Found(_difference(moves, move, "the timeout", "enabled", python))
         call, is_exact = live.call(move, self._random), action not in offer.partial
         calls = [(live, call)]
         if is_clean and (call.is_guess or not (is_exact and call.is_enabled)):
-            calls = self._module.attempts(moves, move)
+            calls = self.module.attempts(moves, move)
         live, call, step = _match(calls, expected, fields, is_exact=is_exact)
         if step is None and is_clean and not self._is_evidence(live, call, offer):
             raise Undecidable
-        if call.error is not None and "evaluation" not in self._verdicts.violated:
-            raise _Found(Violation((*moves, call.move), None, error=call.error))
+        if call.error is not None and "evaluation" not in self.verdicts.violated:
+            raise Found(Violation((*moves, call.move), None, error=call.error))
         if step is not None:
             return live, step
         if is_clean and call.is_enabled and call.error is None:
             self._judge(live, {})
-        raise _Found(_mismatch(moves, live, call, expected, fields))
+        raise Found(_mismatch(moves, live, call, expected, fields))
 
     def _is_evidence(self, live: LiveInstance, call: Call, offer: _Offer) -> bool:
         """Return whether a call that is none of the engine's steps shows the engine to be wrong."""
@@ -274,11 +276,11 @@ class CrossChecker:
             source = None if before is None else self._code.pack(None, before, {})
             if hits := self._code.hits(source, packed):
                 return hits
-        return self._engine.hits(before, state)
+        return self.engine.hits(before, state)
 
     def _judge(self, live: LiveInstance, hits: Hits) -> bool:
-        """Evaluate the claims; return whether a constraint ends the walk.  Raises: `_Found`."""
-        moves, verdicts, is_excluded = tuple(live.moves), self._verdicts, False
+        """Evaluate the claims; return whether a constraint ends the walk.  Raises: `Found`."""
+        moves, verdicts, is_excluded = tuple(live.moves), self.verdicts, False
         for name, mark in live.marks().items():
             is_needed = name in verdicts.selected or mark.role in {Role.FINAL, Role.CONSTRAINT}
             is_checked = mark.role not in _NOT_INVARIANTS
@@ -290,17 +292,20 @@ class CrossChecker:
             if found is not None and (is_checked or mark.role is Role.CONSTRAINT):
                 known = {name, "evaluation"} if found.error else {name}
                 if (is_checked or found.error) and known.isdisjoint(verdicts.violated):
-                    raise _Found(found)
+                    raise Found(found)
             if is_hit is not None and hits.get(name, is_hit) != is_hit:
-                raise _Found(Difference(name, name, *describe_hits(engine=not is_hit), moves))
+                raise Found(Difference(name, name, *describe_hits(engine=not is_hit), moves))
             is_excluded |= mark.role is Role.CONSTRAINT and found is not None
+        # The search has overlooked a hit of its own code, even if the instance cannot evaluate it.
+        if name := next((name for name in verdicts.unhit if hits.get(name)), None):
+            raise Found(Difference(name, name, *describe_hits(engine=False), moves))
         return is_excluded
 
     def _evaluate(
         self, live: LiveInstance, name: str, *, sought: bool
     ) -> tuple[bool | None, Violation | None]:
         """Return whether a claim is hit, or `None` if that is unknown; and the binding or error."""
-        domains = self._engine.domains(name)
+        domains = self.engine.domains(name)
         is_complete = domains is not None and prod(map(len, domains)) <= MAX_BINDINGS
         bindings = [*product(*domains or ())] if is_complete else []
         if domains is not None and not is_complete:
@@ -323,16 +328,16 @@ class CrossChecker:
         return (False if is_complete else None), None
 
     def _check_dead_end(self, live: LiveInstance, offer: _Offer) -> None:
-        """Raise `_Found` for a difference in the steps, or a deadlock that the search missed."""
-        moves, verdicts = tuple(live.moves), self._verdicts
+        """Raise `Found` for a difference in the steps, or a deadlock that the search missed."""
+        moves, verdicts = tuple(live.moves), self.verdicts
         if offer.difference is not None:
-            raise _Found(replace(offer.difference, moves=moves))
+            raise Found(replace(offer.difference, moves=moves))
         if offer.steps or offer.partial:
             return
         finals = (name for name, mark in live.marks().items() if mark.role is Role.FINAL)
         is_stuck = all(self._evaluate(live, name, sought=True)[0] is False for name in finals)
         if is_stuck and "deadlock" in verdicts.selected and "deadlock" not in verdicts.violated:
-            raise _Found(Violation(moves, "deadlock"))
+            raise Found(Violation(moves, "deadlock"))
 
 
 def replay(

@@ -175,8 +175,10 @@ class LiveProcesses:
             setattr(cls, ALL_ENDED, final(have_ended))
 
     def _step(self, name: str, label: str) -> Callable[..., None]:
-        @action
-        @wraps(self._definitions[name].function)  # for its parameter, and its file
+        definition = self._definitions[name]
+
+        @action(fair=None if label in definition.unfair else definition.fair)
+        @wraps(definition.function)  # for its parameter, and its file
         def step(root: object, *identifier: object) -> None:
             handle = getattr(root, name)
             instance = handle.get(*identifier) if identifier else handle

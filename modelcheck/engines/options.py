@@ -19,6 +19,9 @@ if TYPE_CHECKING:
 MAX_WORKERS: Final = 8
 """Beyond this, contention outweighs the extra threads."""
 
+ALL_TRANSITIONS: Final = (1 << 63) - 2
+"""The budget of `--cross-check all`.  Where there is no state graph, it means the default."""
+
 
 @dataclass(frozen=True, slots=True)
 class Options:
@@ -68,9 +71,9 @@ class EngineOptions:
     `workers` is the native engine's thread count per node; with `None`, each chooses its own.
     Searches that share a `liveness_memo` check the liveness of a model only once.  `store` is a
     folder, which an engine uses for one search, and `cluster` an address as the user typed it.
-    `cross_check` is the number of steps to compare with a live instance: `None` is automatic, and 0
-    compares nothing, not even traces.  `opt_level=None` selects tiered compilation; see
-    `compile_spec`.
+    `cross_check` is the number of steps to compare with a live instance: `None` is automatic, 0
+    compares nothing, not even traces, and `ALL_TRANSITIONS` everything.  `opt_level=None` selects
+    tiered compilation; see `compile_spec`.
     """
 
     engine: Engine = Engine.AUTO

@@ -27,6 +27,7 @@ if TYPE_CHECKING:
         Result,
         Sharding,
         Statistics,
+        Tour,
     )
     from modelcheck.source.diagnostic import Diagnostic
 
@@ -293,9 +294,20 @@ def cross_check_rows(check: CrossCheck | None) -> Iterator[tuple[str, str]]:
     elif check.steps or check.is_sampled:
         states = f" and {count_text(check.stored_states, 'state')}" if check.stored_states else ""
         steps = count_text(check.steps, "step")
-        yield "sampled", f"cross-check with plain CPython: {steps}{states}"
+        compared = f"{steps}{states}" if check.tour is None else _tour_text(check.tour)
+        yield "sampled", f"cross-check with plain CPython: {compared}"
+        if check.liveness:
+            yield "", f"liveness decided again: {', '.join(check.liveness)}"
         if check.is_expanded:
             yield "", "processes ran as actions, not as generators: their file runs only once"
+
+
+def _tour_text(tour: Tour) -> str:
+    if tour.is_complete:
+        count = count_text(tour.taken, "transition")
+        return f"{'all ' * (tour.taken > 1)}{count}{' up to symmetry' * tour.is_reduced}"
+    why = "the others cannot be replayed" if tour.stopped is None else "then a limit was reached"
+    return f"{tour.taken:,} of at least {count_text(tour.known, 'transition')}; {why}"
 
 
 def _disagreement_rows(found: Disagreement) -> Iterator[tuple[str, str]]:
@@ -334,6 +346,15 @@ def _summary(found: Disagreement) -> str:
     return f"the checker and plain CPython disagree on {found.subject} ({place})"
 
 
+def _tour_json(tour: Tour) -> dict[str, Json]:
+    return {
+        "taken": tour.taken,
+        "known": tour.known,
+        "complete": tour.is_complete,
+        "up_to_symmetry": tour.is_reduced,
+    }
+
+
 def cross_check_json(check: CrossCheck | None) -> dict[str, Json]:
     """Return the report's `cross_check` key, if anything was compared."""
     if check is None:
@@ -356,6 +377,9 @@ def cross_check_json(check: CrossCheck | None) -> dict[str, Json]:
             "traces": check.traces,
             "refuted": check.refuted,
             "disagreement": disagreement,
+            **({"looked_up": check.looked_up} if check.looked_up else {}),
+            **({"transitions": _tour_json(check.tour)} if check.tour else {}),
+            **({"liveness": [*check.liveness]} if check.liveness else {}),
             **({"expanded": True} if check.is_expanded else {}),
         }
     }

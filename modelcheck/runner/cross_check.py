@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import io
 import logging
+import sys
 from contextlib import contextmanager, redirect_stderr, redirect_stdout, suppress
 from dataclasses import replace
 from functools import cached_property
-from math import prod
+from math import inf, prod
 from typing import TYPE_CHECKING, Final, cast
 
 from modelcheck.crosscheck import instance, lockstep
 from modelcheck.crosscheck.interface import Difference, EngineStep, Verdicts, Violation
+from modelcheck.crosscheck.sampling import Budget, Sampler
 from modelcheck.crosscheck.values import format_plain
+from modelcheck.engines.options import ALL_TRANSITIONS
 from modelcheck.engines.python.choice_enumeration import use_context
 from modelcheck.engines.python.value_conversion import describe_exception, to_declared_value
 from modelcheck.host.interrupts import current_latch
@@ -20,22 +23,24 @@ from modelcheck.ir.claims import IMPLICIT_CLAIMS, INVARIANT_KINDS, ClaimKind
 from modelcheck.ir.module import OPAQUE
 from modelcheck.ir.values import Atom
 from modelcheck.lang.processes import processes_of
-from modelcheck.limits import STOP_EXCEPTIONS, Deadline, stop_reason
+from modelcheck.limits import STOP_EXCEPTIONS, CancelledError, Deadline, stop_reason
 from modelcheck.loader.syntax.canonical_iteration import Instrumentation
-from modelcheck.runner.drivers.cross_check_views import MAX_STEPS, CodeView, EngineView, to_plain
+from modelcheck.runner.drivers.cross_check_views import CodeView, EngineView, VisitedView, to_plain
+from modelcheck.runner.progress_log import StageProgress
 from modelcheck.semantics import trace as traces
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 if TYPE_CHECKING:
     import ast
-    from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
+    from collections.abc import Callable, Collection, Generator, Iterable, Mapping, Sequence
 
     from modelcheck.crosscheck.rules import Namespace
     from modelcheck.engines.python.loaded_spec import Program
     from modelcheck.ir.stmt import Parameter
     from modelcheck.ir.types import Type
     from modelcheck.ir.values import Value
+    from modelcheck.limits import ProgressObserver
     from modelcheck.runner.drivers.searched import Searched
     from modelcheck.runner.spec_loading import PreparedSpec
     from modelcheck.semantics.results.verdict import Result
@@ -49,8 +54,15 @@ _STEPS_PER_EXTRA_CALL: Final = {"native": 4000, "python": 100}
 _FULL_RATE_CALLS: Final = 1000
 _FULL_RATE_WORDS: Final = 8
 """Narrower states are searched faster, so beyond `_FULL_RATE_CALLS` they earn in proportion."""
+_SMALL_TRANSITIONS: Final = 220
+"""By default, a model with up to this many is covered completely."""
+_MAX_RUNS: Final = 256
+"""About this many bindings and choices of one action, or of `@init`, are tried in each state."""
+_TOUR_RUNS: Final = 30_000
+"""In a small model, an action may instead run this often in all states together."""
 _STEPS_PER_STORED_STATE: Final = 12
 _MAX_WALK_LENGTH: Final = 400
+_LIVENESS: Final = (ClaimKind.TEMPORAL, ClaimKind.RECOVERABLE)
 _EVALUATED_LIVE: Final = (*INVARIANT_KINDS, ClaimKind.DEADLOCK)
 
 
@@ -61,30 +73,43 @@ def cross_check(
     searched: Searched | None = None,
     names: frozenset[str] | None = None,
     budget: int | None = None,
+    observer: ProgressObserver | None = None,
 ) -> Result:
     """Replay the traces of `result` on a live instance; if it is green, also sample `searched`.
 
-    `names` has the selected claims, and `budget` the number of steps; `None` is the default.
+    `names` has the selected claims, and `budget` is as `EngineOptions.cross_check`.
     """
-    is_green = result.stopped in {None, verdicts.Reason.CONSTRAINT} or any(
+    is_green = result.is_search_finished or any(
         isinstance(claim.verdict, verdicts.Holds) for claim in result.properties
     )
     check, latch = _CrossCheck(spec, result), current_latch()
+    deadline, streams = Deadline.start(limits, observer), (sys.stdout, sys.stderr)
     earlier_interrupts = latch.count
+
+    def poll(stage: Callable[[], str]) -> None:
+        """Show the progress of a tour of any size, and keep it within the limits."""
+        with redirect_stdout(streams[0]), redirect_stderr(streams[1]):
+            reason = deadline.poll(
+                lambda seconds: StageProgress(0, 0, 0, 0, seconds, stage=stage())
+            )
+        if reason is not None:
+            raise CancelledError(reason)
 
     def work() -> None:
         with silenced():
             check.replay_traces()
             is_agreed = check.summary.disagreement is None
             if is_green and is_agreed and searched is not None and result.statistics.distinct:
-                check.sample(searched, names, budget)
+                check.sample(searched, names, budget, poll)
         if latch.count > earlier_interrupts:  # Closing a generator swallows the exception.
             latch.raise_if_interrupted()
 
     try:
-        Deadline.start(limits).run_with_grace_period(work)
-    except STOP_EXCEPTIONS as error:
-        reason = stop_reason(error)
+        deadline.run_with_grace_period(work)
+    except (CancelledError, *STOP_EXCEPTIONS) as error:
+        reason = error.reason if isinstance(error, CancelledError) else stop_reason(error)
+        if check.summary.tour is not None:
+            check.summary = replace(check.summary, tour=replace(check.summary.tour, stopped=reason))
         if is_green and not (reason is verdicts.Reason.TIME and check.may_end_early):
             check.result = withdraw(check.result, reason)
     is_empty = check.summary == verdicts.CrossCheck()
@@ -156,6 +181,24 @@ def silenced() -> Generator[None]:
         logging.disable(level)
 
 
+def _verdicts(result: Result, selected: Collection[str], *, is_exhaustive: bool) -> Verdicts:
+    violated = result.violated
+    if not is_exhaustive:
+        return Verdicts(selected, violated, (), {}, ())
+    decided = [
+        claim
+        for claim in result.properties
+        if not isinstance(claim.verdict, verdicts.Inconclusive)
+        or claim.verdict.reason is verdicts.Reason.CONSTRAINT
+    ]
+    unhit = [claim.name for claim in decided if claim.name not in violated]
+    unhit += (cover.name for cover in result.covers if cover.witness is None)
+    liveness = {claim.name: claim.name in violated for claim in decided if claim.kind in _LIVENESS}
+    return Verdicts(
+        selected, violated, unhit, liveness, [a.name for a in result.actions if a.taken]
+    )
+
+
 class _CrossCheck:
     """The result and the summary so far, which a limit may cut short at any time."""
 
@@ -182,19 +225,22 @@ class _CrossCheck:
             if not self._replays(trace, name if is_evaluated else None, binding)
         ]
         if failed:
-            unknown = verdicts.Inconclusive(verdicts.Reason.CROSS_CHECK)
-            result = withdraw(self.result, verdicts.Reason.CROSS_CHECK)
-            self.result = replace(
-                result,
-                properties=tuple(
-                    replace(claim, verdict=unknown) if claim.name in failed else claim
-                    for claim in result.properties
-                ),
-                covers=tuple(
-                    replace(cover, witness=None) if cover.name in failed else cover
-                    for cover in result.covers
-                ),
-            )
+            self._withdraw_traces(failed)
+
+    def _withdraw_traces(self, failed: Collection[str | None]) -> None:
+        unknown = verdicts.Inconclusive(verdicts.Reason.CROSS_CHECK)
+        result = withdraw(self.result, verdicts.Reason.CROSS_CHECK)
+        self.result = replace(
+            result,
+            properties=tuple(
+                replace(claim, verdict=unknown) if claim.name in failed else claim
+                for claim in result.properties
+            ),
+            covers=tuple(
+                replace(cover, witness=None) if cover.name in failed else cover
+                for cover in result.covers
+            ),
+        )
 
     def _replays(self, trace: traces.Trace, claim: str | None, binding: traces.Binding) -> bool:
         def plain(values: Iterable[Value]) -> tuple[object, ...]:
@@ -220,31 +266,59 @@ class _CrossCheck:
                 return False
         return True
 
-    def sample(self, searched: Searched, names: frozenset[str] | None, budget: int | None) -> None:
-        """Walk beside the engine, and compare its stored states."""
-        result = self.result
+    def sample(
+        self,
+        searched: Searched,
+        names: frozenset[str] | None,
+        steps: int | None,
+        poll: Callable[[Callable[[], str]], None],
+    ) -> None:
+        """Walk beside the engine, and compare its stored states and its visited set."""
+        result, counts = self.result, self.result.statistics
         checked = frozenset(claim.name for claim in (*result.properties, *result.covers))
-        violated = set(result.violated)
         selected = checked | ({"deadlock"} if names is None or "deadlock" in names else set())
+        # After an error, a search skips states and steps that are hard to tell from lost ones.
+        stored = None if "evaluation" in result.violated else searched.visited
+        is_all = steps == ALL_TRANSITIONS and stored is not None
+        steps = None if steps == ALL_TRANSITIONS else steps
+        transitions = inf if is_all else steps or _SMALL_TRANSITIONS
+        max_runs = _MAX_RUNS
+        if counts.generated <= transitions:
+            max_runs = ALL_TRANSITIONS if is_all else max(max_runs, _TOUR_RUNS // counts.distinct)
+
+        def on_step() -> None:
+            if is_all:
+                poll(lambda: f"cross-check: {sampler.toured:,} transitions")
+
         with use_context(searched.system.context):
-            engine = EngineView(searched, len(self._module.fields), checked, self._live.classes)
-            steps = self._default_budget(engine, searched) if budget is None else budget
-            size = -(-steps // _STEPS_PER_STORED_STATE)
-            native = searched.native
+            fields, classes = len(self._module.fields), self._live.classes
+            engine = EngineView(searched, fields, checked, classes, max_runs)
+            total = steps or self._default_budget(engine, searched)
+            length = min(2 * counts.depth + 6, max(total // 2, 8), _MAX_WALK_LENGTH)
+            budget = Budget(total, 0 if steps else (total + 1) // 2, length, transitions)
+            size, native = -(-total // _STEPS_PER_STORED_STATE), searched.native
             code = None if native is None else CodeView(engine, native, checked, size)
-            checker = lockstep.CrossChecker(self._live, engine, code, Verdicts(selected, violated))
+            visited = None if stored is None else VisitedView(stored, code, result)
+            expected = _verdicts(result, selected, is_exhaustive=visited is not None)
+            checker = lockstep.CrossChecker(self._live, engine, code, expected)
+            sampler = Sampler(checker, visited, on_step)
             try:
-                length = min(2 * result.statistics.depth + 6, max(steps // 2, 8), _MAX_WALK_LENGTH)
-                finding = checker.run(steps, length)
+                finding = sampler.run(budget, counts.generated)
             finally:
+                tour = verdicts.Tour(
+                    sampler.toured, sampler.discovered, sampler.is_complete, sampler.is_reduced
+                )
                 self.summary = replace(
                     self.summary,
                     steps=checker.steps,
                     stored_states=checker.stored_states,
                     is_sampled=True,
                     is_expanded=self._live.is_expanded,
+                    tour=tour if is_all or sampler.is_complete else None,
+                    looked_up=sampler.looked_up,
+                    liveness=tuple(sampler.liveness),
                 )
-                self.may_end_early = checker.steps >= _MIN_STEPS and not checker.is_confirming
+                self.may_end_early = checker.steps >= _MIN_STEPS and not sampler.is_confirming
         if finding is not None:
             self.may_end_early = False
             self.result = withdraw(result, verdicts.Reason.CROSS_CHECK)
@@ -252,6 +326,8 @@ class _CrossCheck:
                 self._refute(finding)
             else:
                 self._record(finding)
+                if finding.method in expected.liveness:
+                    self._withdraw_traces([finding.method])
 
     def _default_budget(self, engine: EngineView, searched: Searched) -> int:
         """Return the steps that a fixed amount of work buys, and more after a long search."""
@@ -259,7 +335,7 @@ class _CrossCheck:
         bindings = (prod(map(len, engine.domains(claim.name) or ())) for claim in module.claims)
         calls_per_step = (
             4 * (len(module.actions) + len(module.fields))
-            + 8 * min(counts.generated // max(1, counts.distinct), MAX_STEPS)
+            + 8 * min(counts.generated // max(1, counts.distinct), _MAX_RUNS)
             + sum(min(count + 1, lockstep.MAX_BINDINGS) for count in bindings)
         )
         extra = counts.generated // _STEPS_PER_EXTRA_CALL[self.result.engine]
@@ -271,8 +347,10 @@ class _CrossCheck:
 
     def _record(self, difference: Difference) -> None:
         module = self._module
-        functions = [member.function for member in (*module.actions, *module.claims)]
-        span = next((f.span for f in functions if f.name == difference.method), module.init.span)
+        functions = {action.name: action.function for action in module.actions}
+        span = (
+            (functions | module.evaluated_claims()).get(difference.method or "", module.init).span
+        )
         fields = zip(module.fields, difference.state, strict=False)
         disagreement = verdicts.Disagreement(
             difference.subject,

@@ -52,14 +52,18 @@ def explore(
     if engine_options.cross_check == 0:
         return _explore(spec, options, engine_options, observer)
     start, searches = time.monotonic(), list["Searched"]()
-    result = _explore(spec, replace(options, on_searched=searches.append), engine_options, observer)
-    from modelcheck.runner.cross_check import cross_check  # not needed before
+    try:
+        recording = replace(options, on_searched=searches.append)
+        result = _explore(spec, recording, engine_options, observer)
+        from modelcheck.runner.cross_check import cross_check  # not needed before
 
-    limits = options.limits.remaining_after(time.monotonic() - start)
-    searched = next(iter(searches), None)  # later ones are about single claims
-    return cross_check(
-        spec, result, limits, searched, options.properties, engine_options.cross_check
-    )
+        limits = options.limits.remaining_after(time.monotonic() - start)
+        searched = next(iter(searches), None)  # later ones are about single claims
+        budget = engine_options.cross_check
+        return cross_check(spec, result, limits, searched, options.properties, budget, observer)
+    finally:
+        for search in searches:
+            search.close()
 
 
 def _explore(

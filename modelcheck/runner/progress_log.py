@@ -27,8 +27,8 @@ class PythonTierStart(Progress):
 
 
 @dataclass(frozen=True, kw_only=True)
-class InferenceProgress(Progress):
-    """What the search for lemmas is doing."""
+class StageProgress(Progress):
+    """What the search for lemmas, or the cross-check, is doing."""
 
     stage: str
 

@@ -44,7 +44,7 @@ spec, 255 internal error.
 @options.time_option
 @options.memory_option
 @options.pass_limits
-@options.cross_check_option
+@options.sampled_cross_check_option
 @options.report_options(*options.CHECK_FORMATS)
 @options.full_option
 @options.color_option

@@ -123,7 +123,7 @@ def _run_recheck(
     metavar="PATH",
     help="Verify this certificate against SPEC, or against the spec that it names.",
 )
-@options.cross_check_option
+@options.sampled_cross_check_option
 @options.report_options(*options.CHECK_FORMATS)
 @options.full_option
 @options.color_option

@@ -45,7 +45,7 @@ If no violation is found, the verdict is inconclusive and the exit code is 20.
 )
 @options.properties_option(help=None)
 @options.resource_limit_options
-@options.cross_check_option
+@options.sampled_cross_check_option
 @options.report_options(*options.CHECK_FORMATS)
 @options.full_option
 @options.color_option

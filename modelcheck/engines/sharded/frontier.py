@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import ctypes
 import heapq
-from bisect import bisect_right
+from array import array
+from bisect import bisect_left, bisect_right
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from functools import partial
 from threading import Lock
@@ -12,6 +14,7 @@ from typing import Any, Final, TypeAlias
 
 from modelcheck.engines.native.search.state_store import WORD_BYTES, read_state
 from modelcheck.engines.sharded.messages import storage_key
+from modelcheck.engines.sharded.visited.run import shard_of
 from modelcheck.engines.sharded.visited.shard_set import ShardSet
 
 Arrays: TypeAlias = Iterator[tuple[int, int]]
@@ -69,6 +72,24 @@ class NodeLevels:
         """Yield the included states of a shard's level, in the order of `storage_key`."""
         for block in range(self.block_count(shard, depth)):
             yield from self._unpack(self.read(shard, depth, block))
+
+    def find(self, states: Iterable[int]) -> set[int]:
+        """Return the states that are included in some level.  Reads no block twice."""
+        wanted, found = defaultdict[tuple[int, int, int], list[int]](list), set[int]()
+        for state in states:
+            words = array("Q", state.to_bytes(self.words * WORD_BYTES, "little"))
+            shard = shard_of(words, self.shards.shard_count)
+            if shard in self._excluded:  # it has the owned shards
+                for depth, block in self.shards.blocks_spanning(shard, words):
+                    wanted[shard, depth, block].append(state)
+        for place, candidates in wanted.items():
+            for address, count in () if found.issuperset(candidates) else self.read(*place):
+                key_at = partial(_key_at, self.words, address)
+                for state in candidates:
+                    index = bisect_left(range(count), storage_key(state), key=key_at)
+                    if index < count and read_state(address, index, self.words) == state:
+                        found.add(state)
+        return found
 
     def _unpack(self, arrays: Arrays) -> Iterator[int]:
         for address, count in arrays:
@@ -181,11 +202,13 @@ class BoundedCursor(LevelCursor):
         for address, count in super()._read_block(shard, block):
             within, bound = count, self.bound
             if bound is not None:
-                within = bisect_right(range(count), bound, key=partial(self._key_at, address))
+                key_at = partial(_key_at, self._words, address)
+                within = bisect_right(range(count), bound, key=key_at)
             if within < count and limit == self.size:
                 with self._lock:
                     self._queue = sorted(entry for entry in self._queue if entry[1] != shard)
             yield address, min(within, limit)
 
-    def _key_at(self, address: int, index: int) -> tuple[int, ...]:
-        return storage_key(read_state(address, index, self._words))
+
+def _key_at(words: int, address: int, index: int) -> tuple[int, ...]:
+    return storage_key(read_state(address, index, words))

@@ -306,6 +306,10 @@ class Node:
             least = list(islice(merged, count))
         return least
 
+    def find_stored(self, states: Sequence[int]) -> set[int]:
+        """Return those of the canonical states that this node has in a level."""
+        return self._levels.find(states)
+
     def _sweep_level(
         self,
         levels: frontiers.NodeLevels,

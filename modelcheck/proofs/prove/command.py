@@ -71,7 +71,7 @@ from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.strengthening.lemma_printer import print_conjuncts
 from modelcheck.proofs.strengthening.process_queries import inference_note
 from modelcheck.runner import spec_runner
-from modelcheck.runner.progress_log import InferenceProgress
+from modelcheck.runner.progress_log import StageProgress
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.spec_runner import for_each_spec
 from modelcheck.semantics.results import verdict as verdicts
@@ -170,7 +170,7 @@ class _ProofSession:
     def _report(self, stage: str) -> None:
         if self.on_progress is not None:
             seconds = time.monotonic() - self.start
-            self.on_progress(InferenceProgress(0, 0, 0, 0, seconds, stage=stage))
+            self.on_progress(StageProgress(0, 0, 0, 0, seconds, stage=stage))
 
     def _make_deadline(self, seconds: float | None) -> Deadline:
         return replace(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ctypes
 from ast import literal_eval
+from bisect import bisect_right
 from enum import Enum
 from functools import cache, cached_property, lru_cache
 from itertools import islice
@@ -12,13 +13,13 @@ from random import Random
 from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
 from modelcheck.crosscheck import values as plain
-from modelcheck.crosscheck.instance import Move, Pick
+from modelcheck.crosscheck.instance import Move, Pick, Undecidable
 from modelcheck.crosscheck.interface import EngineStep
 from modelcheck.engines.model import INIT_ACTION, StepError
 from modelcheck.engines.native.abi.packing import CapacityOverflow
 from modelcheck.engines.native.capacities.widening import LayoutOverflow
 from modelcheck.engines.python.claims import BoundClaim, bound_claims
-from modelcheck.engines.python.parameter_domains import enumerate_objects
+from modelcheck.engines.python.parameter_domains import claim_bindings, enumerate_objects
 from modelcheck.engines.python.refinement import RefinementChecker
 from modelcheck.engines.python.value_conversion import to_declared_value, to_value
 from modelcheck.engines.symmetry_group import permute_value
@@ -27,25 +28,27 @@ from modelcheck.ir.claims import SEARCHED_KINDS, ClaimKind
 from modelcheck.lang.processes import ALL_ENDED
 from modelcheck.lang.sorts import Sort
 from modelcheck.passes.shift_normalisation import shift_fields
+from modelcheck.semantics.results.verdict import Reason, Result
 from modelcheck.semantics.shifts import shift_value
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Hashable, Mapping, Sequence
+    from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
 
-    from modelcheck.crosscheck.interface import Hits, Packed, Renaming
+    from modelcheck.crosscheck.interface import Hits, Key, Packed, Renaming
     from modelcheck.engines.native.abi.claim_bits import CheckedItem
     from modelcheck.engines.python.choice_enumeration import InternedState
     from modelcheck.engines.python.transition_system import Transition
     from modelcheck.ir.types import Type
     from modelcheck.ir.values import Value
-    from modelcheck.runner.drivers.searched import NativeSample, Searched
+    from modelcheck.runner.drivers.searched import NativeSample, Searched, Visited
     from modelcheck.semantics.trace import State
 
-MAX_STEPS: Final = 256
-"""About this many steps of one action, or of `@init`, are listed in each state."""
 _MAX_CLAIM_BINDINGS: Final = 4096
 """The Python engine does not evaluate a claim with more."""
 _CACHED_STATES: Final = 256
+_CACHED_KEYS: Final = 4096
+_PATH_TRIES: Final = 1000
+"""The states of a level that are tried, in search of one within the constraints."""
 
 _BAILOUT: Final = -2
 """The result of `expand` for a state that the Python engine must expand."""
@@ -113,8 +116,13 @@ class EngineView:
         field_count: int,
         names: frozenset[str],
         classes: Mapping[str, type],
+        max_steps: int,
     ) -> None:
-        """Show the first `field_count` fields, which are the user's, and the claims in `names`."""
+        """Show the first `field_count` fields, which are the user's, and the claims in `names`.
+
+        About `max_steps` steps of one action, or of `@init`, are listed in each state.
+        """
+        self._max_steps = max_steps
         self.system = system = searched.system
         self._program, self._module = system.program, system.program.module
         self._names, self._classes = names, classes
@@ -134,21 +142,21 @@ class EngineView:
     def _list_steps(
         self, state: _State | None
     ) -> tuple[Sequence[EngineStep], Collection[str | None]]:
-        system, native = self.system, self._native
+        system, native, limit = self.system, self._native, self._max_steps
         partial: list[str | None] = []
         if state is None:
             initial = (
                 system.initial_transitions()
                 if native is None
-                else native.initial_states.transitions_at(range(native.initial_count(MAX_STEPS)))
+                else native.initial_states.transitions_at(range(native.initial_count(limit)))
             )
-            transitions = [*islice(initial, MAX_STEPS)]
-            partial += [None] if len(transitions) == MAX_STEPS else []
+            transitions = [*islice(initial, limit)]
+            partial += [None] if len(transitions) == limit else []
         elif native is None:  # the search has listed them all in Python too
             transitions = [*system.successors(state.interned)]
         else:
             random = Random(0)  # noqa: S311  # for a reproducible sample
-            transitions, indexes = system.sample_successors(state.interned, MAX_STEPS, random)
+            transitions, indexes = system.sample_successors(state.interned, limit, random)
             partial += (self._module.actions[index].name for index in indexes)
         return [self._to_step(state, transition) for transition in transitions], partial
 
@@ -192,9 +200,22 @@ class EngineView:
         return to_plain(value, self._classes)
 
     def hits(self, before: _State | None, state: _State, /) -> Hits:
+        hits = self._evaluate(self._claims, before, state)
+        if before is not None:
+            for checker in self._refinements:
+                hits[checker.name] = bool(checker.check_step(before.interned, state.interned))
+        return hits
+
+    def excludes(self, before: _State | None, state: _State, /) -> bool:
+        constraints = (bound for bound in self._claims if bound.claim.kind is ClaimKind.CONSTRAINT)
+        return any(self._evaluate(constraints, before, state).values())
+
+    def _evaluate(
+        self, claims: Iterable[BoundClaim], before: _State | None, state: _State
+    ) -> dict[str, bool]:
         over, context = self.system.instances.instance_over, self.system.context
         hits: dict[str, bool] = {}
-        for bound in self._claims:
+        for bound in claims:
             claim = bound.claim
             if not claim.over_steps or (before is not None and _applies(claim, before, state)):
                 context.previous = over(before.interned) if before and claim.over_steps else None
@@ -203,10 +224,17 @@ class EngineView:
                 if all(outcome.raised is None for outcome in found):
                     hits[claim.name] = bool(found)
         context.previous = None
-        if before is not None:
-            for checker in self._refinements:
-                hits[checker.name] = bool(checker.check_step(before.interned, state.interned))
         return hits
+
+    def unshifted(self, state: _State, /) -> _State:
+        return state._replace(base=self.zero_base) if self._shifts else state
+
+    def bindings(self, name: str, /) -> Sequence[tuple[plain.Plain, ...]]:
+        function = self._module.evaluated_claims().get(name)
+        if function is None:  # another search has checked it, for every monotonic value
+            raise Undecidable
+        rows = claim_bindings(function, self._program)
+        return [tuple(to_plain(to_value(obj), self._classes) for obj in row) for row in rows]
 
     @cached_property
     def _claims(self) -> list[BoundClaim]:
@@ -215,8 +243,11 @@ class EngineView:
         names = frozenset(
             claim.name
             for claim in self._module.claims
-            if (claim.name in self._names or not claim.kind.is_selectable)
-            and prod(map(len, self.domains(claim.name) or ())) <= _MAX_CLAIM_BINDINGS
+            if claim.kind is ClaimKind.CONSTRAINT
+            or (
+                (claim.name in self._names or not claim.kind.is_selectable)
+                and prod(map(len, self.domains(claim.name) or ())) <= _MAX_CLAIM_BINDINGS
+            )
         )
         return bound_claims(self._program, *kinds, names=names)
 
@@ -342,3 +373,38 @@ class CodeView:
     def _buffer(self, packed: int) -> ctypes.Array[ctypes.c_uint64]:
         data = packed.to_bytes(self._words * 8, "little")
         return (ctypes.c_uint64 * self._words).from_buffer_copy(data)
+
+
+class VisitedView:
+    """The `VisitedSet` of the exhaustive search with this result."""
+
+    def __init__(self, visited: Visited, code: CodeView | None, result: Result) -> None:
+        self._visited, self._code, self._tree = visited, code, visited.tree
+        self._actions = [action.name for action in result.actions]
+        self.size = visited.size
+        self.depth = 0 if self._tree is None else len(self._tree.level_starts) - 2
+        self.has_excluded_states = result.stopped is Reason.CONSTRAINT
+        self.key: Callable[[_State], Key] = lru_cache(_CACHED_KEYS)(self._representative)
+
+    def _representative(self, state: _State) -> Key:
+        if self._code is None:
+            return state.interned
+        packed = self._code.pack(None, state, {})
+        return None if packed is None else self._code.representative(packed)
+
+    def find_missing(self, keys: Sequence[Key], /) -> Collection[Key]:
+        # A state without a key does not fit the layout, so it cannot have been stored.
+        return {None} if None in keys else self._visited.find_missing(keys)
+
+    def path_to_depth(self, depth: int, random: Random, /) -> Sequence[Key]:
+        if self._tree is None:
+            return []
+        level = range(*self._tree.level_starts[depth : depth + 2])
+        tries = random.sample(level, min(len(level), _PATH_TRIES))
+        return next(filter(None, map(self._tree.path_to, tries)), [])
+
+    def path_to_action(self, action: str, max_depth: int, /) -> Sequence[Key]:
+        tree = self._tree
+        if tree is None or (source := tree.find_source(self._actions.index(action))) is None:
+            return []
+        return tree.path_to(source) if bisect_right(tree.level_starts, source) <= max_depth else []

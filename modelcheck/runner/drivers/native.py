@@ -7,15 +7,17 @@ steps, bindings and messages from them, and replays every trace before it is rep
 from __future__ import annotations
 
 from bisect import bisect_right
+from collections.abc import Sequence
 from contextlib import suppress
 from copy import copy
 from dataclasses import dataclass, replace
-from functools import partial
+from functools import cache, partial
 from typing import Final
 
 from modelcheck.engines import symmetry_group as symmetry
 from modelcheck.engines.native.abi.claim_bits import assign_claim_bits, spec_to_compile, with_claims
 from modelcheck.engines.native.capacities.widening import Capacities
+from modelcheck.engines.native.search.hidden_deadlock import SingleStepper
 from modelcheck.engines.native.search.interface import NONDETERMINISTIC_STOPS, SearchResult
 from modelcheck.engines.native.search.python_fallback import SymmetryUnsound
 from modelcheck.engines.native.search.state_store import evenly_spaced
@@ -34,7 +36,7 @@ from modelcheck.liveness.result import LivenessMemo, LivenessResult, merge_resul
 from modelcheck.liveness.safety_vacuity import packed_wasteful_ghosts
 from modelcheck.runner.drivers.native_counterexamples import ResultBuilder
 from modelcheck.runner.drivers.native_search import LEVEL_COST, NativeSearch, SafetySearch
-from modelcheck.runner.drivers.searched import NativeSample, Searched
+from modelcheck.runner.drivers.searched import NativeSample, Searched, SearchTree, Visited
 from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown, merge_slowdowns
 from modelcheck.semantics.results.verdict import Inconclusive, Reason, Result, Violated
 
@@ -49,6 +51,9 @@ _MIN_QUOTIENT_ORDER: Final = 2000
 _QUOTIENT_PREFIX_DIVISOR: Final = 32
 _MIN_QUOTIENT_PREFIX: Final = 100
 """The quotient is searched in CPython, so an early check sees only a part of a prefix's orbits."""
+
+_SCANNED_STATES: Final = 1000
+"""A rare action is sought in this many first states, last states and evenly spaced states."""
 
 _SHARED_CLAIMS_FOLDER: Final = "shared-claims"
 """The subfolder of a store for the second search, of the claims that share a bit."""
@@ -169,7 +174,8 @@ class _NativeCheck:
             sample = partial(_sample_states, safety.result)
             kernel, initial = safety.result.kernels[-1], safety.initial_states
             native = NativeSample(kernel, safety.fallback, self.group, initial, sample)
-            self.options.on_searched(Searched(system, native))
+            visited = _visited(safety) if result.is_search_finished else None
+            self.options.on_searched(Searched(system, visited, native))
         unread = packed_wasteful_ghosts(self.module, safety.result.states, code.layout)
         result = replace(result, unused_ghosts=unread)
         if liveness is not None:
@@ -353,6 +359,34 @@ class _NativeCheck:
 def _sample_states(search: SearchResult, size: int) -> list[int]:
     ids = evenly_spaced(search.expanded, size)
     return [search.state(state_id) for state_id in ids if not search.store.is_excluded(state_id)]
+
+
+def _visited(safety: SafetySearch) -> Visited:
+    search, store = safety.result, safety.result.store
+
+    @cache
+    def first_sources() -> dict[int, int]:
+        stepper, ids = SingleStepper(safety.code), range(search.expanded)
+        spread = evenly_spaced(len(ids), _SCANNED_STATES)
+        scanned = sorted({*ids[:_SCANNED_STATES], *spread, *ids[-_SCANNED_STATES:]}, reverse=True)
+        return {
+            action: state_id
+            for state_id in scanned
+            if not store.is_excluded(state_id)
+            for action in stepper.actions(search.state(state_id))
+        }
+
+    def path_to(end: int) -> Sequence[int]:
+        return () if store.is_excluded(end) else search.path(end)
+
+    def find_source(action: int) -> int | None:
+        return first_sources().get(action)
+
+    def find_missing(states: Sequence[int]) -> set[int]:
+        return {state for state in states if not search.has_expanded(state)}
+
+    tree = SearchTree(store.level_starts, path_to, find_source)
+    return Visited(search.distinct, find_missing, tree)
 
 
 def _is_reproducible(liveness: LivenessResult) -> bool:

@@ -36,7 +36,7 @@ from modelcheck.liveness.safety_vacuity import (
 )
 from modelcheck.liveness.stuck_states import StuckStates
 from modelcheck.passes.coverage_instrumentation import instrument_claims
-from modelcheck.runner.drivers.searched import Searched
+from modelcheck.runner.drivers.searched import Searched, SearchTree, Visited
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.results.vacuity import VacuousPass
 from modelcheck.semantics.results.verdict import Result
@@ -67,9 +67,11 @@ def explore(
         )
     except limits.STOP_EXCEPTIONS as error:
         return empty_result(program, options, limits.stop_reason(error))
+    result = search.check_all_claims()
     if options.on_searched is not None:
-        options.on_searched(Searched(search.system))
-    return search.check_all_claims()
+        visited = search.visited() if result.is_search_finished else None
+        options.on_searched(Searched(search.system, visited))
+    return result
 
 
 def empty_result(program: Program, options: Options, reason: verdicts.Reason) -> Result:
@@ -115,6 +117,18 @@ class _SpecSearch(SequentialBFS):
         self._early = EarlyDetection(module, options, deadline, _EARLY_CHECK_STEPS)
         self._stuck = StuckStates(system, options.properties)
         self._is_prefix_due = False
+        self._first_sources: dict[int, int] = {}
+        """The first state in which each action is enabled."""
+
+    def visited(self) -> Visited:
+        tree = SearchTree(self._level_starts, self._states_to, self._first_sources.get)
+        return Visited(len(self._states), self._find_missing, tree)
+
+    def _find_missing(self, states: Sequence[InternedState]) -> set[InternedState]:
+        return {state for state in states if state not in self._ids}
+
+    def _states_to(self, end: int) -> list[InternedState]:
+        return [self._states[state_id] for state_id in self._path_to(end)]
 
     def check_all_claims(self) -> Result:
         with self._model.activate():
@@ -139,6 +153,9 @@ class _SpecSearch(SequentialBFS):
 
     def on_expanded(self, state: InternedState, edges: list[tuple[int, InternedState]], /) -> None:
         self._deadlock_detector.record_state(state, edges, lambda: self._evaluator.is_final(state))
+        if len(self._first_sources) < len(self._action_counts):
+            for action, _ in edges:
+                self._first_sources.setdefault(action, self._expanded)
         if self._early.is_active:
             self._stuck.record_steps(self._expanded, state, edges)
 
@@ -161,9 +178,8 @@ class _SpecSearch(SequentialBFS):
     def _check_path(
         self, name: str, end: int, _: limits.Prefix, options: Options, deadline: limits.Deadline
     ) -> LivenessResult:
-        path = [self._states[state_id] for state_id in self._path_to(end)]
         own = replace(options, properties=frozenset({name}))
-        return check_path(self.system, path, own, deadline)
+        return check_path(self.system, self._states_to(end), own, deadline)
 
     def on_complete(self) -> None:
         self._coverage.finish(self._states)

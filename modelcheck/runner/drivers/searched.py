@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Collection, Sequence
 
     from modelcheck.engines.native.jit.compiler import Kernel
     from modelcheck.engines.native.search.initial_states import InitialStates
@@ -35,8 +35,34 @@ class NativeSample:
         return count
 
 
+class SearchTree(NamedTuple):
+    """The BFS tree over the ids of `level_starts`, whose last entry ends the deepest level.
+
+    `path_to` returns the states from an initial one, or none if a constraint excludes the last.
+    `find_source` returns a state in which the action with this index is enabled, if it finds one.
+    """
+
+    level_starts: Sequence[int]
+    path_to: Callable[[int], Sequence[Any]]
+    find_source: Callable[[int], int | None]
+
+
+class Visited(NamedTuple):
+    """The states that a search expanded: interned, or else packed and canonical."""
+
+    size: int
+    find_missing: Callable[[Sequence[Any]], Collection[Any]]
+    tree: SearchTree | None = None
+
+
 class Searched(NamedTuple):
-    """The transition system of a search, and its compiled form if that is what ran."""
+    """The transition system of a search, and its compiled form if that is what ran.
+
+    Only an exhaustive search has `visited`.  The receiver must `close` the search, which stops any
+    nodes that hold those states.
+    """
 
     system: TransitionSystem
+    visited: Visited | None
     native: NativeSample | None = None
+    close: Callable[[], None] = lambda: None

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import ExitStack
 from dataclasses import replace
 from functools import partial
@@ -14,9 +15,10 @@ from modelcheck.engines.options import EngineOptions, Options
 from modelcheck.engines.python.choice_enumeration import use_context
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.transition_system import TransitionSystem
-from modelcheck.engines.sharded.cluster import Cluster, LocalCluster
+from modelcheck.engines.sharded.cluster import Cluster, LocalCluster, NodeLost
 from modelcheck.engines.sharded.coordinator import Coordinator, ShardedSearch
 from modelcheck.engines.sharded.messages import STUCK
+from modelcheck.engines.sharded.node import Node
 from modelcheck.engines.sharded.record import STEP_ERROR, sum_slowdowns
 from modelcheck.engines.sharded.store.checkpoint import store_identity
 from modelcheck.engines.sharded.store.folder import StoreFolder
@@ -24,7 +26,7 @@ from modelcheck.engines.sharded.stored_levels import summarise
 from modelcheck.engines.symmetry_group import SymmetryGroup
 from modelcheck.ir.bit_width import set_bits
 from modelcheck.ir.module import Module
-from modelcheck.limits import Deadline, Progress
+from modelcheck.limits import CancelledError, Deadline, Progress
 from modelcheck.liveness.acyclic.verdicts import confirm_stuck_states, decide
 from modelcheck.liveness.checker import inconclusive_liveness
 from modelcheck.liveness.result import LivenessResult, merge_results
@@ -33,7 +35,7 @@ from modelcheck.passes.effects import unused_ghosts
 from modelcheck.passes.liveness_to_safety import obligations
 from modelcheck.runner.drivers.native_counterexamples import ResultBuilder
 from modelcheck.runner.drivers.python import empty_result
-from modelcheck.runner.drivers.searched import NativeSample, Searched
+from modelcheck.runner.drivers.searched import NativeSample, Searched, Visited
 from modelcheck.semantics.results.slowdown import Effect, Slowdown, merge_slowdowns
 from modelcheck.semantics.results.verdict import (
     Completeness,
@@ -62,7 +64,7 @@ def check_sharded(
     system = deadline.run_with_limits(lambda: TransitionSystem(program))
     monitored = monitored_claims(module, group, names)
     unchecked = inconclusive_liveness(module, names, Reason.NOT_SHARDED)
-    with ExitStack() as resources:
+    with ExitStack() as resources, use_context(system.context):
         folder = None
         if native.store is not None:
             identity = store_identity(module, names, is_symmetric=native.uses_symmetry)
@@ -74,7 +76,6 @@ def check_sharded(
             )
             deadline.report(lambda seconds: Progress(0, 0, 0, 0, seconds, note, Sharding()))
         cluster = _enter_cluster(native, resources)
-        resources.enter_context(use_context(system.context))
         search = ShardedSearch(
             system,
             group,
@@ -88,19 +89,23 @@ def check_sharded(
         )
         coordinator = Coordinator(search, capacities)
         stopped = coordinator.run(SAMPLE_SIZE if unused_ghosts(module) else 0)
-    with use_context(system.context):
         result, is_shared_bit_set = _build_result(search, coordinator, stopped)
         liveness, why = _check_liveness(search, coordinator, result.stopped, unchecked)
-    if options.on_searched is not None and (code := coordinator.code) is not None:
-        states = coordinator.deep_sample
-        sample = NativeSample(
-            code.compiled.kernel,
-            code.fallback,
-            coordinator.group,
-            code.initial_states,
-            lambda size: [states[index] for index in evenly_spaced(len(states), size)],
-        )
-        options.on_searched(Searched(system, sample))
+        if options.on_searched is not None and (code := coordinator.code) is not None:
+            states = coordinator.deep_sample
+            sample = NativeSample(
+                code.compiled.kernel,
+                code.fallback,
+                coordinator.group,
+                code.initial_states,
+                lambda size: [states[index] for index in evenly_spaced(len(states), size)],
+            )
+            searched = Searched(system, None, sample)
+            # The search for claims that share a bit needs the cluster for itself.
+            if result.is_search_finished and not is_shared_bit_set:
+                visited = Visited(result.statistics.distinct, partial(_find_missing, cluster))
+                searched = Searched(system, visited, sample, resources.pop_all().close)
+            options.on_searched(searched)
     result = replace(
         result,
         sharding=coordinator.sharding,
@@ -108,6 +113,13 @@ def check_sharded(
         note=_stop_note(coordinator, stopped, native) or why,
     )
     return merge_results(result, liveness), is_shared_bit_set
+
+
+def _find_missing(cluster: Cluster, states: Sequence[int]) -> set[int]:
+    try:
+        return {*states}.difference(*cluster.call(Node.find_stored, states))
+    except NodeLost:
+        raise CancelledError(Reason.NODE_LOST) from None
 
 
 def _is_settled(

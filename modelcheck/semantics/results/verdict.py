@@ -451,6 +451,11 @@ class Result:
         return self.cross_check is not None and self.cross_check.refuted is not None
 
     @property
+    def is_search_finished(self) -> bool:
+        """Whether nothing but constraints, accepted or not, cut the search for states short."""
+        return self.stopped in {None, Reason.CONSTRAINT}
+
+    @property
     def is_exhaustive_within_constraints(self) -> bool:
         """Whether the search was exhaustive, at least within the accepted constraints."""
         return self.complete or bool(self.within)
@@ -514,12 +519,28 @@ class Disagreement:
 
 
 @dataclass(frozen=True, slots=True)
+class Tour:
+    """An attempt to take every transition on a live instance: it has `taken` some of the `known`.
+
+    If it `is_reduced`, they are those of one state of each orbit.  A limit may have `stopped` it.
+    """
+
+    taken: int
+    known: int
+    is_complete: bool
+    is_reduced: bool
+    stopped: Reason | None = None
+
+
+@dataclass(frozen=True, slots=True)
 class CrossCheck:
     """How many steps, stored states and traces were compared, and the first difference.
 
     `refuted` names the claim that the live instance violates although the search missed that.
     `is_sampled` means that walks were attempted, even if none could be followed.
     `is_expanded` means that they ran processes as generated actions, not as generators.
+    `looked_up` counts the states found in the visited set, and `liveness` names the claims whose
+    verdicts were derived again.
     """
 
     steps: int = 0
@@ -529,6 +550,9 @@ class CrossCheck:
     refuted: str | None = None
     is_sampled: bool = False
     is_expanded: bool = False
+    tour: Tour | None = None
+    looked_up: int = 0
+    liveness: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -48,6 +48,7 @@ class Kernel:
     explore: KernelFunction
     insert_successors: KernelFunction
     insert_evaluated: KernelFunction
+    lookup: Callable[[int, object], int]
     rehash: Callable[[int, int, int], int]
     engine: LLVMObject  # the llvmlite engine that owns the code
     canonical: Callable[[int], None] | None
@@ -126,6 +127,7 @@ def load_kernel(objects: Iterable[bytes], words: int, id_format: StateIdFormat) 
         explore=load("explore", 2),
         insert_successors=load("follow", 2),
         insert_evaluated=load("admit", 2),
+        lookup=load("lookup", 2),
         rehash=load("refill", 3),
         engine=engine,
         canonical=ctypes.CFUNCTYPE(None, ctypes.c_void_p)(canonical) if canonical else None,

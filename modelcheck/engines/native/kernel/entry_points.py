@@ -3,6 +3,7 @@
     i64 @explore(i64* search, i64* worker)    expand the states from RANGE_START to RANGE_STOP
     i64 @follow(i64* search, i64* worker)     insert the successors in the worker's buffer
     i64 @admit(i64* search, i64* worker)      insert one, with claim bits from the Python engine
+    i64 @lookup(i64* search, i64* state)      find the id of a canonical state, or -1
     i64 @refill(i64* search, i64 from, i64 until)    rehash stored states, concurrently
     i64 @recanonicalise(i64* search, i64 from, i64 until)    canonicalise stored states in place
 
@@ -83,6 +84,7 @@ def define_kernel(module: LLVMObject, words: int, id_format: StateIdFormat) -> N
     Requires: the module has `expand` and `judge`. `judge_step` and `canonical` are used if present.
     """
     hash_table.define_find(module, words, id_format)
+    hash_table.define_lookup(module, words)
     hash_table.define_rehash(module, words, id_format)
     _define_expand_batch(module, words, id_format)
     define_filters(module, words, id_format)

@@ -106,6 +106,18 @@ def define_find(module: LLVMObject, words: int, id_format: StateIdFormat) -> Non
     define_function(module, "kernel.find", (8, 0, 64, 0, 64, 64), emit_body, is_inlined=True)
 
 
+def define_lookup(module: LLVMObject, words: int) -> None:
+    """Define `lookup(search, state)`, which returns the result of `find` to the driver."""
+
+    def emit_body(code: FunctionBuilder, search: Array, state: Array) -> None:
+        table, buckets = search.load_array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
+        store, hash_ = search.load_array(SearchField.STORE), hash_state(code, words, state)
+        free_bucket = code.alloca_array(1)
+        code.ret(code.call("kernel.find", table, buckets, store, hash_, state, free_bucket))
+
+    define_function(module, "lookup", (64, 64), emit_body, is_public=True)
+
+
 def seed_cache(code: FunctionBuilder, words: int, cache: Array) -> None:
     """Keep the first entry of a direct-mapped cache of at least two states from matching any.
 

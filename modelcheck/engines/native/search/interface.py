@@ -14,7 +14,7 @@ from modelcheck.engines.native.jit.compiler import Kernel
 from modelcheck.engines.native.jit.tiered_compilation import CompiledSpec
 from modelcheck.engines.native.search.array_store import ArrayStateStore
 from modelcheck.engines.native.search.monitor import Monitor
-from modelcheck.engines.native.search.state_store import StateStore, StoredStates
+from modelcheck.engines.native.search.state_store import WORD_BYTES, StateStore, StoredStates
 from modelcheck.engines.options import EngineOptions, Options
 from modelcheck.ir.module import Module
 from modelcheck.limits import Prefix, Progress
@@ -231,6 +231,13 @@ class SearchResult(_SearchSummary):
     def counts(self) -> Prefix:
         """The whole search, as a prefix of itself."""
         return Prefix(self.expanded, self.arrays.stored_count, self.distinct, self.generated)
+
+    def has_expanded(self, state: int) -> bool:
+        """Return whether a canonical state was expanded.  The table only says where to look."""
+        data = state.to_bytes(self.arrays.words * WORD_BYTES, "little")
+        found = self.kernels[-1].lookup(self.arrays.context_address, data)
+        is_expanded = 0 <= found < self.expanded and not self.store.is_excluded(found)
+        return is_expanded and self.state(found) == state
 
     def truncated(self, prefix: Prefix) -> SearchResult:
         """Return the graph that a limit on states would have left at `prefix`, without copying it.

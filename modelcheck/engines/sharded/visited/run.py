@@ -13,8 +13,10 @@ from __future__ import annotations
 
 import struct
 from array import array
+from bisect import bisect_left
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Final, NamedTuple
 from zlib import crc32
@@ -59,6 +61,16 @@ class SortedRun:
     @property
     def block_count(self) -> int:
         return len(self.index) // self.stride
+
+    def block_spanning(self, state: Sequence[int]) -> int | None:
+        """Return the block whose first and last states enclose this one, if there is one."""
+
+        def bound(start: int, number: int) -> list[int]:
+            offset = number * self.stride + KEYS + start
+            return self.index[offset : offset + self.words].tolist()
+
+        number = bisect_left(range(self.block_count), [*state], key=partial(bound, self.words))
+        return number if number < self.block_count and bound(0, number) <= [*state] else None
 
     def is_intact(self, number: int, block: bytes) -> bool:
         row = number * self.stride

@@ -249,6 +249,12 @@ class ShardSet:
             return iter(())
         return self._io.read(run, range(run.block_count)[from_block:to_block])
 
+    def blocks_spanning(self, shard: int, key: Sequence[int]) -> Iterator[tuple[int, int]]:
+        """Yield the depth and number of each block of a level that may have these words."""
+        for depth, level in self._owned_shard(shard).levels.items():
+            if level.included and (block := level.included.block_spanning(key)) is not None:
+                yield depth, block
+
     def _level_run(self, shard: int, depth: int, *, excluded: bool) -> sorted_runs.SortedRun | None:
         level = self._owned_shard(shard).levels.get(depth, _NO_LEVEL)
         return level.excluded if excluded else level.included

@@ -1,0 +1,356 @@
+"""Choose the steps to compare: a transition tour, paths of the search tree, and random walks.
+
+A transition tour takes every transition of a graph.  This one is greedy, since a live instance can
+only go forward: it replays the path to a state with transitions left, and takes new ones from there
+until it is stuck.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, deque
+from collections.abc import Callable, Generator, Hashable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from math import inf
+from random import Random
+from typing import Final, NamedTuple, NoReturn, TypeAlias
+
+from modelcheck.crosscheck import fair_cycles
+from modelcheck.crosscheck.instance import Move, Undecidable
+from modelcheck.crosscheck.interface import (
+    Difference,
+    Engine,
+    EngineStep,
+    Finding,
+    Key,
+    State,
+    Verdicts,
+    VisitedSet,
+)
+from modelcheck.crosscheck.lockstep import CrossChecker, Found, Walk
+
+_GUESSES: Final = 2
+"""The arguments that are guessed for each action in each state of a walk."""
+_TOUR_GUESSES: Final = 8
+"""A tour inspects each state only once, so it guesses more arguments than a walk."""
+_TOUR_SLACK: Final = 20
+"""A walk of a tour ends this far beyond twice its replayed path, since a retry replays it all."""
+_MAX_VISITS: Final = 3
+"""A random walk may return to a state, with other hidden contents, but should not linger there."""
+_LOOKUP_BATCH: Final = 5000
+_PATH_STEPS_PER_STEP: Final = 10
+"""A path of the search tree may be this many times as long as the budget."""
+
+_Route: TypeAlias = tuple[State | None, tuple[EngineStep, ...]]
+"""A state, and a shortest path to it."""
+
+
+class Budget(NamedTuple):
+    """The work of a cross-check.
+
+    A model of up to `transitions` is toured; in a larger one, paths of the search tree take about
+    half of `steps`.  Random walks of up to `length` take the rest, and at least `random_steps`.
+    """
+
+    steps: int
+    random_steps: int
+    length: int
+    transitions: float
+
+
+class _Confirmed(Exception):
+    def __init__(self, finding: Finding) -> None:
+        self.finding = finding
+
+
+class Sampler:
+    """Drives a `CrossChecker`.  The same arguments give the same sample.
+
+    `visited` is `None` unless the search was exhaustive.  `on_step` is called after each step.
+    """
+
+    def __init__(
+        self,
+        checker: CrossChecker,
+        visited: VisitedSet | None,
+        on_step: Callable[[], None],
+    ) -> None:
+        self._checker, self._visited, self._on_step = checker, visited, on_step
+        self._engine: Engine = checker.engine
+        self._verdicts: Verdicts = checker.verdicts
+        self._random = Random(0)  # noqa: S311  # for reproducible samples
+        self._taken = Counter[object]()
+        self._actions: set[str | None] = set()
+        self._inspected: set[State | None] = set()
+        self._looked_up: set[Key] = set()
+        self._unchecked: dict[Key, tuple[Sequence[Move], Move]] = {}
+        """The states to look up, each with the moves to its parent and the move from there."""
+        self._graph, self._left = fair_cycles.Graph(), dict[State | None, list[int]]()
+        self._sources: set[State | None] | None = None
+        """The states whose transitions the tour takes, unless it takes all."""
+        self.toured = self.discovered = 0
+        """The transitions that the tour has taken, and those that it knows of."""
+        self.is_complete = self.is_reduced = False
+        """Whether the tour took every transition; whether only from one state of each orbit."""
+        self.liveness: list[str] = []
+        """The temporal and recoverable claims that were decided again."""
+        self.is_confirming = False
+        """Whether a finding is being confirmed, so that a limit must not end in a green result."""
+
+    @property
+    def looked_up(self) -> int:
+        """The number of states that were found in the visited set."""
+        return len(self._looked_up)
+
+    def run(self, budget: Budget, generated: int) -> Finding | None:
+        """Compare a search that `generated` so many transitions; return the first finding."""
+        checker, visited = self._checker, self._visited
+        try:
+            if visited is not None and generated <= budget.transitions:
+                self._tour(visited, budget.transitions)
+            if visited is not None and not self.is_complete:
+                self._follow_tree(visited, budget)
+            self._walk_randomly(max(budget.steps - checker.steps, budget.random_steps), budget)
+            if visited is not None and not self.is_complete:
+                self._reach_other_actions(visited, budget)
+            if difference := checker.compare_stored_states():
+                return difference
+            self._look_up()
+        except _Confirmed as confirmed:
+            return confirmed.finding
+        return None
+
+    @contextmanager
+    def _walk(self) -> Generator[Walk]:
+        """Start a walk, which ends where the instance cannot say.  Raises: `_Confirmed`."""
+        try:
+            yield self._checker.start()
+        except Undecidable:
+            pass
+        except Found as found:
+            self.is_confirming = True
+            if finding := self._checker.confirm(found.finding.moves):
+                raise _Confirmed(finding) from None
+            self.is_confirming = False
+
+    def _take(self, walk: Walk, move: Move) -> EngineStep:
+        """Make a move, compare it in full, and note the states to look up."""
+        moves, source = tuple(walk.live.moves), walk.state
+        step = self._checker.take(walk, move)
+        self._actions.add(move.action)
+        if (visited := self._visited) is not None and not walk.is_over:
+            # Only a walk shows whether a constraint excludes a state.
+            for other in [step] if visited.has_excluded_states else self._engine.steps(source)[0]:
+                if (
+                    other.error is None
+                    and (key := visited.key(other.target)) not in self._looked_up
+                ):
+                    self._unchecked.setdefault(key, (moves, other.move))
+            if len(self._unchecked) >= _LOOKUP_BATCH:
+                self._look_up()
+        self._on_step()
+        return step
+
+    def _look_up(self) -> None:
+        """Look up the noted states in the visited set.  Raises: `_Confirmed` if one is missing."""
+        if self._visited is None or not self._unchecked:
+            return
+        if missing := self._visited.find_missing([*self._unchecked]):
+            ends = (end for key, end in self._unchecked.items() if key in missing)
+            moves, last = min(ends, key=lambda end: len(end[0]))
+            sides = "not in the visited set", "reachable"
+            self._refute_visited_set(
+                Difference(last.action, "the last state", *sides, (*moves, last))
+            )
+        self._looked_up.update(self._unchecked)
+        self._unchecked.clear()
+
+    def _refute_visited_set(self, difference: Difference) -> NoReturn:
+        """Report a wrong visited set, or else its cause, such as a wrong representative."""
+        self.is_confirming = True
+        raise _Confirmed(self._checker.compare_stored_states() or difference)
+
+    def _inspect_once(self, walk: Walk, guesses: int) -> None:
+        if (state := self._unshifted(walk.state)) not in self._inspected:
+            self._inspected.add(state)
+            self._checker.inspect(walk, guesses)
+
+    def _unshifted(self, state: State | None) -> State | None:
+        return None if state is None else self._engine.unshifted(state)
+
+    # The transition tour
+
+    def _tour(self, visited: VisitedSet, limit: float) -> None:
+        """Take every transition, or else those of one state of each orbit, if at most `limit`."""
+        routes: Iterable[_Route] = self._breadth_first(visited, self._engine.unshifted)
+        if limit < inf and not (routes := self._list_if_small(routes, limit)):
+            routes = self._list_if_small(self._breadth_first(visited, visited.key), limit)
+            self._sources = {self._unshifted(state) for state, _ in routes}
+            self.is_reduced = True
+        orbits, is_whole = set[Key](), bool(routes)
+        for state, path in routes:
+            is_whole &= self._exhaust(state, path) and not self._engine.steps(state)[1]
+            orbits |= {visited.key(state)} if path else set[Key]()
+        if not is_whole:
+            return
+        self.is_complete = True
+        self._look_up()
+        if len(orbits) != visited.size:
+            sides = f"{visited.size} are stored", f"{len(orbits)} are reachable"
+            self._refute_visited_set(Difference(None, "the number of states", *sides))
+        # With shifts, the graph is a quotient of an infinite one.
+        if not self.is_reduced and all(s == self._unshifted(s) for s in self._graph.paths):
+            self._decide_liveness()
+
+    def _breadth_first(
+        self, visited: VisitedSet, identify: Callable[[State], Hashable]
+    ) -> Iterator[_Route]:
+        """Yield `None`, and then a reachable state for each value of `identify`, with a path."""
+        engine, pending, seen = self._engine, deque[_Route]([(None, ())]), set[Hashable]()
+        while pending:
+            source, path = pending.popleft()
+            yield source, path
+            for step in engine.steps(source)[0]:
+                if step.error is not None or (key := identify(step.target)) in seen:
+                    continue
+                if not (visited.has_excluded_states and engine.excludes(source, step.target)):
+                    seen.add(key)
+                    pending.append((step.target, (*path, step)))
+
+    def _list_if_small(self, routes: Iterable[_Route], limit: float) -> list[_Route]:
+        """Return the routes; none if their states have more than `limit` transitions."""
+        listed: list[_Route] = []
+        for route in routes:
+            steps, partial = self._engine.steps(route[0])
+            limit -= len(steps)
+            if limit < 0 or partial:
+                return []
+            listed.append(route)
+        return listed
+
+    def _exhaust(self, state: State | None, path: Sequence[EngineStep]) -> bool:
+        """Take the transitions that a state has left; return whether all of them were followed."""
+        source = self._unshifted(state)
+        left = self._transitions_left(state)
+        while left or source not in self._inspected:
+            before = len(left), source in self._inspected
+            with self._walk() as walk:
+                for step in path:
+                    self._checker.repeat(walk, step)
+                    self._on_step()
+                self._take_new_transitions(walk, len(path) + _TOUR_SLACK)
+            if before == (len(left), source in self._inspected):  # the path cannot be followed
+                return False
+        return len(self._graph.edges.get(source, ())) == len(self._engine.steps(state)[0])
+
+    def _transitions_left(self, state: State | None) -> list[int]:
+        """Return the indexes of the steps that the tour has yet to take; the caller pops them."""
+        if (source := self._unshifted(state)) not in self._left:
+            is_toured = self._sources is None or source in self._sources
+            self._left[source] = [*range(len(self._engine.steps(state)[0]) if is_toured else 0)]
+            self._graph.edges[source] = []
+            self.discovered += len(self._left[source])
+        return self._left[source]
+
+    def _take_new_transitions(self, walk: Walk, count: int) -> None:
+        graph = self._graph
+        for _ in range(count):
+            source, left = self._unshifted(walk.state), self._transitions_left(walk.state)
+            self._inspect_once(walk, _TOUR_GUESSES)
+            if not left:
+                return
+            step = self._engine.steps(walk.state)[0][left.pop()]
+            if self._take(walk, step.move).target != step.target or step.error is not None:
+                return
+            self.toured += 1
+            graph.edges[source].append(fair_cycles.Edge(step.move, step.target, walk.is_over))
+            moves = walk.live.moves
+            if step.target not in graph.paths or len(moves) < len(graph.paths[step.target]):
+                graph.paths[step.target] = tuple(moves)
+            if walk.is_over:
+                return
+
+    def _decide_liveness(self) -> None:
+        checker = fair_cycles.LivenessChecker(self._checker.module, self._engine, self._graph)
+        for name, is_violated in self._verdicts.liveness.items():
+            try:
+                witness = checker.find_violation(name)
+            except Undecidable:
+                continue
+            if (witness is not None) != is_violated:
+                sides = ("violated", "holds") if witness is None else ("holds", witness)
+                raise _Confirmed(Difference(name, name, *sides))
+            self.liveness.append(name)
+
+    # Paths of the search tree
+
+    def _follow_tree(self, visited: VisitedSet, budget: Budget) -> None:
+        """Replay the paths to a deepest state, and then to states of evenly spread depths."""
+        deepest = min(visited.depth, _PATH_STEPS_PER_STEP * budget.steps)
+        # A path has a step for each level, so a few take up their share of the budget.
+        count = 1 + budget.steps // (deepest + 1)
+        for depth in (deepest - n * deepest // count for n in range(count)):
+            if depth == deepest or self._checker.steps < budget.steps // 2:
+                self._follow_path(visited, visited.path_to_depth(depth, self._random), None)
+
+    def _reach_other_actions(self, visited: VisitedSet, budget: Budget) -> None:
+        """Replay a path to each action, or label of a process, that no walk has taken."""
+        allowance = _PATH_STEPS_PER_STEP * budget.random_steps
+        for action in self._verdicts.taken_actions:
+            if action not in self._actions and allowance > 0:
+                path = visited.path_to_action(action, allowance)
+                allowance -= len(path)
+                self._follow_path(visited, path, action)
+
+    def _follow_path(self, visited: VisitedSet, path: Sequence[Key], action: str | None) -> None:
+        """Walk through the orbits of stored states, and then take a step of `action`, if any."""
+        if not path:
+            return
+        with self._walk() as walk:
+            for key in path:
+                steps = (s for s in self._engine.steps(walk.state)[0] if s.error is None)
+                step = next((step for step in steps if visited.key(step.target) == key), None)
+                if step is None:  # not all steps are listed
+                    return
+                if self._unshifted(step.target) in self._inspected:
+                    self._checker.repeat(walk, step)
+                else:
+                    self._take(walk, step.move)
+                if walk.is_over:
+                    return
+                self._inspect_once(walk, _GUESSES)
+            for step in self._engine.steps(walk.state)[0]:
+                if step.move.action == action:
+                    self._take(walk, step.move)
+                    return
+
+    # Random walks
+
+    def _walk_randomly(self, steps: int, budget: Budget) -> None:
+        checker, tries = self._checker, 0
+        while tries < steps:
+            length = min(self._random.randint(budget.length // 2, budget.length) + 1, steps - tries)
+            start, visits = checker.steps, Counter[State]()
+            with self._walk() as walk:
+                for _ in range(length):
+                    checker.inspect(walk, _GUESSES)
+                    if not self._engine.steps(walk.state)[0]:
+                        break
+                    self._take(walk, self._select(walk.state))
+                    visits[walk.state] += 1
+                    if walk.is_over or visits[walk.state] > _MAX_VISITS:
+                        break
+            tries += max(1, checker.steps - start)
+
+    def _select(self, state: State | None) -> Move:
+        """Prefer the actions, and then the arguments, not yet taken: at all, or in this state."""
+        taken, (steps, partial) = self._taken, self._engine.steps(state)
+        for size in (1, 2):
+            keys = [*dict.fromkeys(step.move[:size] for step in steps)]
+            weights = [(1 if taken[k] else 10) / (1 + taken[state, k]) for k in keys]
+            (chosen,) = self._random.choices(keys, weights)
+            taken.update([chosen, (state, chosen)])
+            steps = [step for step in steps if step.move[:size] == chosen]
+        move = self._random.choice(steps).move
+        # Its own choices show the options that the engine lacks, and the engine's the reverse.
+        chooses = move.action not in partial and self._random.getrandbits(1)
+        return move._replace(picks=()) if chooses else move
