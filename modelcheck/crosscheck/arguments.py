@@ -33,6 +33,18 @@ class _Domain(NamedTuple):
     values: tuple[plain.Plain, ...] = ()
     classes: tuple[str, ...] = ()
     is_finite: bool = False
+    shapes: tuple[tuple[_Domain, ...], ...] = ()
+    """The items of each tuple of fixed length that it admits."""
+
+    def contains(self, obj: plain.PyObject) -> bool:
+        """Return whether an object certainly has the type, with its tags and within its bounds."""
+        if type(obj) is tuple:
+            shapes = (items for items in self.shapes if len(items) == len(obj))
+            return any(all(map(_Domain.contains, items, obj)) for items in shapes)
+        if type(obj) in (int, str) and type(obj).__name__ in self.classes:
+            return True
+        is_scalar = type(obj) in (int, str, bool, NoneType) or is_a(obj, (Sort, Enum))
+        return is_scalar and plain.Reader().read(obj) in self.values
 
 
 _UNANNOTATED: Final = _Domain(classes=("",))
@@ -90,6 +102,8 @@ class ArgumentGuesser:
         if "int" in classes:
             numbers = [0, 2, *(value for value in found if type(value) is int)]
             found |= {number + offset for number in numbers for offset in (-1, 0, 1)}
+        if domain.shapes:
+            found |= {part for part, obj in live.parts if domain.contains(obj)}
         pool = [*domain.values, *seen, *sorted(found, key=plain.format_plain)]
         # A copy of an object of the state may pass a guard that the object itself fails.
         has_identity = live.module.spec.is_python_tier
@@ -123,8 +137,10 @@ def _domain(hint: plain.PyObject) -> _Domain:
     origin: plain.PyObject = typing.get_origin(hint)
     arguments = typing.get_args(hint)
     if origin in (typing.Union, UnionType):
-        values, classes, is_finite = zip(*map(_domain, arguments), strict=True)
-        return _Domain(sum(values, ()), sum(classes, ()), all(is_finite))
+        values, classes, is_finite, shapes = zip(*map(_domain, arguments), strict=True)
+        return _Domain(sum(values, ()), sum(classes, ()), all(is_finite), sum(shapes, ()))
+    if origin is tuple and ... not in arguments:
+        return _Domain(shapes=(tuple(map(_domain, arguments)),))
     if origin is Annotated and arguments[0] is int and len(arguments) == 2:  # noqa: PLR2004
         match [getattr(arguments[1], bound, None) for bound in ("ge", "le")]:
             case [int(low), int(high)] if high - low < _MAX_RANGE:

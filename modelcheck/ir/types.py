@@ -5,7 +5,7 @@ A type is a finite set of values, except where a bound is `None`.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from enum import Enum
 from math import lcm
@@ -50,6 +50,8 @@ class IntType:
         default=None, kw_only=True, repr=False, metadata=DIGEST_IF_SET
     )
     """Set in the declared types of fields and parameters; an expression's type may lack it."""
+    is_literal: bool = field(default=False, kw_only=True, compare=False, repr=False)
+    """Set in a declared type that comes from a `Literal`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -259,6 +261,17 @@ TEXT = ListType(STR, kind=ListKind.STR)
 def is_text(type_: Type) -> bool:
     """Return whether the type is `str`, stored as a list of characters."""
     return isinstance(type_, ListType) and type_.kind is ListKind.STR
+
+
+def tags(type_: Type) -> Sequence[int | str]:
+    """Return the strings or integers of a `Literal`; none for any other type."""
+    match type_:
+        case StrType(members=members, is_literal=True):
+            return members
+        case IntType(int(low), int(high), is_literal=True):
+            return range(low, high + 1)
+        case _:
+            return ()
 
 
 def is_dict_record(type_: Type) -> bool:

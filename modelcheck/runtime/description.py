@@ -35,9 +35,29 @@ class TypeHint:
     """The annotated attributes of a class, which may refer back to this hint."""
     limits: tuple[tuple[str, PyObject], ...] = ()
     """The declared bounds: `ge`, `gt`, `le`, `lt`, `min_length` or `max_length`, and a number."""
+    keys: tuple[frozenset[str], frozenset[str]] | None = None
+    """The required and the optional keys of a `TypedDict`."""
+
+    def matches_shape(self, obj: PyObject) -> bool:
+        """Return whether a member of a guard's collection has this class, length and tags."""
+        if self.options:
+            return any(option.matches_shape(obj) for option in self.options)
+        if not self.admits_argument(obj):
+            return False
+        if self.keys is not None:
+            required, optional = self.keys
+            return required <= obj.keys() <= required | optional
+        if self.cls is not tuple or not self.attributes:
+            return True
+        items = self.attributes.values()
+        return (
+            isinstance(obj, (tuple, list))
+            and len(obj) == len(items)
+            and all(map(TypeHint.matches_shape, items, map(TypeHint.as_argument, items, obj)))
+        )
 
     def admits_argument(self, obj: PyObject) -> bool:
-        """Return whether a member of a guard's collection is a value of a parameter.
+        """Return whether an object has the class of a parameter, or is one of its literals.
 
         Any collection passes for another, so that a loose annotation does not disable an action.
         """

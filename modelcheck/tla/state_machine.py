@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir import types as ty
-from modelcheck.ir.bit_width import SATURATION_LIMIT, cardinality
+from modelcheck.ir.bit_width import SATURATION_LIMIT, cardinality, is_bounded
 from modelcheck.ir.expr import IsInstance, Local, Not, Possible
 from modelcheck.ir.type_relations import element_type, item_types
 from modelcheck.ir.types import Type
@@ -81,11 +81,15 @@ def _timeout_definition(context: ExportContext) -> Definition:
 
 
 def _type_guard(parameter: Parameter, scope: TlaScope) -> Iterator[Term]:
-    """Yield a type test for a parameter whose domain also holds other union members."""
+    """Yield a type test for a parameter whose domain also holds other classes or integers."""
     if parameter.domain is not None:
         item_type = element_type(parameter.domain.type)
         if isinstance(item_type, ty.UnionType):
             yield scope(IsInstance(Local(parameter.name, item_type), (parameter.type,)))
+        if isinstance(own := parameter.type, ty.IntType) and not is_bounded(own):
+            for relation, bound in ((">=", own.low), ("<=", own.high)):
+                if bound is not None:
+                    yield compare(scope.names[parameter.name], relation, Term(str(bound)))
 
 
 def next_relation(context: ExportContext) -> Definition:

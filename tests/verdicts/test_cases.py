@@ -33,6 +33,7 @@ ANSWERS = [
     ("global_library_object", CHECK, "MC402"),
     ("global_set_and_reset", CHECK, "MC402"),
     ("guard_drops_equal_number", CHECK, "not_early violated"),
+    ("guard_drops_rare_tuple", "check --property stamps_are_small", "stamps_are_small violated"),
     ("guard_with_contains", CHECK, "MC161"),
     ("identity_outside_folder/specs/wheel", CHECK, "fires_once violated"),
     ("list_deletions_break_symmetry", CHECK, "keeps_6 violated, keeps_7 violated"),
@@ -48,6 +49,8 @@ ANSWERS = [
     ("negative_index_alias", CHECK, "MC401"),
     ("stale_cached_property", CHECK, "routes_to_member violated"),
     ("stale_lru_cache", CHECK, "MC407"),
+    ("tagged_tuples_false_alarm", CHECK, ""),
+    ("tagged_tuples_false_alarm", PYTHON, ""),
 ]
 
 
@@ -63,7 +66,7 @@ def test_a_case_gets_its_answer(name, command, answer, flags, capsys):
         found = {each["code"] for each in report["findings"]}
     if name == "false_proof_literal_integers" and not flags:
         answer = "undecided violated"  # a walk at a large size decides what the proof leaves open
-    assert (", ".join(sorted(found)), code != 0) == (answer, True)
+    assert (", ".join(sorted(found)), code != 0) == (answer, bool(answer))
     # The answer is the checker's own, and no correction by the cross-check.
     sampled = report.get("cross_check", {})
     assert (sampled.get("refuted"), sampled.get("disagreement")) == (None, None)

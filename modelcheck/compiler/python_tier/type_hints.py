@@ -74,7 +74,8 @@ class HintAnalyser:
         if not isinstance(cls, type) or getattr(cls, "_is_protocol", False):
             return TypeHint()
         if typing.is_typeddict(cls):
-            return TypeHint(dict)
+            declared: PyObject = cls
+            return TypeHint(dict, keys=(declared.__required_keys__, declared.__optional_keys__))
         hint = self._class_hint(cls)
         items = tuple(analyse(argument) for argument in arguments if argument is not ...)
         return replace(hint, arguments=items) if items else hint

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache
 from itertools import product
+from operator import call
 from typing import TypeAlias
 
 from modelcheck.engines.python.codec import Codecs
@@ -19,8 +20,8 @@ from modelcheck.engines.python.value_conversion import (
 from modelcheck.ir.monotonic import sorts_in
 from modelcheck.ir.stmt import Function, Parameter
 from modelcheck.ir.type_relations import dict_shapes
-from modelcheck.ir.types import EnumType, SortType, StrType, Type
-from modelcheck.ir.values import sorted_canonically
+from modelcheck.ir.types import EnumType, RecordType, SortType, StrType, Type, UnionType, tags
+from modelcheck.ir.values import is_tuple, sorted_canonically
 from modelcheck.lang.order import class_of, place_of
 from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.interpreter.domains import enumerate_type, is_excluded_integer
@@ -122,7 +123,7 @@ def dynamic_domain(
     parameter: Parameter, domain: Domain, classes: Mapping[str, type]
 ) -> _DomainFunction:
     """Return the function that lists the members of a guard's collection that have the type."""
-    accepted_classes = Codecs(classes).for_type(parameter.type).classes
+    has_shape = shape_test(parameter.type, Codecs(classes))
     shapes = dict_shapes(parameter.type)
     collect = list if shapes else frozenset  # dicts are not hashable
     sorted_cache: dict[frozenset[PyObject], list[PyObject]] = {}  # sorting dominates the cost
@@ -140,12 +141,26 @@ def dynamic_domain(
             return [to_object(record, parameter.type, classes) for record in records]
         values = sorted_cache.get(container)
         if values is None:
-            typed = (obj for obj in container if class_of(obj) in accepted_classes)
+            typed = filter(has_shape, container)
             accepted = (obj for obj in typed if not is_excluded_integer(obj, parameter.type))
             values = sorted_cache[container] = sorted(accepted, key=place_of)
         return values
 
     return members
+
+
+def shape_test(type_: Type, codecs: Codecs) -> Callable[[PyObject], bool]:
+    """Return a test for the class, length and tags of a type, which ignores its bounds."""
+    if isinstance(type_, UnionType):
+        options = [shape_test(option, codecs) for option in type_.options]
+        return lambda obj: any(test(obj) for test in options)
+    if isinstance(type_, RecordType) and is_tuple(type_.name):
+        items = [shape_test(item, codecs) for _, item in type_.fields]
+        return lambda obj: (
+            class_of(obj) is tuple and len(obj) == len(items) and all(map(call, items, obj))
+        )
+    classes, literals = codecs.for_type(type_).classes, tags(type_)
+    return lambda obj: class_of(obj) in classes and (not literals or obj in literals)
 
 
 def enumerate_objects(type_: Type, classes: Mapping[str, type]) -> list[PyObject]:

@@ -18,6 +18,7 @@ from modelcheck.engines.python.parameter_domains import (
     DomainError,
     dynamic_domain,
     enumerate_objects,
+    shape_test,
 )
 from modelcheck.engines.python.value_interning import TypeMismatch
 from modelcheck.ir import types as ty
@@ -67,6 +68,7 @@ class TypedValues(ParameterValues):
         self._name, self._type, self._codecs = parameter.name, parameter.type, codecs
         self._domain = domain and dynamic_domain(parameter, domain, codecs.classes)
         self._unbounded = codecs.for_type(erase_bounds(self._type))
+        self._has_shape = shape_test(self._type, codecs)
         self.has_guard_domain = domain is not None and not ty.is_mutable(self._type)
         self.recognises = _recogniser(self._type, codecs.classes)
         self.scalars = None
@@ -83,9 +85,11 @@ class TypedValues(ParameterValues):
 
     def admit(self, value: PyObject, /) -> Sequence[PyObject]:
         try:
-            return [self._unbounded.thaw(self._unbounded.freeze(value))]
+            value = self._unbounded.thaw(self._unbounded.freeze(value))
         except TypeMismatch:
             return ()
+        is_member = self.has_guard_domain and self.scalars is None
+        return () if is_member and not self._has_shape(value) else [value]
 
     def bound_violation(self, value: PyObject, /) -> str | None:
         try:
@@ -96,7 +100,7 @@ class TypedValues(ParameterValues):
         return None
 
     def select(self, members: Iterable[PyObject], /) -> Sequence[PyObject]:
-        return [*{member for member in members if class_of(member) in self._unbounded.classes}]
+        return [*{*filter(self._has_shape, members)}]
 
     def candidates(
         self, pattern: object, instance: PyObject, earlier: Arguments, /

@@ -26,6 +26,7 @@ from modelcheck.compiler.lowering.core.enumerable import (
 )
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.core.type_errors import format_type, type_mismatch_error
+from modelcheck.compiler.lowering.declarations.guard_members import select_members
 from modelcheck.compiler.lowering.expressions.comprehensions import lower_iterable
 from modelcheck.compiler.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.compiler.lowering.resolution.type_analysis import analyse_annotation
@@ -155,6 +156,9 @@ class _SignatureBuilder:
         type_ = declared or erase_bounds(element)
         if not any(is_assignable(member, type_) for member in union_members(element)):
             raise LoweringError(type_mismatch_error(element, type_, lowered.span))
+        members, widened = lowered, type_
+        if declared is not None:
+            members, widened = select_members(lowered, declared, self.signature.types)
         # A choice made during the step cannot bound a parameter of the step.
         is_value = not any(map(ty.is_mutable, union_members(type_))) or self._is_read_only(type_)
         if may_choose(lowered) or not is_value:
@@ -167,24 +171,31 @@ class _SignatureBuilder:
             method.definition, name, source, method.module.namespace
         )
         if self.role is Role.ACTION:
-            self.signature.domains[name] = lowered
+            self.signature.domains[name] = members
             self.signature.python_domains[name] = (
                 _lift_to_spec_instance(method.path, function) if method.path else function
             )
-            return type_
+            return widened
         is_own = all(guard.statement in method.definition.body for guard in domain.guards)
         if not is_own or any(isinstance(node, Call | FieldRead | Local) for node in walk(lowered)):
-            return None
+            if widened == type_ or (method.traits.spans_states and not domain.is_constant):
+                return None
+            self._reject_state_dependent(name, widened, domain)
+            return self._enumerable(name, widened)
+        if members is not lowered:  # the hull of the values would include other tags
+            return self._enumerable(name, widened)
         try:
             values = [*{*function(method.site.cls, *self.signature.types)}]
         except Exception:  # noqa: BLE001  # the Python engine reports it
             return None
-        hull = enumerable_hull(values, type_) if values else None
+        hull = enumerable_hull(values, widened) if values else None
         is_typed = all(is_assignable(member, type_) for member in union_members(element))
         # The hull may have more values than the domain; only if it has none can the guards go.
         if hull is not None and is_typed and domain.is_exact and cardinality(hull) == len(values):
             self.implied += domain.guards
-        return hull if is_typed else None
+        if hull is None or not is_typed:
+            return None if widened == type_ else self._enumerable(name, widened)
+        return hull
 
     def _reject_state_dependent(
         self, name: str, type_: Type | None, domain: guard_domains.GuardDomain

@@ -329,7 +329,7 @@ class _TypeAnalyser:
         options: list[Type] = [ty.literal_type([value]) for value in values if type(value) is str]
         lows = (number for number in numbers if number - 1 not in numbers)
         highs = (number for number in numbers if number + 1 not in numbers)
-        options += map(ty.IntType, lows, highs)
+        options += (ty.IntType(*run, is_literal=True) for run in zip(lows, highs, strict=True))
         others = {value for value in values if type(value) not in {str, int}}
         if others - {None} not in (set[object](), {False, True}) or not values:
             hint = "list strings, integers and `None`, or name an enum or `bool`"

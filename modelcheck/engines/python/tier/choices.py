@@ -98,7 +98,7 @@ class Options:
         distinct = {
             node if node in heap.immutable else -id(obj): (node, heap.immutable.get(node, obj))
             for node, obj in zip(nodes, objects, strict=True)
-            if hint is None or (hint.admits_argument(obj) and not hint.excludes_integer(obj))
+            if hint is None or (hint.matches_shape(obj) and not hint.excludes_integer(obj))
         }
         pairs = sorted(distinct.values(), key=lambda pair: (heap.key(pair[0]), pair[0]))
         objects, counts = [obj for _, obj in pairs], Counter[Node]()

@@ -261,7 +261,8 @@ class HintedValues(ParameterValues):
                 return equal
             if self.bound_violation(value) is None:
                 return ()
-        return [value] if self._hint.admits_argument(value) else ()
+        admits = self._hint.matches_shape if self.has_guard_domain else self._hint.admits_argument
+        return [value] if admits(value) else ()
 
     def bound_violation(self, value: PyObject, /) -> str | None:
         if self.has_guard_domain and self.scalars is None:
