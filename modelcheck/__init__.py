@@ -48,7 +48,7 @@ else:
         if name in FOR_PROGRAMS:
             return getattr(import_module(f"modelcheck.api.{FOR_PROGRAMS[name]}"), name)
         lang = import_module("modelcheck.lang")
-        if name == "__all__" or name in lang.__all__:
+        if name == "__all__" or name in lang.PUBLIC_NAMES:
             return getattr(lang, name)
         message = f"module {__name__!r} has no attribute {name!r}"
         raise AttributeError(message)

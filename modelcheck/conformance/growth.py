@@ -413,7 +413,7 @@ def execute_companion(path: Path, file: LoadedFile) -> Mapping[str, object]:
 
 def _home_of(name: str | None, file: LoadedFile) -> str | None:
     """Return the module from which a mapping would import `name`, if it is known."""
-    if name in logs.__all__:
+    if name in logs.PUBLIC_NAMES:
         return logs.__name__
     is_defined = getattr(file.namespace.get(name or ""), "__module__", None) == file.name
     return file.name if is_defined else None

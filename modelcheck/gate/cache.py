@@ -27,6 +27,7 @@ from functools import cache
 from importlib.machinery import PathFinder
 from typing import TYPE_CHECKING, Final
 
+from modelcheck import lang
 from modelcheck.host.build_id import build_id, has_package_changed
 from modelcheck.host.cache import cache_key, default_cache
 from modelcheck.loader.declarations.annotations import normalise_annotations
@@ -147,6 +148,7 @@ class _HermeticityChecker:
                     return module in self._local
                 self._callable_names |= names
                 public: Iterable[str] = getattr(sys.modules.get(module), "__all__", ())
+                public = lang.PUBLIC_NAMES if module in {"modelcheck", lang.__name__} else public
                 return {name.name for name in node.names} <= {*public}
             case ast.Assign(targets=[ast.Name()], value=value):
                 return self._is_hermetic_expression(value)

@@ -53,3 +53,6 @@ __all__ = [
     "ConsensusHistory",
     "MulticastHistory",
 ]
+
+PUBLIC_NAMES = (*__all__,)
+"""What can be imported by name.  A new name goes here, since `__all__` is frozen."""

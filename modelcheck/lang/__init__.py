@@ -90,3 +90,6 @@ __all__ = [
     "the",
     "variant",
 ]
+
+PUBLIC_NAMES = (*__all__,)
+"""What can be imported by name.  A new name goes here, since `__all__` is frozen."""

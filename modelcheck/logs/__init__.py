@@ -9,6 +9,9 @@ from typing import TYPE_CHECKING
 
 __all__ = ["ANY", "Log", "Step", "sees", "step"]
 
+PUBLIC_NAMES = (*__all__,)
+"""What can be imported by name.  A new name goes here, since `__all__` is frozen."""
+
 if TYPE_CHECKING:
     from modelcheck.logs.events import ANY
     from modelcheck.logs.mapping import Log, Step, sees, step
@@ -18,7 +21,7 @@ else:
         """Import a public name on first access."""
         from importlib import import_module
 
-        if name in __all__:
+        if name in PUBLIC_NAMES:
             module = "events" if name == "ANY" else "mapping"
             return getattr(import_module(f"{__name__}.{module}"), name)
         message = f"module {__name__!r} has no attribute {name!r}"

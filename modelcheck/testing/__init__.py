@@ -29,7 +29,16 @@ if TYPE_CHECKING:
     from modelcheck.testing.driving.errors import DriverError as DriverError
     from modelcheck.testing.driving.errors import UnreachedWarning as UnreachedWarning
 else:
-    __all__ = list(_MODULES)
+    __all__ = [
+        "DriveFailure",
+        "DriverError",
+        "Drives",
+        "UnreachedWarning",
+        "drive",
+        "hypothesis",
+        "refuses",
+        "transitions",
+    ]
 
     def __getattr__(name: str) -> object:
         """Import a public name on first access."""

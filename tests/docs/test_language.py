@@ -90,4 +90,4 @@ def test_the_reference_lists_every_public_name_of_the_language() -> None:
     table = text.partition("## API index\n")[2].partition("\n## ")[0]
     first = " ".join(re.findall(r"^\| (.*?) \|", table, re.MULTILINE))
     listed = set(re.findall(r"`@?(\w+)`", first))
-    assert listed == set(lang.__all__)
+    assert listed == set(lang.PUBLIC_NAMES)

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from modelcheck import FOR_PROGRAMS, lang
 from modelcheck.loader.errors.loading import UnknownApiName
-from modelcheck.loader.syntax.traversal import walk
+from modelcheck.loader.syntax.traversal import bound_names, scope_statements, walk
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.quoting import did_you_mean
 from modelcheck.source.span import SourceFile, Span, char_column
@@ -54,12 +54,17 @@ class ApiImports(NamedTuple):
 
     names: Mapping[str, str]
     modules: frozenset[str]
+    shadowed: frozenset[tuple[int, int]] = frozenset()
+    """The line and column of each use of one of `names` that means the file's own binding."""
+    rebound: frozenset[str] = frozenset()
+    """Those of `names` that the module may bind again, as in an `if` or by another `import *`."""
 
     def resolve(self, expression: ast.expr) -> str | None:
         """Return the API name that `expression` refers to, if any."""
         match expression:
             case ast.Name(id=name):
-                return self.names.get(name)
+                is_shadowed = self.shadowed and _position(expression) in self.shadowed
+                return None if is_shadowed else self.names.get(name)
             case ast.Attribute(value=value, attr=attribute) if _dotted_name(value) in self.modules:
                 return attribute
             case _:
@@ -96,7 +101,65 @@ def find_api_imports(tree: ast.Module) -> ApiImports:
                         names[alias.asname or alias.name] = alias.name
             case _:
                 pass
-    return ApiImports(names, frozenset(modules))
+    api, own, bodies = ApiImports(names, frozenset(modules)), set[str](), list[ast.AST]()
+    shadowed = {*_shadowed_uses(tree.body, api, own, bodies), *_uses(bodies, own)}
+    rebound: set[str] = set()
+    for statement in scope_statements(tree.body):
+        _record_bindings(statement, api, rebound, star=names)
+    return api._replace(shadowed=frozenset(shadowed), rebound=frozenset(rebound))
+
+
+def _shadowed_uses(
+    block: list[ast.stmt], api: ApiImports, own: set[str], bodies: list[ast.AST]
+) -> Iterator[tuple[int, int]]:
+    """Yield where a module or class body reads an API name that it has bound again, in `own`.
+
+    The bodies of functions, which see the module's last bindings, are added to `bodies`.
+    """
+    for statement in block:
+        if isinstance(statement, ast.ClassDef):
+            yield from _uses((*statement.decorator_list, *statement.bases), own)
+            yield from _shadowed_uses(statement.body, api, {*own}, bodies)
+        elif isinstance(statement, ast.FunctionDef):
+            yield from _uses(statement.decorator_list, own)
+            bodies += statement.body
+        else:
+            yield from _uses([statement], own)
+        _record_bindings(statement, api, own)
+
+
+def _record_bindings(
+    statement: ast.stmt, api: ApiImports, own: set[str], star: Iterable[str] = ()
+) -> None:
+    """Update the API names that are the file's `own`; another module's `import *` binds `star`."""
+    match statement:
+        case ast.ImportFrom(module, aliases, level):
+            bound = {*bound_names(aliases)}
+            if not level and (module or "").partition(".")[0] == "modelcheck":
+                own -= {*lang.__all__} if "*" in bound and module in _PACKAGES else bound
+                return
+            bound = {*star} if "*" in bound else bound
+        case ast.Assign([ast.Name(name)], ast.Attribute() as value) if api.resolve(value) == name:
+            own.discard(name)
+            return
+        case ast.Assign(targets):
+            bound = {*bound_names(node for target in targets for node in walk(target))}
+        case ast.AnnAssign(ast.Name(name), value=ast.expr()):
+            bound = {name}
+        case _:
+            bound = {
+                *bound_names(statement.names if type(statement) is ast.Import else [statement])
+            }
+    own |= bound & api.names.keys()
+
+
+def _uses(roots: Iterable[ast.AST], names: set[str]) -> Iterator[tuple[int, int]]:
+    nodes = (node for root in roots for node in walk(root)) if names else ()
+    return (_position(node) for node in nodes if isinstance(node, ast.Name) and node.id in names)
+
+
+def _position(node: ast.expr) -> tuple[int, int]:
+    return node.lineno, node.col_offset
 
 
 def _walk_statements(tree: ast.Module) -> Iterator[ast.AST]:
@@ -117,7 +180,7 @@ def check_api_names(tree: ast.Module, source: SourceFile) -> list[Diagnostic]:
     return [
         UnknownApiName(api_name, _unknown_name_hint(api_name), span=span)
         for api_name, span in _api_references(tree, source, find_api_imports(tree))
-        if api_name not in lang.__all__ and api_name not in FOR_PROGRAMS
+        if api_name not in lang.PUBLIC_NAMES and api_name not in FOR_PROGRAMS
     ]
 
 
@@ -139,7 +202,7 @@ def _api_references(
 
 def _home_module(name: str) -> str | None:
     """Return the module that defines `name`, if it is in the API or commonly used with it."""
-    return lang.__name__ if name in lang.__all__ else _HOME_MODULES.get(name)
+    return lang.__name__ if name in lang.PUBLIC_NAMES else _HOME_MODULES.get(name)
 
 
 def import_statement(name: str) -> str | None:
@@ -161,8 +224,8 @@ def _unknown_name_hint(api_name: str) -> str:
         return f"write `from {_HOME_MODULES[api_name]} import {api_name}`"
     return (
         REPLACEMENTS.get(api_name)
-        or did_you_mean(api_name, list(lang.__all__))
-        or f"the available names are {', '.join(lang.__all__)}"
+        or did_you_mean(api_name, list(lang.PUBLIC_NAMES))
+        or f"the available names are {', '.join(lang.PUBLIC_NAMES)}"
     )
 
 

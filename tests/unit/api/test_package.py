@@ -16,7 +16,7 @@ from modelcheck.loader.spec_file import LoadedFile, load_spec_file
 
 def test_the_package_exports_the_names_of_the_language() -> None:
     assert modelcheck.__all__ == lang.__all__
-    assert all(getattr(modelcheck, name) is getattr(lang, name) for name in lang.__all__)
+    assert all(getattr(modelcheck, name) is getattr(lang, name) for name in lang.PUBLIC_NAMES)
 
 
 def test_submodules_of_the_language_are_not_attributes_of_the_package() -> None:
@@ -89,7 +89,7 @@ def test_a_repeated_check_that_holds_imports_no_code_generator_cycle_search_or_e
 
 
 def test_every_exported_history_can_be_imported() -> None:
-    assert all(hasattr(guarantees, name) for name in guarantees.__all__)
+    assert all(hasattr(guarantees, name) for name in guarantees.PUBLIC_NAMES)
     assert not hasattr(guarantees, "MutexHistory")
 
 

@@ -91,9 +91,14 @@ def process_decorator(node: ast.AST, editor: ModuleEditor) -> ast.expr | None:
     """Return the `@process` of a definition; a user's module may have passed the name on."""
     for decorator in getattr(node, "decorator_list", ()):
         callee = decorator_callee(decorator)
-        is_passed_on = unqualified_name(callee) == "process" and returns_steps(node)
-        if is_passed_on or editor.api.resolve(callee) == "process":
-            return decorator
+        if editor.api.resolve(callee) == "process":
+            is_certain = not (isinstance(callee, ast.Name) and callee.id in editor.api.rebound)
+            if is_certain or returns_steps(node) or has_yield(node):
+                return decorator
+        elif unqualified_name(callee) == "process" and returns_steps(node):
+            definitions = (x for x in editor.tree.body if isinstance(x, ast.FunctionDef))
+            if isinstance(callee, ast.Attribute) or all(x.name != "process" for x in definitions):
+                return decorator
     return None
 
 

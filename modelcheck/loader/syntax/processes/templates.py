@@ -89,7 +89,7 @@ class ModuleEditor:
         if name.isdecimal():
             return f"__part{name}"
         is_visible = name not in _HOMES or self.api.names.get(name) == name
-        if is_visible and name not in self.bound:
+        if is_visible and name not in self.bound and name not in self.api.rebound:
             return name
         if name not in self._imports:
             # `Site` and the like are common in specs, so they must not meet an `import *`.
