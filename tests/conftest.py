@@ -55,7 +55,6 @@ _SEARCH_BUDGETS: Final = (
     "proofs.prove.command._INFERENCE_TIMEOUT_PER_CLAIM_S",
     "proofs.prove.verdicts._REACHABILITY_TIMEOUT_S",
     "liveness.early_detection._PATIENCE_S",
-    "gate.runner._PROOF_TIMEOUT_S",
 )
 """The seconds that a command allows a secondary search, whose result is part of its output."""
 _GENEROUS_S: Final = 300.0

@@ -39,7 +39,7 @@ from modelcheck.manifests.manifest import NO_RESOURCES, Expectation, Manifest
 from modelcheck.manifests.parser import read_manifest
 from modelcheck.proofs.prove.errors import ContradictedProofError
 from modelcheck.report.notes import cross_check_notes, python_tier_note, result_notes
-from modelcheck.report.phrases import claim_docstring, first_paragraph
+from modelcheck.report.phrases import claim_docstring, first_paragraph, unchecked_axioms_text
 from modelcheck.report.results.gate import GateResult, GateRow
 from modelcheck.report.results.outcome import Outcome, filter_outcome
 from modelcheck.runner.engine_selection import explore, native_unavailable_reason, preload_engines
@@ -65,9 +65,6 @@ _MODEL_LABEL = "mutants"
 
 _MANY_JOBS: Final = 10
 """With more jobs, compiling every bundled component for the cross-check in advance pays off."""
-
-_PROOF_TIMEOUT_S: Final = 60.0
-"""Time limit for a proof and its lemmas; generous, for loaded machines."""
 
 
 def run_gate(request: GateRequest, observer: GateObserver) -> GateResult:
@@ -162,10 +159,13 @@ def run_job(job: Job, limits: Limits, workers: int | None) -> GateRow:
     violated = comparison.unexpected_violations(expected, unreduced.result) if mismatches else []
     diagnostics = (*mismatches, *job.diagnostics) if violated else (*job.diagnostics, *mismatches)
     stopped = comparison.incomplete_reason(expected, actual)
-    diagnostics = diagnostics or tuple(_failed_proofs(job, spec))
     if actual.stop_reason is not None and stopped is None:
         within = quote_names(actual.constraint_names)
         notes.append(f"of `{job.spec}`, only the states within {within} were explored")
+    proof_cutoff = None
+    if not diagnostics and expected.proved:
+        diagnostics, proof_cutoff = _check_proofs(job, spec, limits, notes)
+        stopped = stopped or proof_cutoff
     is_complete = actual.stop_reason in {None, Reason.CONSTRAINT}
     code = ExitCode.UNREACHED if diagnostics else ExitCode.HOLDS
     row = GateRow(
@@ -190,7 +190,7 @@ def run_job(job: Job, limits: Limits, workers: int | None) -> GateRow:
         violations=filter_outcome(unreduced, violated) if violated else None,
     )
     # A machine with the native engine must not find this row, which skips `orbits`.
-    if not lacks_orbits:
+    if not lacks_orbits and proof_cutoff is None:
         store_cached_row(job, row, unreduced.spec_hash)
     return row
 
@@ -442,30 +442,40 @@ def _mutation_row(result: MutationResult, manifest: Manifest) -> GateRow:
     )
 
 
-def _failed_proofs(job: Job, spec: PreparedSpec) -> Iterator[Diagnostic]:
-    """Yield a diagnostic for each `proved` claim that is not inductive given the spec's lemmas."""
-    names = job.expected.proved
-    if not names:
-        return
-    for_all = job.expected.for_all
+def _check_proofs(
+    job: Job, spec: PreparedSpec, limits: Limits, notes: list[str]
+) -> tuple[tuple[Diagnostic, ...], Reason | None]:
+    """Prove the `proved` claims again, with the whole time limit, and add to `notes`.
+
+    Return a diagnostic for each that is not proved, and the limit that left one undecided, if any.
+    """
+    names, for_all = job.expected.proved, job.expected.for_all
     every = f" for every {', '.join(for_all)}" if for_all else ""
-    problem, proved = f"it is not 1-inductive{every}", frozenset[str]()
+    problem = f"it is not 1-inductive{every}"
+    proved, undecided = frozenset[str](), dict[str, Reason]()
     try:
-        from modelcheck.proofs.prove.manifest_proofs import reprove_claims  # z3 is slow to load
+        from modelcheck.proofs.prove.manifest_proofs import reprove  # z3 is slow to load
 
         require_compiled(spec.loaded, "`proved` in the manifest")
-        proved = reprove_claims(spec, names, _PROOF_TIMEOUT_S, for_all, job.cross_check)
+        proved, undecided, axioms = reprove(spec, names, limits.seconds, for_all, job.cross_check)
+        if proved and axioms:
+            notes.append(f"in the proof of `{job.spec}`, {unchecked_axioms_text(axioms)}")
     except ImportError:
         problem = "z3 is not available to prove it"
     except ContradictedProofError as error:
         problem = f"the cross-check of its proof failed: {error}"
     except (ConfigError, SpecError) as error:
-        yield from error.diagnostics
-        return
+        return tuple(error.diagnostics), None
     model = "" if job.model == "default" else f" --model {job.model}"
     model += f" --for-all {','.join(for_all)}" if for_all else ""
+    diagnostics: list[Diagnostic] = []
     for name in names:
-        if name not in proved:
-            span = job.expected.key_span("proved", name)
-            command = f"mc prove {shell_quote(job.spec)}{model} --k 1 --property {name}"
-            yield UnmetExpectation("proved", name, problem, command, span=span)
+        span = job.expected.key_span("proved", name)
+        command = f"mc prove {shell_quote(job.spec)}{model} --k 1 --property {name}"
+        if (reason := undecided.get(name)) is not None:
+            why = f"reason {reason.value}, in the proof of `{name}`"
+            hint = "raise `--time`" if reason is Reason.TIME else f"for details, run `{command}`"
+            diagnostics.append(IncompleteCheck(job.spec, why, hint, span=span))
+        elif name not in proved:
+            diagnostics.append(UnmetExpectation("proved", name, problem, command, span=span))
+    return tuple(diagnostics), next(iter(undecided.values()), None)

@@ -54,6 +54,8 @@ _IMPORT_OBSERVER: Final = ContextVar[Callable[[Path], None] | None]("observer", 
 
 _BLOCKED_FACTOR: Final = 6
 """A module that blocks, and so uses no processor time, ends after this many times its limit."""
+_MAX_TICK_S: Final = 1.0
+"""A longer time between two polls means that the process was suspended."""
 
 
 @contextmanager
@@ -165,7 +167,7 @@ def _import_deferred_histories(
     is_held = any(value is package for holder in modules for value in vars(holder).values())
     # The Python tier identifies attributes by name, so every module affects its state counts.
     if is_held or instrumentation.external is not None:
-        vars(package).update({name: getattr(package, name) for name in package.__all__})
+        vars(package).update({name: getattr(package, name) for name in package.PUBLIC_NAMES})
 
 
 def _bounded(limit_s: float) -> AbstractContextManager[None]:
@@ -176,12 +178,15 @@ def _bounded(limit_s: float) -> AbstractContextManager[None]:
 def _deadline_check(limit_s: float) -> Callable[[], type[ModuleTimeout] | None]:
     """Return a check of the processor time used, so that a busy machine rejects no spec."""
     start, processor_start = time.monotonic(), time.process_time()
+    polled_at, waited_s = start, 0.0
 
     def check() -> type[ModuleTimeout] | None:
-        elapsed_s = time.monotonic() - start
+        nonlocal polled_at, waited_s
+        now = time.monotonic()
+        polled_at, waited_s = now, waited_s + min(now - polled_at, _MAX_TICK_S)
         # A library's threads can use more processor time than has elapsed.
-        used_s = min(elapsed_s, time.process_time() - processor_start)
-        return ModuleTimeout if max(used_s, elapsed_s / _BLOCKED_FACTOR) >= limit_s else None
+        used_s = min(now - start, time.process_time() - processor_start)
+        return ModuleTimeout if max(used_s, waited_s / _BLOCKED_FACTOR) >= limit_s else None
 
     return check
 

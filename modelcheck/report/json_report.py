@@ -85,6 +85,8 @@ def report_object(outcome: Outcome) -> dict[str, Json]:
         report["traces"] = [trace_json(walk, module) for walk in result.walks]
     if outcome.not_proved:
         report["not_proved"] = list(outcome.not_proved)
+    if result.unchecked_axioms:
+        report["unchecked_axioms"] = list(result.unchecked_axioms)
     if result.lemmas:
         report["found_lemmas"] = [
             {

@@ -237,3 +237,9 @@ def claim_description(outcome: Outcome, claim_result: PropertyResult) -> str:
             return f"Every step maps to a step of {abstract.name} or to a stuttering step."
         case _:
             return description or claim_result.name
+
+
+def unchecked_axioms_text(steps: tuple[str, ...]) -> str:
+    """Say that a proof assumes the side axioms of these steps to be consistent."""
+    names = ", ".join(f"`{step}`" for step in steps)
+    return f"the consistency check of the encoding's side axioms gave up for {names}"

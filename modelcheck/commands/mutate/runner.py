@@ -36,6 +36,7 @@ from modelcheck.ir.traversal import Node
 from modelcheck.ir.values import canonical_key
 from modelcheck.lang.processes import processes_of
 from modelcheck.limits import Deadline, MemoryLimitExceeded, TimeLimitExceeded
+from modelcheck.loader.errors.loading import ImportTimeout
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.runner.engine_selection import explore, native_unavailable_reason
 from modelcheck.runner.exit_status import BaselineError, spec_status
@@ -118,8 +119,9 @@ class MutantRunner:
                 self.path, dict(self.spec.parameters), shown=loaded.file.path, text=text
             )
             mutant = lower(file, name)
-        except (SpecError, ConfigError):
-            return Mutant(mutation, MutantStatus.REFUSED)
+        except (SpecError, ConfigError) as error:
+            is_late = any(isinstance(each, ImportTimeout) for each in error.diagnostics)
+            return Mutant(mutation, MutantStatus.UNDECIDED if is_late else MutantStatus.REFUSED)
         if _count_no_op_actions(mutant.module) > _count_no_op_actions(loaded.module):
             # Such a spec is accepted, but scoring it would invalidate the floors in manifests.
             return Mutant(mutation, MutantStatus.REFUSED)

@@ -112,13 +112,21 @@ class InductionProver:
         """Return whether some sizes satisfy all assumptions."""
         return self._make_finder((), self._assumptions, 0).solve(_RESTART_SCHEDULE[0])
 
-    def check_consistency(self) -> None:
-        """Raise `InternalError` if the side axioms are contradictory, which proves every claim."""
+    def check_consistency(self) -> tuple[str, ...]:
+        """Check that the side axioms have a model; return the steps for which the search gave up.
+
+        Raises: `InternalError` if they are contradictory, which proves every claim.
+        """
+        undecided: list[str] = []
         for step, definitions in self.conditions.definitions.items():
             axioms = self._make_finder((self.conditions.domain, *definitions), {}, 0)
-            if isinstance(axioms.solve(_CONSISTENCY_ITERATIONS), Unsat):
+            answer = axioms.solve(_CONSISTENCY_ITERATIONS)
+            if isinstance(answer, Unsat):
                 message = f"the side axioms of the encoding of `{step}` are contradictory"
                 raise InternalError(message)
+            if isinstance(answer, Unknown):
+                undecided.append(step)
+        return tuple(undecided)
 
     @cached_property
     def _assumptions(self) -> Mapping[str, model_finding.NnfFormula]:

@@ -196,6 +196,7 @@ class _ProofSession:
         """The spec with the lemmas that were inferred for every size."""
         self.proved_lemmas: Sequence[str] = ()
         self.note: str | None = None
+        self.unchecked_axioms: tuple[str, ...] = ()
         self.needs: Mapping[str, tuple[AssumptionNecessity, ...]] = {}
         self.violations: Mapping[str, PropertyResult] = {}
         self.proofs: dict[str, ProofResult] = {}
@@ -277,6 +278,7 @@ class _ProofSession:
         proofs, self.needs = prover.prove_claims(omitted)
         proofs = (*((Goal(name, formula=True), x) for name, x in self.refuted.items()), *proofs)
         self.formulas.append(prover.conditions)
+        self.unchecked_axioms = prover.unchecked_axioms
         outline = self.limits.admissible(proof_outline(prover.conditions, prover.outcomes))
         build = partial(build_parameterized_certificate, prover, outline)
         certificate = self._build_certificate(build)
@@ -585,6 +587,7 @@ class _ProofSession:
             proofs=tuple(claim_proofs),
             unknowns=self.request.for_all,
             certificate=certificate,
+            unchecked_axioms=self.unchecked_axioms,
             note=self.note or (_NO_CERTIFICATE_NOTE if is_missing else None),
             lemmas=tuple(map(self._with_imports, self.lemmas)),
         )

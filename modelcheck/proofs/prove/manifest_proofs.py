@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
+from modelcheck.host.overrun import enforced
 from modelcheck.limits import CancelledError, Deadline
 from modelcheck.proofs.induction.k_induction import EVALUATION, Proved
 from modelcheck.proofs.parametric.symbolic_parameters import sorts_among
@@ -14,53 +16,85 @@ from modelcheck.proofs.prove.induction import InductionProver
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.prove.relational_form import form_for_proof
 from modelcheck.proofs.smt.cancellation import translate_z3_errors
+from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.report.notes import cross_check_note
 from modelcheck.runner.spec_loading import PreparedSpec
+from modelcheck.semantics.results.verdict import Reason
+
+
+class Reproof(NamedTuple):
+    """The result of proving claims again.  A claim that is in neither part is not inductive."""
+
+    proved: frozenset[str]
+    undecided: Mapping[str, Reason]
+    """The claims whose proof a limit cut short, or on which the solver gave up."""
+    unchecked_axioms: tuple[str, ...] = ()
 
 
 def reprove_claims(
+    spec: PreparedSpec, names: Sequence[str], timeout_s: float, for_all: tuple[str, ...] = ()
+) -> frozenset[str]:
+    """Return those of the named claims that `reprove` proves."""
+    return reprove(spec, names, timeout_s, for_all, None).proved
+
+
+def reprove(
     spec: PreparedSpec,
     names: Sequence[str],
-    timeout_s: float,
-    for_all: tuple[str, ...] = (),
-    cross_check: int | None = None,
-) -> frozenset[str]:
-    """Return those of the named claims that are inductive with the spec's lemmas.
+    timeout_s: float | None,
+    for_all: tuple[str, ...],
+    cross_check: int | None,
+) -> Reproof:
+    """Decide which of the named claims are inductive with the spec's lemmas.
 
     The constants and sorts in `for_all` take every value that the assumptions allow.
 
     Raises: `ConfigError` and `SpecError` as encoding does; `ContradictedProofError`.
     """
-    spec = form_for_proof(spec, for_all)
-
-    def limits() -> EncodingLimits:
-        return EncodingLimits(spec, for_all, Deadline.after(timeout_s))
-
-    goals = [*names, EVALUATION] if EVALUATION not in names and limits().may_be_reached else names
+    spec, deadline = form_for_proof(spec, for_all), Deadline.after(timeout_s)
+    limits = EncodingLimits(spec, for_all, deadline)
     try:
-        with translate_z3_errors():
-            proved, formulas = _prove_claims(spec, goals, Deadline.after(timeout_s), for_all)
-            if EVALUATION in proved and limits().hidden_error is not None:
+        with enforced(timeout_s), translate_z3_errors():
+            needs_evaluation = EVALUATION not in names and limits.may_be_reached
+            goals = [*names, EVALUATION] if needs_evaluation else names
+            (proved, undecided, axioms), formulas = _prove_claims(spec, goals, deadline, for_all)
+            if EVALUATION in proved and (hidden := limits.hidden_error) is not None:
                 proved -= {EVALUATION}
-            if EVALUATION in goals and EVALUATION not in proved and limits().may_be_reached:
-                return frozenset()
-            if proved and cross_check != 0:
+                if hidden.reason is not Reason.UNKNOWN:
+                    undecided = {**undecided, EVALUATION: hidden.reason}
+            if EVALUATION in goals and EVALUATION not in proved and limits.may_be_reached:
+                if EVALUATION in undecided:
+                    undecided = {**dict.fromkeys(proved, undecided[EVALUATION]), **undecided}
+                proved = frozenset[str]()
+        if not proved.issuperset(names):
+            deadline.check_cancelled()  # `limits` assumes the worst once the time is up
+        if proved and cross_check != 0:
+            with translate_z3_errors():
                 check = walk_encodings(spec, [formulas], proved, proved, cross_check).summary
-                if note := cross_check_note(check):
-                    raise ContradictedProofError(note)
-    except CancelledError:
-        return frozenset()
-    return proved & {*names}
+            if note := cross_check_note(check):
+                raise ContradictedProofError(note)
+    except CancelledError as error:
+        return Reproof(frozenset(), dict.fromkeys(names, error.reason))
+    return Reproof(proved & {*names}, {x: undecided[x] for x in names if x in undecided}, axioms)
 
 
 def _prove_claims(
     spec: PreparedSpec, names: Sequence[str], deadline: Deadline, for_all: tuple[str, ...]
-) -> tuple[frozenset[str], Formulas]:
+) -> tuple[Reproof, Formulas]:
     file = spec.loaded.file
     if sorts_among(spec.loaded.module, for_all):
         prover = ParameterizedProver(spec, file, for_all, deadline, for_certificate=False)
-        return prover.proved_names() & {*names}, prover.conditions
+        proved = prover.proved_names() & {*names}
+        # A claim may fail only for lack of a lemma on which the solver gave up.
+        undecided = {
+            name: outcome.reason
+            for name in {*names} - proved
+            for outcome in map(prover.outcomes.get, (*prover.conditions.invariants, name))
+            if isinstance(outcome, Unknown) and outcome.message != prover.conditions.unencoded
+        }
+        return Reproof(proved, undecided, prover.unchecked_axioms), prover.conditions
     induction = InductionProver(spec, file, deadline, for_all)
     proofs = induction.prove_claims(names)
     proved = frozenset(goal.name for goal, proof in proofs if isinstance(proof, Proved))
-    return proved, induction.context.system
+    undecided = {goal.name: x.reason for goal, x in proofs if isinstance(x, Unknown)}
+    return Reproof(proved, undecided), induction.context.system

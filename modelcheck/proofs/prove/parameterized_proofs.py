@@ -121,11 +121,19 @@ class ParameterizedProver:
             raise not_encodable(error, self.spec) from None
 
     @cached_property
+    def _induction(self) -> FirstOrderProver:
+        return FirstOrderProver(self.conditions, self.deadline)
+
+    @cached_property
+    def unchecked_axioms(self) -> tuple[str, ...]:
+        """The steps whose side axioms were shown neither consistent nor contradictory."""
+        return self._induction.check_consistency()
+
+    @cached_property
     def outcomes(self) -> Mapping[str, Outcome]:
         """The outcome of each claim."""
-        conditions = self.conditions
-        induction = FirstOrderProver(conditions, self.deadline)
-        induction.check_consistency()
+        conditions, induction = self.conditions, self._induction
+        _ = self.unchecked_axioms  # raises if they are contradictory
         if not counterexamples.assumptions_hold(self.spec):
             answer = induction.check_assumptions()
             if isinstance(answer, Unsat):

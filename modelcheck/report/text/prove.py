@@ -58,6 +58,8 @@ def proof_report(outcome: Outcome, options: RenderOptions) -> str:
     if not others and not any(claim.kind.has_counterexamples for claim in outcome.module.claims):
         footer.add("no claims", "only the absence of evaluation errors was checked")
     footer.add_wrapped("model", model_scope_text(outcome))
+    if steps := outcome.result.unchecked_axioms:
+        footer.add_wrapped("axioms", phrases.unchecked_axioms_text(steps))
     for label, text in cross_check_rows(outcome.result.cross_check):
         footer.add_wrapped(label, text)
     ended = f"; {phrases.inconclusive_reason_text(verdicts.Reason.INTERRUPTED)}" * (

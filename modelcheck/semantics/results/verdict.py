@@ -394,6 +394,8 @@ class Result:
     """The number of states in the liveness check, if it ran a separate search."""
     certificate: Certificate | None = None
     """Proofs: the certificate, if one was requested."""
+    unchecked_axioms: tuple[str, ...] = ()
+    """Proofs: the steps for which the consistency check of the encoding's side axioms gave up."""
     within: tuple[str, ...] = ()
     excluded_states: int = 0
     """Exhaustive search: the number of states excluded by a constraint."""

@@ -364,8 +364,19 @@ def test_the_import_limit_counts_processor_time_but_ends_an_import_that_blocks(
     clock = SimpleNamespace(monotonic=lambda: 0, process_time=lambda: 0)
     monkeypatch.setattr(import_hooks, "time", clock)
     check = import_hooks._deadline_check(5)  # noqa: SLF001
+    for second in range(elapsed_s):
+        clock.monotonic = lambda now=second: now
+        check()
     clock.monotonic, clock.process_time = lambda: elapsed_s, lambda: processor_s
     assert (check() is not None) == is_over
+
+
+def test_the_import_limit_does_not_count_a_suspension(monkeypatch: pytest.MonkeyPatch) -> None:
+    clock = SimpleNamespace(monotonic=lambda: 0, process_time=lambda: 0)
+    monkeypatch.setattr(import_hooks, "time", clock)
+    check = import_hooks._deadline_check(5)  # noqa: SLF001
+    clock.monotonic = lambda: 3600
+    assert check() is None
 
 
 def test_an_exception_whose_str_raises_is_reported_by_class_name(tmp_path: Path) -> None:
