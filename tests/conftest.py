@@ -49,7 +49,6 @@ _SEARCH_BUDGETS: Final = (
     "commands.classify.command._MIN_VARIANT_S",
     "conformance.command._EXPLANATION_S",
     "explorer.marks._LIVENESS_S",
-    "proofs.prove.cross_check._SIZING_TIMEOUT_S",
     "proofs.prove.parameterized_proofs._REFUTATION_TIMEOUT_S",
     "proofs.prove.parameterized_proofs._TIMEOUT_PER_SIZE_S",
     "proofs.prove.command._INFERENCE_TIMEOUT_PER_CLAIM_S",

@@ -126,8 +126,11 @@ class LoadedFile:
     """Whether its sizes come from a log, so that parameters may have too many values to list."""
     has_logged_arguments: bool = False
     """Whether a log supplies the arguments of actions, so that their parameters need no domain."""
-    presumed_integers: frozenset[int] = frozenset()
-    """What an f-string is presumed to format.  Without any, the compiler presumes nothing."""
+    presumed_integers: frozenset[int] | None = None
+    """What an f-string is presumed to format; `None` for a command that does not speculate.
+
+    Without any, the compiler presumes nothing.
+    """
 
     @property
     def has_bundled_source(self) -> bool:

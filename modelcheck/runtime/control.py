@@ -202,7 +202,7 @@ class StepControl:
             is_total = is_comparing and "key" not in keywords and _is_totally_ordered(*arguments)
             order = self.any_order if is_total else self.in_order
             ordered = [*arguments]
-            ordered[positions] = map(order, arguments[positions])
+            ordered[positions] = (_with_values(x, order(x)) for x in arguments[positions])
             if function is map and arguments:
                 ordered[0] = self.callee(arguments[0])
             result = function(*ordered, **keywords)
@@ -222,6 +222,11 @@ class StepControl:
 
 def _is_map(iterable: PyObject) -> bool:
     return is_a(getattr(iterable, "_mapping", iterable), Map)
+
+
+def _with_values(original: PyObject, ordered: PyObject) -> PyObject:
+    """Return the ordered keys of a `Map` as a mapping, which `dict` and `update` treat as one."""
+    return {key: original[key] for key in ordered} if class_of(original) is Map else ordered
 
 
 def _is_totally_ordered(members: PyObject = ()) -> bool:

@@ -16,6 +16,12 @@ FOR_SORT, FOR_N = "prove --for-all Process", "prove --for-all N"
 
 # The case, the command, and the codes of the rejection or the claims that do not hold.
 ANSWERS = [
+    (
+        "counter_bound_assumed",
+        "prove --for-all Node --property few_votes",
+        "evaluation inconclusive, few_votes inconclusive",
+    ),
+    ("dict_of_map", CHECK, ""),
     ("dict_order_hides_error", CHECK, "MC409"),
     ("dict_order_hides_error", PYTHON, "MC409"),
     ("dict_order_invents_error", CHECK, "MC409"),
@@ -24,6 +30,7 @@ ANSWERS = [
     ("false_proof_decorator_constant", FOR_N, "MC343"),
     ("false_proof_literal_integers", FOR_SORT, "undecided inconclusive"),
     ("false_proof_literal_parameter", FOR_SORT, "balanced violated"),
+    ("false_proof_overridden_history", "prove --for-all Node", "MC356"),
     ("false_proof_sort_alias", FOR_SORT, "MC343"),
     ("false_proof_string_bound", FOR_SORT, "evaluation inconclusive"),
     ("false_proof_table_of_one_size", FOR_N, "evaluation inconclusive, one_shard violated"),
@@ -48,6 +55,8 @@ ANSWERS = [
     ("negative_index_alias", CHECK, "MC401"),
     ("stale_cached_property", CHECK, "routes_to_member violated"),
     ("stale_lru_cache", CHECK, "MC407"),
+    ("stored_none_is_an_error", CHECK, ""),
+    ("stored_none_is_an_error", PYTHON, ""),
 ]
 
 
@@ -63,7 +72,7 @@ def test_a_case_gets_its_answer(name, command, answer, flags, capsys):
         found = {each["code"] for each in report["findings"]}
     if name == "false_proof_literal_integers" and not flags:
         answer = "undecided violated"  # a walk at a large size decides what the proof leaves open
-    assert (", ".join(sorted(found)), code != 0) == (answer, True)
+    assert (", ".join(sorted(found)), code != 0) == (answer, bool(answer))
     # The answer is the checker's own, and no correction by the cross-check.
     sampled = report.get("cross_check", {})
     assert (sampled.get("refuted"), sampled.get("disagreement")) == (None, None)

@@ -19,7 +19,8 @@ from modelcheck.engines.python.value_conversion import to_declared_value, to_obj
 from modelcheck.engines.python.value_interning import TypeMismatch
 from modelcheck.ir.module import Field, TrackedParameter
 from modelcheck.ir.monotonic import sorts_in
-from modelcheck.ir.types import MonotonicSort
+from modelcheck.ir.type_relations import union_members
+from modelcheck.ir.types import IntType, MonotonicSort
 from modelcheck.ir.values import Value
 from modelcheck.lang import Disabled, oneof
 from modelcheck.lang.defaults import assign_defaults
@@ -131,7 +132,8 @@ class InstanceFactory:
         try:
             table.codec.freeze(obj)
         except TypeMismatch as error:
-            if self._codecs.is_speculative and type(error.obj) is not int:
+            has_range = any(isinstance(member, IntType) for member in union_members(error.type))
+            if self._codecs.is_speculative and not (type(error.obj) is int and has_range):
                 raise Misspeculation from None
             return describe_type_error(error, obj, table.type, table.name)
         return None

@@ -78,13 +78,13 @@ def minimise_parameters(solver: Solver, system: SymbolicSystem, model: Term) -> 
 
 
 def smallest_values(
-    formula: Formula, terms: Mapping[str, Term], floors: Mapping[str, int], deadline: Deadline
+    formula: Formula, terms: Mapping[str, Term], floors: Mapping[str, int], effort: int
 ) -> dict[str, int] | None:
     """Return the solution nearest to 0 that keeps each term above its floor, where it can be.
 
-    When the time runs out, return the best one so far; `None` if there is none.
+    When a query exceeds `effort`, return the best one so far; `None` if there is none.
     """
-    solver = Solver(deadline, finite=False)
+    solver = Solver(Deadline(None), finite=False, effort=effort)
     solver.add(formula)
     for name, term in terms.items():
         if isinstance(solver.check(term >= floors[name]), Sat):

@@ -243,7 +243,7 @@ class _ProofSession:
     def _run_proofs(self) -> Result:
         names, selected = self.request.for_all, self.request.properties
         # Decide this in any case now: the proofs may use up the time.
-        if self.limits.may_be_reached and selected and EVALUATION not in selected:
+        if self.limits.needing_evaluation(selected) and EVALUATION not in selected:
             self.request = replace(self.request, properties=(*selected, EVALUATION))
         if sorts_among(self.module, names):
             return self._prove_for_all_sizes(names)

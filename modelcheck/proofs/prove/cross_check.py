@@ -2,7 +2,8 @@
 
 A false proof means that the encoding lost a real state or step.  So random walks of the class must
 satisfy the very formulas that the solver was given.  A proof for every size is walked at the
-smallest size, the declared one and a large one, where thresholds matter.
+smallest size, the declared one and a large one, where thresholds matter.  If the formulas are of a
+history's relational form, each step is also taken in the list form, which judges the claims.
 """
 
 from __future__ import annotations
@@ -19,8 +20,8 @@ from math import inf, prod
 from random import Random
 from typing import Final, NamedTuple, TypeAlias, cast
 
-from modelcheck.crosscheck.instance import LiveInstance, LiveModule, Move, Undecidable
-from modelcheck.crosscheck.values import OPAQUE
+from modelcheck.crosscheck.instance import Call, LiveInstance, LiveModule, Move, Undecidable
+from modelcheck.crosscheck.values import OPAQUE, format_plain
 from modelcheck.crosscheck.work_limit import NO_VALUE, WorkMeter
 from modelcheck.engines.python.value_conversion import (
     describe_exception,
@@ -35,7 +36,7 @@ from modelcheck.ir.module import Action, Claim
 from modelcheck.ir.stmt import Parameter
 from modelcheck.ir.types import IntType, RecordType, SetType, Type, UnionType
 from modelcheck.ir.values import Record, Value, format_value
-from modelcheck.limits import STOP_EXCEPTIONS, CancelledError, Deadline, stop_reason
+from modelcheck.limits import STOP_EXCEPTIONS, CancelledError, stop_reason
 from modelcheck.proofs.encoding.concrete_steps import ConcreteSteps, Encoding
 from modelcheck.proofs.encoding.transition_system import SymbolicSystem
 from modelcheck.proofs.first_order.concrete_steps import FirstOrderSteps
@@ -45,6 +46,7 @@ from modelcheck.proofs.first_order.verification_conditions import VerificationCo
 from modelcheck.proofs.induction.k_induction import EVALUATION
 from modelcheck.proofs.induction.model_minimisation import smallest_values
 from modelcheck.proofs.prove import counterexamples
+from modelcheck.proofs.prove.relational_form import list_form
 from modelcheck.proofs.smt.cancellation import translate_z3_errors
 from modelcheck.proofs.smt.terms import Term
 from modelcheck.runner.cross_check import cross_check, silenced, spec_file, withdraw
@@ -85,8 +87,8 @@ _STEPS_PER_ELEMENT: Final = 5
 """A walk in a large model lets every element take this many steps, on average."""
 _MAX_BINDINGS: Final = 8
 _MAX_CONSTRAINT_BINDINGS: Final = 256
-_SIZING_TIMEOUT_S: Final = 10.0
-"""Only nonlinear assumptions can take so long."""
+_SIZING_EFFORT: Final = 2_000_000
+"""z3's budget for a query about sizes.  Only nonlinear assumptions can need so much."""
 
 _GUESSES: Final = 12
 """The bindings that are tried for an action in a state."""
@@ -236,8 +238,7 @@ def _models(spec: PreparedSpec, formulas: Formulas) -> Iterator[_Model]:
     for is_large in (False, True):
         goal = {name: 3 * abs(size) + 7 if is_large else 0 for name, size in declared.items()}
         excess = {name: term - goal[name] for name, term in terms.items()}
-        deadline = Deadline.after(_SIZING_TIMEOUT_S)
-        nearest = smallest_values(assumed, excess, dict.fromkeys(terms, 0), deadline) or {}
+        nearest = smallest_values(assumed, excess, dict.fromkeys(terms, 0), _SIZING_EFFORT) or {}
         sizes = {name: goal[name] + nearest.get(name, 0) for name in terms}
         model = None if sizes in seen else counterexamples.try_instantiate_spec(spec, sizes)
         if model is not None and model.loaded.module.has_bodies:
@@ -262,8 +263,9 @@ class _Comparison:
     ) -> None:
         """Walk one model.  Formulas and claims are skipped while they are over their budget."""
         self._model, self._encodings = model, encodings
+        self._listed = list_form(model.spec)
         try:
-            walk = LiveWalk(model.spec, is_large=model.is_large)
+            walk = LiveWalk(model.spec, self._listed, is_large=model.is_large)
         except Undecidable:  # a constant lists the subsets of a large set
             return
         self._walk: LiveWalk = walk
@@ -290,6 +292,8 @@ class _Comparison:
                 judges = claim_work <= due or is_spent or taken == max_steps
                 goes_on = self._check_step(step, compares=compares, judges=judges)
                 claim_work += walk.meter.work - start
+                if walk.difference is not None:
+                    self._record(step.action, *walk.difference)
                 if self.summary.refuted or is_spent:
                     return
                 if not goes_on or taken == max_steps:
@@ -355,7 +359,7 @@ class _Comparison:
         """Record the walk as a counterexample, without the moves that it does not need."""
         if name not in self._selected or name in self.violations:
             return
-        walk = LiveWalk(self._model.spec, is_large=self._model.is_large)
+        walk = LiveWalk(self._model.spec, self._listed, is_large=self._model.is_large)
         own, self._walk = self._walk, walk
         moves, found = own.moves, None
         # Dropping a move could enable an ordinary action, or leave the constraints.
@@ -401,8 +405,7 @@ class _Comparison:
     ) -> None:
         for encoding in self._encodings if self.summary.disagreement is None else ():
             if encoding.admits_value(before, step, claim, binding, value=value) is False:
-                subject = f"{claim.name}({', '.join(format_value(v) for _, v in binding)})"
-                self._record(claim.name, subject, str(not value), str(value))
+                self._record(claim.name, _format_claim(claim, binding), str(not value), str(value))
 
     def _record(self, method: str | None, subject: str, checker: str, python: str) -> None:
         module, state = self._walk.module, self._walk.steps[-1].state or ()
@@ -431,8 +434,11 @@ class _Comparison:
 class LiveWalk:
     """Walks one model.  `steps` and `moves` are the current walk."""
 
-    def __init__(self, spec: PreparedSpec, *, is_large: bool) -> None:
-        """With `is_large`, timeouts are not taken: they need every other step to be ruled out."""
+    def __init__(self, spec: PreparedSpec, listed: PreparedSpec | None, *, is_large: bool) -> None:
+        """With `is_large`, timeouts are not taken: they need every other step to be ruled out.
+
+        `listed` is the list form of a spec in relational form.  It follows every step.
+        """
         self.module, self._is_large = spec.loaded.module, is_large
         self.random = Random(0)  # noqa: S311  # for reproducible samples
         self.meter = WorkMeter()
@@ -441,6 +447,11 @@ class LiveWalk:
         self._live = LiveModule(self.meter.instrument(spec_file(spec)))
         self.is_expanded = self._live.is_expanded
         self._observed = self._scout = LiveInstance(self._live)
+        self._list_meter = WorkMeter()  # its own, so that both forms get walks of one length
+        self._list_form = listed and LiveModule(self._list_meter.instrument(spec_file(listed)))
+        self._follower: LiveInstance | None = None
+        self.difference: tuple[str, str, str] | None = None
+        """The first thing in which the forms differ, and its value in the relation and the list."""
         self._values = cache(domains.enumerate_type)
         self._to_plain = lru_cache(None, typed=True)(partial(to_plain, classes=self._live.classes))
         self._taken = Counter[str]()
@@ -451,7 +462,7 @@ class LiveWalk:
     def walk(self, moves: Sequence[Move] | None = None) -> Iterator[Step]:
         """Start again, and yield random steps, or those of `moves` while they are enabled."""
         live, self._scout = LiveInstance(self._live), LiveInstance(self._live)
-        self._observed = live
+        self._observed, self._follower = live, self._list_form and LiveInstance(self._list_form)
         self.steps, self.moves, pending = list[Step](), list[Move](), iter(moves or ())
         self._postponed = {name for name in self._taken if self.random.getrandbits(1)}
         with suppress(Undecidable):
@@ -477,6 +488,7 @@ class LiveWalk:
         self.meter.work += 40 + 2 * len(live.parts)
         if not call.is_enabled:
             return None
+        self._follow(call)
         parameters = self.module.action(move.action).function.parameters if move.action else ()
         pairs = zip(parameters, call.arguments, strict=True)
         binding = tuple((slot.name, to_declared_value(obj, slot.type)) for slot, obj in pairs)
@@ -489,6 +501,25 @@ class LiveWalk:
                 state[n] = to_declared_value(live.field(field.name), field.type)
                 error = error or domains.bounds_violation(state[n], field.type, field.name)
         return Step(move.action, binding, _choices(call.chosen), tuple(state), error)
+
+    def _follow(self, call: Call) -> None:
+        """Make the same move in the list form, and compare the fields that both forms have."""
+        if (follower := self._follower) is None:
+            return
+        self._list_meter.start_call()
+        own = follower.call(call.move)
+        self._compare_forms("the last step", _describe_call(call), _describe_call(own))
+        if own.error or call.error or not own.is_enabled:
+            self._follower = None
+            return
+        listed = dict(zip(follower.module.spec.fields, follower.fields, strict=True))
+        for name, value in zip(self._live.spec.fields, self._observed.fields, strict=True):
+            if listed.get(name, value) != value:
+                self._compare_forms(name, format_plain(value), format_plain(listed[name]))
+
+    def _compare_forms(self, subject: str, relation: str, listed: str) -> None:
+        if relation != listed and self.difference is None:
+            self.difference = subject, f"{relation} (`History.order=relation`)", listed
 
     def unknown_location(self) -> str | None:
         """Return a place where a process waits, and which the expansion does not have."""
@@ -600,14 +631,32 @@ class LiveWalk:
     def evaluate(self, claim: Claim, binding: Binding) -> bool | str | None:
         """Return a claim's value after the last step, or its error; `None` if it has neither."""
         self.meter.start_call()
+        value = self._evaluate(self._observed, claim, binding)
+        if self._follower is None or value is None:
+            return value
+        self._list_meter.start_call()
+        listed = self._evaluate(self._follower, claim, binding)
+        if listed is not None and bool in {type(value), type(listed)}:
+            self._compare_forms(_format_claim(claim, binding), str(value), str(listed))
+        return value if listed is None else listed
+
+    def _evaluate(self, live: LiveInstance, claim: Claim, binding: Binding) -> bool | str | None:
         try:
-            return self._observed.evaluate(claim.name, [self._to_plain(v) for _, v in binding])
+            return live.evaluate(claim.name, [self._to_plain(v) for _, v in binding])
         except NO_VALUE:
             return None
         except MemoryError:
             raise
         except Exception as error:  # noqa: BLE001  # user code may raise anything
-            return describe_exception(error, self._observed.method(claim.name))
+            return describe_exception(error, live.method(claim.name))
+
+
+def _describe_call(call: Call) -> str:
+    return "fails" if call.error else "enabled" if call.is_enabled else "disabled"
+
+
+def _format_claim(claim: Claim, binding: Binding) -> str:
+    return f"{claim.name}({', '.join(format_value(value) for _, value in binding)})"
 
 
 def _choices(objects: Iterable[object]) -> tuple[Value, ...]:

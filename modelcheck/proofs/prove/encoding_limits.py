@@ -7,25 +7,32 @@ tables, it suffices to prove that no lookup misses, whatever else may raise.
 A search of a dict or set is encoded in canonical order, which may hide an element that raises.  So
 `evaluation` is proved only if it also holds when every search runs to its end.  Conversely, where
 the canonical order raises, CPython's may not.
+
+An induction assumes that the counts of a `Counter` are in their range, of which the user has
+written at most the upper end.  So it stands only if that range is proved too, or is not needed.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cached_property
-from itertools import takewhile
+from itertools import product, takewhile
 from typing import Final
 
 from modelcheck.compiler.checks.call_graph import CallGraph
+from modelcheck.compiler.pipeline import lower
 from modelcheck.engines.options import EngineOptions, Options
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.stmt import Function
+from modelcheck.ir.type_relations import erase_bounds, nested_types
+from modelcheck.ir.types import BagType, Type
 from modelcheck.limits import CancelledError, Deadline
 from modelcheck.passes.fallible_searches import fallible_loops, run_searches_to_end
 from modelcheck.proofs.encoding.encoder import NO_SYMBOLIC_PARAMETERS, encode_system
-from modelcheck.proofs.first_order.induction import InductionProver, NotInductive
+from modelcheck.proofs.first_order.induction import InductionProver, NotInductive, ProvedForAllSizes
+from modelcheck.proofs.first_order.transition_system import bounds_invariant
 from modelcheck.proofs.first_order.verification_conditions import Query
 from modelcheck.proofs.induction import k_induction
 from modelcheck.proofs.induction.k_induction import EVALUATION, Goal, Proved, prove_by_induction
@@ -45,7 +52,9 @@ from modelcheck.runner.iteration_limits import limited_loops, table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.proof import InductionProof
 from modelcheck.semantics.results.verdict import Limits, Reason, Violated
-from modelcheck.source.diagnostic import ConfigError
+from modelcheck.semantics.state_measures import DEFAULT_MAX_COUNT
+from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.quoting import quote_names
 from modelcheck.source.span import Span
 
 _MAX_K: Final = 3
@@ -66,14 +75,22 @@ class EncodingLimits:
         has_limited_loops = bool(limited_loops(self.spec.loaded.module))
         return has_limited_loops or self._table_miss is not None or self._search_may_lose_step
 
+    def needing_evaluation(self, names: Collection[str]) -> set[str]:
+        """Return those of the claims whose proofs are void unless `evaluation` is proved."""
+        if self.may_be_reached:
+            return {*names}
+        dependent = {name for name in names if name not in self._proved_for_any_counts}
+        return dependent if dependent and not self._keeps_counts else set()
+
     def admissible(self, outline: Iterable[InductionProof]) -> list[InductionProof]:
-        """Return the inductions of a certificate, or none if they may overlook a step."""
+        """Return the inductions of a certificate, up to the first that may overlook a step."""
         # The inductions that follow that of `evaluation` assume it.
         inductions = [
             *takewhile(lambda x: EVALUATION not in x.claims or self.hidden_error is None, outline)
         ]
-        is_total = any(EVALUATION in induction.claims for induction in inductions)
-        return inductions if is_total or not self.may_be_reached else []
+        if any(EVALUATION in induction.claims for induction in inductions):
+            return inductions
+        return [*takewhile(lambda x: not self.needing_evaluation(x.claims), inductions)]
 
     def withdraw(
         self, proofs: list[tuple[Goal, k_induction.ProofResult]]
@@ -86,14 +103,18 @@ class EncodingLimits:
             for goal, proof in proofs
         ]
         proved = [goal.name for goal, proof in proofs if isinstance(proof, Proved)]
-        if not proved or EVALUATION in proved or not self.may_be_reached:
+        if not proved or EVALUATION in proved or not (void := self.needing_evaluation(proved)):
             return proofs
+        proved = [name for name in proved if name in void]
         why = describe_table_miss(self.spec)
         if self._table_miss is None:
             why = describe_searches(search_loops(self.spec))
         if loops := limited_loops(self.spec.loaded.module):
             line = loops[0].line
             why = f"the `while` in line {line} may run for more iterations than are unrolled"
+        if not self.may_be_reached:
+            why = f"a count of {quote_names(self._counters)} may leave the range that the proof "
+            why += f"assumes (0 to {DEFAULT_MAX_COUNT}, unless declared): bound it in a lemma"
         unknown = Unknown(Reason.UNKNOWN, f"`{EVALUATION}` is not proved, so {why}")
         withdrawn = dict.fromkeys(proved, unknown) | dict(self._counterexamples(proved))
         return [(goal, withdrawn.get(goal.name, proof)) for goal, proof in proofs]
@@ -176,6 +197,64 @@ class EncodingLimits:
             return not isinstance(_prove_side_goal(context, goal), Proved)
         return True
 
+    @cached_property
+    def _counters(self) -> list[str]:
+        return [field.name for field in self.spec.loaded.module.fields if _max_counts(field.type)]
+
+    @cached_property
+    def _keeps_counts(self) -> bool:
+        """Whether it is proved that no step takes a count out of its range."""
+        if not self._counters:
+            return True
+        with suppress(ConfigError, CancelledError):  # the main proof reports these
+            if sorts_among(self.spec.loaded.module, self.for_all):
+                return EVALUATION in self._proved_with_counts(self.spec)
+            context = encode_spec(self.spec, self.spec.loaded.file, self.for_all, self.deadline)
+            overflows = (
+                conj(step.completes, neg(step.fits.get(name, True)))
+                for step, name in product(context.system.transitions, self._counters)
+            )
+            proof = _prove_side_goal(context, Goal(EVALUATION, neg(disj_all(overflows))))
+            return isinstance(proof, Proved) or (
+                not self.for_all and self._explores_without_error()
+            )
+        return False
+
+    @cached_property
+    def _proved_for_any_counts(self) -> set[str]:
+        """The claims that are proved for sorts of every size without the default bound."""
+        loaded = self.spec.loaded
+        erased = {x.name: erase_bounds(x.type) for x in loaded.module.fields if _is_default(x.type)}
+        if erased and sorts_among(loaded.module, self.for_all):
+            with suppress(SpecError, ConfigError, CancelledError):
+                loaded = lower(loaded.file, loaded.module.name, field_types=erased)
+                if not (limited_loops(loaded.module) or table_lookups(loaded.module)):
+                    return self._proved_with_counts(replace(self.spec, loaded=loaded))
+        return set()
+
+    def _proved_with_counts(self, spec: PreparedSpec) -> set[str]:
+        """Prove the claims, with the undeclared bounds of counts as `evaluation`; or nothing."""
+        prover = ParameterizedProver(
+            spec, spec.loaded.file, self.for_all, self.deadline, is_trial=True
+        )
+        conditions, system = prover.conditions, prover.conditions.spec
+        types = {
+            field.name: field.type if _is_default(field.type) else erase_bounds(field.type)
+            for field in system.normal.module.fields
+            if field.name in self._counters
+        }
+        overflows = tuple(
+            Query(f"{step.action} {name}", step.action is not None, (step.enabled,), neg(fits))
+            for step in (system.init_transition, *system.transitions)
+            for name, type_ in types.items()
+            for fits in [bounds_invariant(type_, step.after.fields[name], system.signature)]
+        )
+        queries = {**conditions.queries, EVALUATION: overflows}
+        conditions = replace(conditions, queries=queries, unencoded=None)
+        outcomes = InductionProver(conditions, self.deadline).prove_all()
+        proved = {name for name, x in outcomes.items() if isinstance(x, ProvedForAllSizes)}
+        return proved if EVALUATION in proved else set()
+
     def _counterexamples(self, names: Sequence[str]) -> Iterator[tuple[str, k_induction.Refuted]]:
         """Search where a table may miss; the declared values are searched for every open claim."""
         values = self._table_miss
@@ -222,6 +301,15 @@ class EncodingLimits:
         if isinstance(outcome, NotInductive):
             return outcome.sizes
         return {} if isinstance(outcome, Unknown) else None
+
+
+def _max_counts(type_: Type) -> set[int | None]:
+    return {part.max_count for part in nested_types(type_) if isinstance(part, BagType)}
+
+
+def _is_default(type_: Type) -> bool:
+    """Return whether `type_` has a `Counter` with the bound that it gets if none is declared."""
+    return DEFAULT_MAX_COUNT in _max_counts(type_)
 
 
 def _prove_side_goal(context: k_induction.ProofContext, goal: Goal) -> k_induction.ProofResult:

@@ -36,14 +36,15 @@ def reprove_claims(
     def limits() -> EncodingLimits:
         return EncodingLimits(spec, for_all, Deadline.after(timeout_s))
 
-    goals = [*names, EVALUATION] if EVALUATION not in names and limits().may_be_reached else names
+    dependent = limits().needing_evaluation(names)
+    goals = [*names, EVALUATION] if dependent and EVALUATION not in names else names
     try:
         with translate_z3_errors():
             proved, formulas = _prove_claims(spec, goals, Deadline.after(timeout_s), for_all)
             if EVALUATION in proved and limits().hidden_error is not None:
                 proved -= {EVALUATION}
-            if EVALUATION in goals and EVALUATION not in proved and limits().may_be_reached:
-                return frozenset()
+            if EVALUATION not in proved:
+                proved -= dependent
             if proved and cross_check != 0:
                 check = walk_encodings(spec, [formulas], proved, proved, cross_check).summary
                 if note := cross_check_note(check):

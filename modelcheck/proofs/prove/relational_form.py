@@ -1,36 +1,48 @@
 """Reload a spec so that its histories store the order of deliveries as a relation.
 
 The explorer keeps a list for each process, which has no first-order encoding and no declared bound.
-The relation is plain Python too, so the cross-check walks it like any other spec.  Byzantine
-broadcast has no list, but records the processes that disagree, which makes its proof far smaller.
+Byzantine broadcast has no list, but records the processes that disagree, which makes its proof far
+smaller.  The forms are equivalent if the bundled code that differs is intact, and the user's code
+is the same in both.  The cross-check walks both.
 """
 
 from __future__ import annotations
 
 import ast
+import inspect
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 from typing import Final, cast
 
 from modelcheck.compiler.checks.call_graph import CallGraph
-from modelcheck.ir.expr import FieldRead
+from modelcheck.compiler.histories import classes_by_path
+from modelcheck.ir.expr import Constant, FieldRead, Literal
 from modelcheck.ir.module import History
 from modelcheck.ir.stmt import FieldPlace
+from modelcheck.lang.marks import MARK
 from modelcheck.loader.parameter_overrides import ORDER_PARAMETER
 from modelcheck.loader.user_modules import is_component_module
 from modelcheck.proofs.parametric.symbolic_parameters import sorts_among
 from modelcheck.proofs.prove.counterexamples import confirm_violation, instantiate_spec
 from modelcheck.proofs.prove.errors import NotEncodable
 from modelcheck.runner.spec_loading import PreparedSpec, Target, load_target, prepare_spec
+from modelcheck.semantics.history_vocabulary import PROOF_ONLY_FIELDS
 from modelcheck.semantics.results.verdict import Result
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.span import NO_SPAN, Span
 
 _ORDER_VOCABULARY: Final = frozenset({"has_delivered", "has_duplicate", "delivered_before"})
 _ORDERED_KINDS: Final = frozenset({"BroadcastHistory", "MulticastHistory"})
-_REPLACED_FIELDS: Final = ("log", "delivered", "has_delivery", "duplicated_at")
+_REPLACED_FIELDS: Final = ("log", "delivered", "has_delivery", "duplicated_at", *PROOF_ONLY_FIELDS)
 """The fields that exist in only one of the two forms, under some promises."""
+_OVERRIDABLE: Final = frozenset(
+    {"broadcast", "submit", "deliver", "multicast", "submit_to", "has_claim", "is_promised"}
+    | {"was_broadcast", "was_broadcast_by", "sender", "broadcast_before", "may_have_caused"}
+    | {"__init__", *_ORDER_VOCABULARY}
+)
+"""The methods, besides the claims, that both forms of a history call in the same way."""
 
 
 def form_for_proof(
@@ -55,19 +67,86 @@ def form_for_proof(
         return spec
     # The parameter changes every history, also one for which it is not needed.
     obstacles = [error for history in ordered + byzantine for error in _obstacles(spec, history)]
-    if obstacles := obstacles or [*_field_tests(spec)]:
-        if is_needed:
-            raise ConfigError(obstacles[0])
-        return spec
+    obstacles += _field_tests(spec)
+    parameters = (*spec.parameters, (ORDER_PARAMETER, "relation"))
+    relational = None if obstacles else _reload(spec, parameters)
+    if relational and (differences := _user_code(spec) ^ _user_code(relational)):
+        obstacles.append(_form_dependence(spec, min(span for span, _ in differences)))
+    for history in ordered + byzantine if relational else ():
+        obstacles += _overrides(cast("PreparedSpec", relational), history)
+    if obstacles and is_needed and ordered:
+        raise ConfigError(obstacles[0])
+    return spec if obstacles or relational is None else relational
+
+
+def list_form(spec: PreparedSpec) -> PreparedSpec | None:
+    """Return a spec in relational form as `mc check` loads it; `None` for any other spec."""
+    parameters = tuple(pair for pair in spec.parameters if pair[0] != ORDER_PARAMETER)
+    return None if parameters == spec.parameters else _reload(spec, parameters)
+
+
+def _reload(spec: PreparedSpec, parameters: tuple[tuple[str, str], ...]) -> PreparedSpec | None:
+    """Load the other form; return `None` if the spec reads a field that this form lacks."""
     path, _, name = spec.spec.rpartition("::")
     target = Target(Path(path), name, text=spec.loaded.file.source.text)
-    parameters = (*spec.parameters, (ORDER_PARAMETER, "relation"))
     try:
         file, (cls,) = load_target(target, parameters)
-        relational = prepare_spec(target, parameters, file, cls)
-    except SpecError:  # a temporal claim reads the list
-        return spec
-    return relational if relational.loaded.module.has_bodies else spec
+        other = prepare_spec(target, parameters, file, cls)
+    except SpecError:
+        return None
+    return other if other.loaded.module.has_bodies else None
+
+
+def _form_dependence(spec: PreparedSpec, span: Span) -> NotEncodable:
+    why = "code that depends on whether a history keeps its order as a list or as a relation"
+    advice = "use the history's events and vocabulary, and test a promise with `has_claim`"
+    return NotEncodable(why, spec.spec, advice, span=span)
+
+
+def _bundled_paths(spec: PreparedSpec) -> set[str]:
+    modules = spec.loaded.file.imported.values()
+    return {each.source.path for each in modules if each.name.startswith("modelcheck.")}
+
+
+def _user_code(spec: PreparedSpec) -> set[tuple[Span, object]]:
+    """Return the places in the user's files that are compiled, with the constants there."""
+    module, graph, skipped = spec.loaded.module, CallGraph(), {*_bundled_paths(spec), NO_SPAN.path}
+    nodes = (x for function in graph.all_functions(module) for x in graph.nodes(function))
+    return {
+        (node.span, node.value if isinstance(node, Literal | Constant) else None)
+        for node in (*nodes, *module.fields)
+        if getattr(node, "span", NO_SPAN).path not in skipped
+    }
+
+
+def _overrides(spec: PreparedSpec, history: History) -> Iterator[NotEncodable]:
+    """Yield the history's methods that a subclass or an assignment replaces, but must not."""
+    classes = classes_by_path(spec.loaded)[history.path].__mro__
+    bundled = {cls for cls in classes if cls.__module__.startswith("modelcheck.guarantees.")}
+    members = [(cls, name, member) for cls in classes for name, member in vars(cls).items()]
+    methods = {name: x for cls, name, x in members if cls in bundled and inspect.isfunction(x)}
+    fixed = {name for name, x in methods.items() if not hasattr(x, MARK)} - _OVERRIDABLE
+    if _has_usual_fields(spec, history, next(cls for cls in classes if cls in bundled)):
+        fixed.discard("has_field")
+    for cls, name, member in members:
+        is_original = getattr(member, "__qualname__", "") == f"{cls.__name__}.{name}"
+        if name in fixed and not (cls.__module__.startswith("modelcheck.") and is_original):
+            why = f"the override `{cls.__name__}.{name}`, with which the relation that a proof "
+            why += f"needs may differ from the list `{history.path}.log`"
+            advice = "remove it; a subclass may override events, guarantees and `has_claim`"
+            code, span = getattr(member, "__code__", None), spec.loaded.module.span
+            if code and (module := spec.loaded.file.user_module(member.__module__)):
+                span = module.source.line_span(code.co_firstlineno)
+            yield NotEncodable(why, spec.spec, advice, span=span)
+
+
+def _has_usual_fields(spec: PreparedSpec, history: History, base: type) -> bool:
+    """Return whether a history has those of `_REPLACED_FIELDS` that its bundled `base` would."""
+    module, prefix, plain = spec.loaded.module, f"{history.path}.", object.__new__(base)
+    plain.has_claim = lambda name: prefix + name in module.evaluated_claims()
+    declared = {name for cls in base.__mro__ for name in inspect.get_annotations(cls)}
+    fields = {field.name for field in module.fields}
+    return all(plain.has_field(x) == (prefix + x in fields) for x in declared & {*_REPLACED_FIELDS})
 
 
 def _uses_vocabulary(spec: PreparedSpec) -> bool:
@@ -86,8 +165,8 @@ def _obstacles(spec: PreparedSpec, history: History) -> Iterator[NotEncodable]:
         why = "`global_order`, which no first-order formula can state"
         advice = "promise `pairwise_total_order` or `total_order`, or prove it at a fixed size"
         yield NotEncodable(why, spec.spec, advice, span=span)
-    modules = spec.loaded.file.imported.values()
-    bundled = {each.source.path for each in modules if each.name.startswith("modelcheck.")}
+    yield from _overrides(spec, history)
+    bundled = _bundled_paths(spec)
     for field in spec.loaded.module.fields:
         if field.name == f"{path}.log" and field.span.path not in bundled:  # with a bound to check
             advice = "remove this declaration: the proof needs no bound on it"
@@ -108,7 +187,7 @@ def _obstacles(spec: PreparedSpec, history: History) -> Iterator[NotEncodable]:
 
 
 def _field_tests(spec: PreparedSpec) -> Iterator[NotEncodable]:
-    """Yield the user's calls of `has_field` whose answer may depend on the form."""
+    """Yield the user's questions to a history whose answer may depend on the form."""
     for module in spec.loaded.file.local_modules():
         for node in () if is_component_module(module.name) else ast.walk(module.tree):
             match node:
@@ -118,6 +197,8 @@ def _field_tests(spec: PreparedSpec) -> Iterator[NotEncodable]:
                     why = f"a test of whether the field `{name}` exists"
                     advice = "test the promise with `has_claim` instead"
                     yield NotEncodable(why, spec.spec, advice, span=module.span(node))
+                case ast.Attribute(attr="may_use_relation"):
+                    yield _form_dependence(spec, module.span(node))
                 case _:
                     pass
 

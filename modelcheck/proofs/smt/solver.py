@@ -55,12 +55,15 @@ def _timeout_ms(deadline: Deadline) -> int:
 class Solver:
     """An incremental z3 solver with a deadline.
 
-    `finite` selects the SAT-based solver, for Booleans and bit-vectors only.
+    `finite` selects the SAT-based solver, for Booleans and bit-vectors only.  `effort` limits
+    each check in z3's resource units, which do not depend on the machine.
     """
 
-    def __init__(self, deadline: Deadline, *, finite: bool) -> None:
+    def __init__(self, deadline: Deadline, *, finite: bool, effort: int = 0) -> None:
         """Create a solver with no assertions."""
         self._solver = z3.SolverFor("QF_FD") if finite else z3.Solver()
+        if effort:
+            self._solver.set(rlimit=effort)
         self._deadline = deadline
 
     def add(self, *formulas: Formula) -> None:

@@ -54,7 +54,11 @@ def lower_expr(node: ast.expr, scope: Scope, expected: Type | None = None) -> Ex
     if isinstance(value.type, ty.UnionType) and expected is not None:
         storable = narrow_stored(value, expected)
         if storable is not value and _stays_in_state(node, scope):
-            return storable
+            presumptions = scope.context.loaded.presumed_integers
+            if presumptions is None or erase_bounds(expected) != expected:
+                return storable
+            if presumptions:
+                return _as_presumption(storable, scope)
     return narrow_operand(value, node, scope)
 
 
@@ -94,8 +98,13 @@ def presume_not_none(value: Expr, type_: Type, scope: Scope) -> Expr:
     """Narrow an optional value to `type_`, leaving `None` to CPython, which may well accept it."""
     if not (scope.context.loaded.presumed_integers and may_be_none(value, type_, scope)):
         return value
+    return _as_presumption(keep_members(value, lambda member: member != ty.NONE), scope)
+
+
+def _as_presumption(narrowed: Expr, scope: Scope) -> Expr:
+    """Make the failure of a checked narrowing a broken presumption, not an evaluation error."""
     scope.context.inference.is_speculative = True
-    checked = cast("ex.Conditional", keep_members(value, lambda member: member != ty.NONE))
+    checked = cast("ex.Conditional", narrowed)
     return replace(checked, test=replace(presumed(checked.test), is_presumed=True))
 
 
@@ -282,6 +291,7 @@ def _stays_in_state(node: ast.expr, scope: Scope) -> bool:
     """Return whether an action stores `node` in a declared field and certainly ends with it there.
 
     A value of another type is then an error at the end of the step, so it may be raised now.
+    The Python tier checks only bounds, so a command that can fall back on it presumes other types.
     """
     if scope.function_kind is not FunctionKind.STEP:
         return False
