@@ -55,17 +55,20 @@ def reprove(
     limits = EncodingLimits(spec, for_all, deadline)
     try:
         with enforced(timeout_s), translate_z3_errors():
-            needs_evaluation = EVALUATION not in names and limits.may_be_reached
-            goals = [*names, EVALUATION] if needs_evaluation else names
+            dependent = limits.needing_evaluation(names)
+            goals = [*names, EVALUATION] if dependent and EVALUATION not in names else names
             (proved, undecided, axioms), formulas = _prove_claims(spec, goals, deadline, for_all)
             if EVALUATION in proved and (hidden := limits.hidden_error) is not None:
                 proved -= {EVALUATION}
                 if hidden.reason is not Reason.UNKNOWN:
                     undecided = {**undecided, EVALUATION: hidden.reason}
-            if EVALUATION in goals and EVALUATION not in proved and limits.may_be_reached:
+            if EVALUATION not in proved:
                 if EVALUATION in undecided:
-                    undecided = {**dict.fromkeys(proved, undecided[EVALUATION]), **undecided}
-                proved = frozenset[str]()
+                    undecided = {
+                        **dict.fromkeys(proved & dependent, undecided[EVALUATION]),
+                        **undecided,
+                    }
+                proved -= dependent
         if not proved.issuperset(names):
             deadline.check_cancelled()  # `limits` assumes the worst once the time is up
         if proved and cross_check != 0:
