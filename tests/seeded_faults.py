@@ -3,8 +3,11 @@
 Each fault changes one line in a copy of the package. With `--cross-check off` it must change the
 result of a check, without ending in an internal error or a rejection. It is caught if the same
 check with the default budget reports a disagreement or a refutation, and the correct package
-reports neither. The output is a Markdown table, followed by a tally. The exit code is 1 if a fault
-cannot be judged, or if fewer than nine in ten are caught.
+reports neither. The output is a Markdown table, followed by tallies for small and large models. A
+model is small if the correct package generates at most 200 transitions without symmetry reduction.
+
+The exit code is 1 if a fault cannot be judged, if fewer than nine in ten of `TRANSLATION_FAULTS`
+are caught, or if one of `SEARCH_FAULTS` is missed on a small model or has no small model.
 
 A fault stays in the table when it is missed. If its line is rewritten, seed the same mistake in the
 new line.
@@ -24,13 +27,17 @@ from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 ROOT: Final = Path(__file__).parents[1]
 PACKAGE: Final = ROOT / "modelcheck"
 FIRST_TRY: Final = "tests/catalogue/specs/first_try"
 README_ONLY: Final = f"{FIRST_TRY}/readme_only"
+SPECS: Final = "tests/crosscheck/specs"
 
+SMALL_TRANSITIONS: Final = 200
+STORE: Final = "STORE"
+"""In a command, it stands for a new folder, so that no run resumes another."""
 REQUIRED_SHARE: Final = Fraction(27, 30)
 TIMEOUT_S: Final = 600
 NO_VERDICT: Final = frozenset({2, 150, 255})
@@ -38,6 +45,9 @@ NO_VERDICT: Final = frozenset({2, 150, 255})
 COUNTS: Final = ("distinct", "generated", "depth")
 CAUGHT: Final = "caught"
 MISSED: Final = "missed"
+SMALL: Final = "small"
+LARGE: Final = "large"
+SYMBOLIC: Final = "symbolic"
 
 
 @dataclass(frozen=True)
@@ -46,7 +56,8 @@ class Fault:
 
     `file` is relative to the package. `command` has the arguments of `mc`, with the spec relative
     to the repository. `effect` says how the fault changes the states or steps, and is only for one
-    that leaves the verdicts and the counts as they are.
+    that leaves the verdicts and the counts as they are. With `larger`, the command is run on two
+    models: once with the options in `smaller`, and once with those in `larger`.
     """
 
     name: str
@@ -56,9 +67,16 @@ class Fault:
     new: str
     command: str
     effect: str = ""
+    smaller: str = ""
+    larger: str = ""
+
+    @property
+    def commands(self) -> list[str]:
+        models = (self.smaller, self.larger) if self.larger else (self.smaller,)
+        return [f"{self.command} {options}" for options in models]
 
 
-FAULTS: Final[tuple[Fault, ...]] = (
+TRANSLATION_FAULTS: Final[tuple[Fault, ...]] = (
     Fault(
         "pop-takes-first",
         "lowering",
@@ -304,6 +322,149 @@ FAULTS: Final[tuple[Fault, ...]] = (
     ),
 )
 
+SEARCH_FAULTS: Final[tuple[Fault, ...]] = (
+    Fault(
+        "unsorted-states-ignored",
+        "liveness",
+        "liveness/acyclic/topological_sort.py",
+        "head.get().equals(search[SearchField.STORED_COUNT])",
+        "head.get().equals(tail.get())",
+        "check specs/perfect_links.py::WeaklyFairLink --property reliable_delivery --engine native",
+        larger="-p Message=7",
+    ),
+    Fault(
+        "two-state-scc-is-trivial",
+        "liveness",
+        "liveness/automata/scc.py",
+        "if len(scc) > 1:",
+        "if len(scc) > 2:",
+        f"check {SPECS}/job_retries.py::OneFlakyJob --property finishes --engine python",
+        larger="-p Job=6",
+    ),
+    Fault(
+        "recovery-edges-not-reversed",
+        "liveness",
+        "liveness/native/recovery.py",
+        '"add_edge", context, state, target, action',
+        '"add_edge", context, target, state, action',
+        f"check {SPECS}/job_retries.py --property can_run --engine native",
+        larger="-p Job=5",
+    ),
+    Fault(
+        "always-enabled-is-union",
+        "fairness",
+        "liveness/native/scc.py",
+        "always.get() & enabled.get()",
+        "always.get() | enabled.get()",
+        f"check {SPECS}/job_retries.py --property finishes --engine native",
+        smaller="-p Job=3",
+        larger="-p Job=5",
+    ),
+    Fault(
+        "unfair-scc-not-decomposed",
+        "fairness",
+        "liveness/automata/emptiness.py",
+        "worklist += nontrivial_sccs(remaining, product.successors)",
+        "continue",
+        f"check {SPECS}/job_retries.py::Postponing --property finishes --engine python",
+        larger="-p Job=4",
+    ),
+    Fault(
+        "unfair-labels-ignored",
+        "fairness",
+        "loader/syntax/processes/members.py",
+        "if self._fair and label not in self._unfair else",
+        "if self._fair else",
+        f"check {SPECS}/batch_upload.py --property is_served",
+        larger="-p Client=2",
+    ),
+    Fault(
+        "self-loop-by-first-word",
+        "successor filter",
+        "engines/native/kernel/successor_filter.py",
+        "code, words, store.offset(parent * words), state",
+        "code, 1, store.offset(parent * words), state",
+        f"check {SPECS}/wide_accounts.py --engine native",
+        larger="-p Account=6",
+    ),
+    Fault(
+        "stale-hash-of-representative",
+        "successor filter",
+        "engines/native/kernel/successor_filter.py",
+        "hashes[position] = hash_table.hash_state(self._code, self._words, state)",
+        "pass",
+        "check specs/perfect_links.py --property no_duplication --engine native",
+        larger="-p Message=7",
+    ),
+    Fault(
+        "step-to-visited-state-dropped",
+        "successor filter",
+        "engines/native/kernel/successor_filter.py",
+        "condition | (bits[position] & unseen).differs(0)",
+        "condition",
+        f"check {SPECS}/stock_levels.py --property only_falls --engine native",
+        larger="-p Shelf=5",
+    ),
+    Fault(
+        "newest-entry-not-matched",
+        "visited set",
+        "engines/native/kernel/hash_table.py",
+        "occupied = (code.u64(1) << count) - 1",
+        "occupied = ((code.u64(1) << count) - 1) >> 1",
+        f"check {SPECS}/wide_accounts.py --engine native",
+        larger="-p Account=6",
+    ),
+    Fault(
+        "oldest-run-not-subtracted",
+        "visited set",
+        "engines/sharded/visited/shard.py",
+        "reversed(self._visited)",
+        "self._visited[:0:-1]",
+        f"check {SPECS}/wide_accounts.py --store {STORE}",
+        larger="-p Account=6",
+    ),
+    Fault(
+        "excluded-step-marks-visited",
+        "visited set",
+        "engines/sequential_bfs.py",
+        "self._excluded_by_step.add(state)",
+        "self._excluded.add(state)",
+        f"check {SPECS}/stock_levels.py::SellingInOrder --property never_sold_out"
+        " --within in_order --engine python",
+        larger="-p Shelf=5",
+    ),
+    Fault(
+        "helper-return-ends-process",
+        "process pass",
+        "loader/syntax/processes/control_flow.py",
+        "target, {ast.Return: follow}",
+        "target, {ast.Return: self.end}",
+        f"check {SPECS}/batch_upload.py --property within_quota",
+        larger="-p Client=2",
+    ),
+    Fault(
+        "continue-is-break",
+        "process pass",
+        "loader/syntax/processes/control_flow.py",
+        "ast.Break: follow, ast.Continue: loop}",
+        "ast.Break: follow, ast.Continue: follow}",
+        f"check {SPECS}/batch_upload.py --property within_quota",
+        larger="-p Client=2",
+    ),
+    Fault(
+        "range-loop-ends-early",
+        "process pass",
+        "loader/syntax/processes/control_flow.py",
+        '"# < $1"',
+        '"# + 1 < $1"',
+        f"check {SPECS}/batch_upload.py --property within_quota",
+        larger="-p Client=2",
+    ),
+)
+"""These were chosen without knowledge of how the cross-check samples."""
+
+FAULTS: Final = (*TRANSLATION_FAULTS, *SEARCH_FAULTS)
+
 
 @dataclass(frozen=True)
 class Run:
@@ -337,16 +498,28 @@ def run_mc(folder: Path, command: str, *options: str) -> Run:
     """Run `mc` from the copy of the package in `folder`, which has its own compilation cache."""
     environment = os.environ | {"PYTHONPATH": str(folder), "MODELCHECK_CACHE": str(folder / "jit")}
     environment.pop("PYTHONDONTWRITEBYTECODE", None)
-    # Without -P, the checkout in the working directory would shadow the copy.
-    process = subprocess.run(
-        [sys.executable, "-P", "-m", "modelcheck", *shlex.split(command), "--json", *options],
-        cwd=ROOT,
-        env=environment,
-        stdout=subprocess.PIPE,
-        timeout=TIMEOUT_S,
-        check=False,
-    )
+    with TemporaryDirectory() as scratch:
+        arguments = [f"{scratch}/store" if word == STORE else word for word in shlex.split(command)]
+        # Without -P, the checkout in the working directory would shadow the copy.
+        process = subprocess.run(
+            [sys.executable, "-P", "-m", "modelcheck", *arguments, "--json", *options],
+            cwd=ROOT,
+            env=environment,
+            stdout=subprocess.PIPE,
+            timeout=TIMEOUT_S,
+            check=False,
+        )
     return Run(process.returncode, json.loads(process.stdout or "{}"))
+
+
+def model_size(correct: Path, command: str) -> str:
+    """Return `SMALL` or `LARGE` for the whole model of a check, and `SYMBOLIC` for a proof."""
+    if not command.startswith("check "):
+        return SYMBOLIC
+    limit = str(SMALL_TRANSITIONS + 1)  # each state is generated, so more of them mean large
+    options = "--symmetry", "off", "--keep-going", "--cross-check", "off", "--max-states", limit
+    generated = run_mc(correct, command, *options).report["generated"]
+    return SMALL if generated <= SMALL_TRANSITIONS else LARGE
 
 
 def seed(fault: Fault, correct: Path, folder: Path) -> None:
@@ -378,27 +551,45 @@ def write_row(*cells: object) -> None:
     sys.stdout.flush()
 
 
-def measure(faults: list[Fault], scratch: Path) -> Counter[str]:
-    """Print a row for each fault, and return the tally of the outcomes."""
-    header = ("fault", "area", "spec", "correct", "faulty", "with the cross-check", "outcome")
+class Trial(NamedTuple):
+    """The outcome of one command of a fault."""
+
+    fault: Fault
+    size: str
+    outcome: str
+
+
+def measure(faults: list[Fault], scratch: Path) -> list[Trial]:
+    """Print a row for each command of each fault, and return the outcomes."""
+    results = ("correct", "faulty", "with the cross-check", "outcome")
+    header = ("fault", "area", "spec", "model", *results)
     write_row(*header)
     write_row(*("---" for _ in header))
     correct = scratch / "correct"
     shutil.copytree(PACKAGE, correct / PACKAGE.name)
-    tally: Counter[str] = Counter()
+    trials: list[Trial] = []
     for fault in faults:
-        expected = run_mc(correct, fault.command)
         folder = scratch / fault.name
-        seed(fault, correct, folder)
-        unchecked = run_mc(folder, fault.command, "--cross-check", "off")
-        checked = run_mc(folder, fault.command)
-        outcome = judge(fault, expected, unchecked, checked)
-        tally[outcome] += 1
-        spec = shlex.split(fault.command)[1].removeprefix(f"{FIRST_TRY}/")
-        faulty = f"{unchecked}; {fault.effect}" if fault.effect else unchecked
-        found = f"exit {checked.exit_code}, {checked.alarm or 'no alarm'}"
-        write_row(fault.name, fault.area, f"`{spec}`", expected, faulty, found, outcome)
-    return tally
+        for command in fault.commands:
+            expected, size = run_mc(correct, command), model_size(correct, command)
+            if not folder.exists():  # after a correct run, to share its bytecode
+                seed(fault, correct, folder)
+            unchecked = run_mc(folder, command, "--cross-check", "off")
+            checked = run_mc(folder, command)
+            outcome = judge(fault, expected, unchecked, checked)
+            trials.append(Trial(fault, size, outcome))
+            spec = shlex.split(command)[1].removeprefix(f"{FIRST_TRY}/")
+            faulty = f"{unchecked}; {fault.effect}" if fault.effect else unchecked
+            found = f"exit {checked.exit_code}, {checked.alarm or 'no alarm'}"
+            write_row(fault.name, fault.area, f"`{spec}`", size, expected, faulty, found, outcome)
+    return trials
+
+
+def write_tallies(group: str, trials: list[Trial]) -> None:
+    for size in (SMALL, LARGE, SYMBOLIC):
+        if tally := Counter(trial.outcome for trial in trials if trial.size == size):
+            summary = ", ".join(f"{count} {what}" for what, count in sorted(tally.items()))
+            sys.stdout.write(f"- Of {tally.total()} {group} faults on {size} models: {summary}.\n")
 
 
 def main(arguments: list[str]) -> int:
@@ -409,11 +600,18 @@ def main(arguments: list[str]) -> int:
         parser.error(f"no such fault: {', '.join(unknown)}")
     faults = [each for each in FAULTS if not names or each.name in names]
     with TemporaryDirectory() as scratch:
-        tally = measure(faults, Path(scratch))
-    summary = ", ".join(f"{count} {what}" for what, count in sorted(tally.items()))
-    sys.stdout.write(f"\nCounts are {'/'.join(COUNTS)}. Of {len(faults)} faults: {summary}.\n")
-    is_judged = tally.keys() <= {CAUGHT, MISSED}
-    return 0 if is_judged and tally[CAUGHT] >= REQUIRED_SHARE * len(faults) else 1
+        trials = measure(faults, Path(scratch))
+    translation = [trial for trial in trials if trial.fault in TRANSLATION_FAULTS]
+    search = [trial for trial in trials if trial.fault in SEARCH_FAULTS]
+    sys.stdout.write(f"\nCounts are {'/'.join(COUNTS)}.\n\n")
+    write_tallies("translation", translation)
+    write_tallies("search", search)
+    is_judged = all(trial.outcome in {CAUGHT, MISSED} for trial in trials)
+    caught = sum(trial.outcome == CAUGHT for trial in translation)
+    are_small_caught = all(Trial(trial.fault, SMALL, CAUGHT) in search for trial in search)
+    return (
+        0 if is_judged and are_small_caught and caught >= REQUIRED_SHARE * len(translation) else 1
+    )
 
 
 if __name__ == "__main__":
