@@ -86,7 +86,8 @@ class CausalBroadcast(Spec):
     happened_before: Ghost[dict[Message, frozenset[Message]]]
     links: PerfectLinks[Process, Ordinal]
     """Links carry only the sequence number; the link itself identifies the source."""
-    history: BroadcastHistory[Process, Message]
+    history: BroadcastHistory[Process, Message] = BroadcastHistory(Process)
+    """A default, so that a subclass can replace it and still call `start`."""
 
     @init
     def start(self) -> None:
@@ -97,7 +98,6 @@ class CausalBroadcast(Spec):
         self.log = {p: [] for p in Process}
         self.happened_before = {}
         self.links = PerfectLinks(Process, deliver=self.receive)
-        self.history = BroadcastHistory(Process)
 
     @action
     def broadcast(self, p: Process) -> None:

@@ -2,7 +2,8 @@
 
 `causal_broadcast.py` has links and buffers, and is checked at small sizes. `all_n/vector_clocks.py`
 is proved for every size. This spec checks, at one size, that each step of the first is a sequence
-of steps of the second. At most as many messages are broadcast as `Msg` has names.
+of steps of the second that delivers the same messages in the same order. At most as many messages
+are broadcast as `Msg` has names.
 
 Assumptions: those of `causal_broadcast.py`.
 """
@@ -10,13 +11,40 @@ Assumptions: those of `causal_broadcast.py`.
 from __future__ import annotations
 
 from all_n.vector_clocks import Msg, Node, VectorClocks
-from causal_broadcast import CausalBroadcast, Message, Process
+from causal_broadcast import TOTAL, CausalBroadcast, Message, Process
+from delivery_log import LoggingHistory
 
-from modelcheck.lang import Ghost, action, assume, cover, init, oneof, refines, require, the
+from modelcheck.lang import (
+    Ghost,
+    action,
+    assume,
+    cover,
+    init,
+    oneof,
+    refines,
+    require,
+    the,
+    variant,
+)
 
 
 class CausalBatches(VectorClocks):
-    """The proved spec with a step that repeats `deliver`, which reaches no other state."""
+    """The proved spec with its deliveries as ghosts, and a step that repeats `deliver`.
+
+    Neither changes which states of the proved spec are reachable.
+    """
+
+    log: Ghost[dict[Node, list[Msg]]] = {p: [] for p in Node}
+    """What each process has delivered, in order; compared with the protocol's logs."""
+    recorded: Ghost[dict[Node, list[Msg]]] = {p: [] for p in Node}
+    """The same; compared with the events of the protocol's history."""
+
+    @action(fair="weak")
+    def deliver(self, p: Node, m: Msg) -> None:
+        """A process delivers a message, and logs it."""
+        super().deliver(p, m)
+        self.log[p].append(m)
+        self.recorded[p].append(m)
 
     @action
     def deliver_several(self, p: Node) -> None:
@@ -34,6 +62,7 @@ class CausalRefinement(CausalBroadcast):
     """Which message each name of the proved spec stands for, from its broadcast on."""
     stamp: Ghost[dict[Msg, dict[Node, int]]]
     """The vector clocks, which the protocol discards after the last delivery."""
+    history: LoggingHistory[Process, Message] = LoggingHistory(Process)
 
     @init
     def start(self) -> None:
@@ -58,6 +87,10 @@ class CausalRefinement(CausalBroadcast):
         """Return the node that stands for `p`."""
         return the(n for n in Node if self.process[n] == p)
 
+    def names(self, log: list[Message]) -> list[Msg]:
+        """Return the names that the messages of `log` have in the proved spec."""
+        return [the(name for name in self.message if self.message[name] == m) for m in log]
+
     @assume
     def same_processes(self) -> bool:
         """Both specs have the same number of processes."""
@@ -65,13 +98,15 @@ class CausalRefinement(CausalBroadcast):
 
     @refines(CausalBatches)
     def stamped(self, abstract: CausalBatches) -> None:
-        """Forget the links and buffers, and count the deliveries."""
+        """Forget the links and buffers, and keep the deliveries in their order."""
         abstract.source = {name: self.node(m.source) for name, m in self.message.items()}
         abstract.stamp = {m: {n: self.stamp[m][n] for n in Node} for m in Msg}
         abstract.broadcasts = {n: self.broadcasts[self.process[n]] for n in Node}
         abstract.clock = {
             n: {k: self.delivered(self.process[n], self.process[k]) for k in Node} for n in Node
         }
+        abstract.log = {n: self.names(self.log[self.process[n]]) for n in Node}
+        abstract.recorded = {n: self.names(self.history.log_of(self.process[n])) for n in Node}
 
     @cover
     def done(self) -> bool:
@@ -82,3 +117,28 @@ class CausalRefinement(CausalBroadcast):
     def chain_of_three(self) -> bool:
         """A message depends on all others that have names: three, if there are as many."""
         return any(sum(self.stamp[m].values()) == len(Msg) - 1 for m in self.message)
+
+
+@variant(breaks=("stamped", "causal_order"))
+class DeliveringBackwards(CausalRefinement):
+    """Deliver the right messages in each step, but the last one first."""
+
+    def receive(self, p: Process, source: Process, ordinal: int) -> None:
+        """Buffer the message, collect what becomes deliverable, and deliver it in reverse."""
+        self.buffer[p].add(Message(source, ordinal))
+        clock = {q: self.delivered(p, q) for q in Process}
+        batch: list[Message] = []
+        for _ in range(TOTAL):
+            ready = {
+                kept
+                for kept in self.buffer[p]
+                if all(self.dependencies[kept][q] <= clock[q] for q in Process)
+            }
+            if len(ready) == 0:
+                break
+            first = min(ready)
+            self.buffer[p].remove(first)
+            clock[first.source] += 1
+            batch.append(first)
+        for m in batch[::-1]:
+            self.deliver(p, m)

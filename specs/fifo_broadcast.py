@@ -86,7 +86,8 @@ class FifoBroadcast(Spec):
     """The out-of-order packets at each process, by source."""
     log: dict[Process, Annotated[list[Message], MaxLen(TOTAL)]]
     links: PerfectLinks[Process, Packet]
-    history: BroadcastHistory[Process, Message]
+    history: BroadcastHistory[Process, Message] = BroadcastHistory(Process)
+    """A default, so that a subclass can replace it and still call `start`."""
 
     @init
     def start(self) -> None:
@@ -95,7 +96,6 @@ class FifoBroadcast(Spec):
         self.buffer = {p: {q: set() for q in Process} for p in Process}
         self.log = {p: [] for p in Process}
         self.links = PerfectLinks(Process, deliver=self.receive)
-        self.history = BroadcastHistory(Process)
 
     @action
     def broadcast(self, p: Process) -> None:

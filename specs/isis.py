@@ -109,7 +109,8 @@ class Isis(Spec):
     largest_agreed: dict[Receiver, Number]
     queue: dict[Receiver, dict[Message, Entry]]
     log: dict[Receiver, Annotated[list[Message], MaxLen(len(Message) + 1)]]
-    history: BroadcastHistory[Receiver, Message]
+    history: BroadcastHistory[Receiver, Message] = BroadcastHistory(Receiver, open_group=True)
+    """A default, so that a subclass can replace it and still call `start`."""
 
     @init
     def start(self) -> None:
@@ -121,7 +122,6 @@ class Isis(Spec):
         self.largest_agreed = {r: 0 for r in Receiver}
         self.queue = {r: {} for r in Receiver}
         self.log = {r: [] for r in Receiver}
-        self.history = BroadcastHistory(Receiver, open_group=True)
 
     @action
     def multicast(self, m: Message) -> None:

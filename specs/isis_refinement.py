@@ -2,7 +2,8 @@
 
 `isis.py` has links and buffers, and is checked at small sizes. `all_n/isis_priorities.py` is proved
 for every size. This spec checks, at one size, that each step of the first is a sequence of steps of
-the second. At most as many messages are broadcast as `Msg` has names.
+the second that delivers the same messages in the same order. At most as many messages are broadcast
+as `Msg` has names.
 
 Assumptions: those of `isis.py`.
 """
@@ -10,13 +11,29 @@ Assumptions: those of `isis.py`.
 from __future__ import annotations
 
 from all_n.isis_priorities import IsisPriorities, Msg, Node, Rank
+from delivery_log import LoggingHistory
 from isis import Isis, Message, Priority, Receiver
 
-from modelcheck.lang import Ghost, action, assume, init, oneof, refines, the
+from modelcheck.lang import Ghost, action, assume, init, oneof, refines, the, variant
 
 
 class IsisBatches(IsisPriorities):
-    """The proved spec with a step that repeats its own, which reaches no other state."""
+    """The proved spec with its deliveries as ghosts, and a step that repeats its own.
+
+    Neither changes which states of the proved spec are reachable.
+    """
+
+    log: Ghost[dict[Node, list[Msg]]] = {p: [] for p in Node}
+    """What each process has delivered, in order; compared with the protocol's logs."""
+    recorded: Ghost[dict[Node, list[Msg]]] = {p: [] for p in Node}
+    """The same; compared with the events of the protocol's history."""
+
+    @action(fair="weak")
+    def deliver(self, p: Node, m: Msg) -> None:
+        """A process delivers a message, and logs it."""
+        super().deliver(p, m)
+        self.log[p].append(m)
+        self.recorded[p].append(m)
 
     @action
     def learn_and_deliver(self, p: Node, m: Msg) -> None:
@@ -40,6 +57,7 @@ class IsisRefinement(Isis):
     proposed: Ghost[dict[Node, dict[Msg, int]]]
     """The proposed numbers, or 0; the protocol discards them, like the agreed priorities."""
     agreed: Ghost[dict[Msg, Rank]]
+    history: LoggingHistory[Receiver, Message] = LoggingHistory(Receiver, open_group=True)
 
     @init
     def start(self) -> None:
@@ -77,7 +95,7 @@ class IsisRefinement(Isis):
 
     @refines(IsisBatches)
     def ranked(self, abstract: IsisBatches) -> None:
-        """Forget the network, and keep the larger of each receiver's two counters."""
+        """Forget the network; keep the deliveries, and the larger of a receiver's two counters."""
         abstract.sent = set(self.name.values())
         abstract.queue = {node(r): {self.name[m] for m in self.queue[r]} for r in Receiver}
         abstract.proposers = {m: {n for n in Node if self.proposed[n][m] > 0} for m in Msg}
@@ -89,3 +107,21 @@ class IsisRefinement(Isis):
         abstract.clock = {
             node(r): max(self.largest_proposed[r], self.largest_agreed[r]) for r in Receiver
         }
+        abstract.log = {node(r): [self.name[m] for m in self.log[r]] for r in Receiver}
+        abstract.recorded = {
+            node(r): [self.name[m] for m in self.history.log_of(r)] for r in Receiver
+        }
+
+
+@variant(breaks=("ranked", "total_order", "pairwise_total_order"))
+class DeliveringBackwards(IsisRefinement):
+    """Deliver the right messages in each step, but the last one first."""
+
+    def drain(self, r: Receiver) -> None:
+        """Deliver the messages ahead of every tentative one, in descending order of priority."""
+        for _ in range(len(Message)):
+            tentative = {m for m in self.queue[r] if not self.queue[r][m].agreed}
+            ready = {m for m in self.queue[r] if all(self.precedes(r, m, t) for t in tentative)}
+            if len(ready) == 0:
+                break
+            self.deliver(r, the(m for m in ready if not any(self.precedes(r, m, n) for n in ready)))

@@ -2,8 +2,8 @@
 
 `sequencer_total_order.py` has links and buffers, and is checked at small sizes.
 `all_n/sequencer.py` is proved for every size. This spec checks, at one size, that each step of the
-first is a sequence of steps of the second. At most as many messages are broadcast as `Msg` has
-names.
+first is a sequence of steps of the second that delivers the same messages in the same order. At
+most as many messages are broadcast as `Msg` has names.
 
 Assumptions: those of `sequencer_total_order.py`.
 """
@@ -11,13 +11,29 @@ Assumptions: those of `sequencer_total_order.py`.
 from __future__ import annotations
 
 from all_n.sequencer import Msg, Node, Sequencer
-from sequencer_total_order import Message, Process, Request, SequencerTotalOrder
+from delivery_log import LoggingHistory
+from sequencer_total_order import TOTAL, Message, Numbered, Process, Request, SequencerTotalOrder
 
-from modelcheck.lang import Ghost, action, assume, init, oneof, refines, require
+from modelcheck.lang import Ghost, action, assume, init, oneof, refines, require, the, variant
 
 
 class SequencerBatches(Sequencer):
-    """The proved spec with a step that repeats `deliver`, which reaches no other state."""
+    """The proved spec with its deliveries as ghosts, and a step that repeats `deliver`.
+
+    Neither changes which states of the proved spec are reachable.
+    """
+
+    log: Ghost[dict[Node, list[Msg]]] = {p: [] for p in Node}
+    """What each process has delivered, in order; compared with the protocol's logs."""
+    recorded: Ghost[dict[Node, list[Msg]]] = {p: [] for p in Node}
+    """The same; compared with the events of the protocol's history."""
+
+    @action(fair="weak")
+    def deliver(self, p: Node, m: Msg) -> None:
+        """A process delivers a message, and logs it."""
+        super().deliver(p, m)
+        self.log[p].append(m)
+        self.recorded[p].append(m)
 
     @action
     def deliver_several(self, p: Node) -> None:
@@ -35,6 +51,7 @@ class SequencerRefinement(SequencerTotalOrder):
     """Which message each name of the proved spec stands for, from its broadcast on."""
     slot: Ghost[dict[Message, int]]
     """The sequence numbers, counted from 0, which the protocol discards on delivery."""
+    history: LoggingHistory[Process, Message] = LoggingHistory(Process)
 
     @init
     def start(self) -> None:
@@ -60,6 +77,10 @@ class SequencerRefinement(SequencerTotalOrder):
         self.slot[request.message] = self.last_number
         super().grant(request)
 
+    def names(self, log: list[Message]) -> list[Msg]:
+        """Return the names that the messages of `log` have in the proved spec."""
+        return [the(name for name in self.message if self.message[name] == m) for m in log]
+
     @assume
     def same_processes(self) -> bool:
         """Both specs have the same number of processes."""
@@ -67,8 +88,26 @@ class SequencerRefinement(SequencerTotalOrder):
 
     @refines(SequencerBatches)
     def slotted(self, abstract: SequencerBatches) -> None:
-        """Forget the network and the buffers, and count the deliveries."""
+        """Forget the network and the buffers, and keep the deliveries in their order."""
         abstract.requested = set(self.message)
         abstract.slot = {name: self.slot[m] for name, m in self.message.items() if m in self.slot}
         abstract.next_slot = self.last_number
         abstract.expected = {n: len(self.log[self.process[n]]) for n in Node}
+        abstract.log = {n: self.names(self.log[self.process[n]]) for n in Node}
+        abstract.recorded = {n: self.names(self.history.log_of(self.process[n])) for n in Node}
+
+
+@variant(breaks=("slotted", "total_order", "pairwise_total_order"))
+class DeliveringBackwards(SequencerRefinement):
+    """Deliver the right messages in each step, but the last one first."""
+
+    def accept(self, p: Process, m: Numbered) -> None:
+        """Buffer the message, then deliver those that follow no gap, in descending order."""
+        self.buffer[p].add(m)
+        first = len(self.log[p]) + 1
+        numbers = {kept.number for kept in self.buffer[p]}
+        for number in range(TOTAL, 0, -1):
+            if number in numbers and all(n in numbers for n in range(first, number)):
+                ready = the(kept for kept in self.buffer[p] if kept.number == number)
+                self.buffer[p].remove(ready)
+                self.deliver(p, ready.message)

@@ -100,7 +100,8 @@ class SequencerTotalOrder(Spec):
     network: set[Request | Numbered | Copy]
     buffer: dict[Process, set[Numbered]]
     log: dict[Process, Annotated[list[Message], MaxLen(TOTAL)]]
-    history: BroadcastHistory[Process, Message]
+    history: BroadcastHistory[Process, Message] = BroadcastHistory(Process)
+    """A default, so that a subclass can replace it and still call `start`."""
 
     @init
     def start(self) -> None:
@@ -110,7 +111,6 @@ class SequencerTotalOrder(Spec):
         self.network = set()
         self.buffer = {p: set() for p in Process}
         self.log = {p: [] for p in Process}
-        self.history = BroadcastHistory(Process)
 
     @action
     def ask(self, p: Process) -> None:

@@ -180,10 +180,19 @@ LITERATURE: Final = {
         "validity agreement total_order", NOTHING, {"WithoutLearningNumbers": TOTAL}
     ),
     # And with their refinement mappings.  No process of the last sends two messages.
-    "FifoRefinement": Protocol("validity agreement fifo_order", CAUSAL | TOTAL, {}),
-    "CausalRefinement": Protocol("validity agreement causal_order", TOTAL, {}),
-    "IsisRefinement": Protocol("validity agreement total_order", NOTHING, {}),
-    "SequencerRefinement": Protocol("validity agreement total_order", NOTHING, {}),
+    # A reversed batch loses the protocol's order, and any that depended on it.
+    "FifoRefinement": Protocol(
+        "validity agreement fifo_order", CAUSAL | TOTAL, {"DeliveringBackwards": FIFO | TOTAL}
+    ),
+    "CausalRefinement": Protocol(
+        "validity agreement causal_order", TOTAL, {"DeliveringBackwards": CAUSAL | TOTAL}
+    ),
+    "IsisRefinement": Protocol(
+        "validity agreement total_order", NOTHING, {"DeliveringBackwards": TOTAL}
+    ),
+    "SequencerRefinement": Protocol(
+        "validity agreement total_order", NOTHING, {"DeliveringBackwards": CAUSAL | TOTAL}
+    ),
     # Birman and Joseph (1987); CGR, module 6.8, which is neither uniform nor ordered.
     "VirtualSynchrony": Protocol(
         "validity agreement",
