@@ -86,8 +86,8 @@ class CausalBroadcast(Spec):
     happened_before: Ghost[dict[Message, frozenset[Message]]]
     links: PerfectLinks[Process, Ordinal]
     """Links carry only the sequence number; the link itself identifies the source."""
+    # A default, so that a subclass can replace it and still call `start`.
     history: BroadcastHistory[Process, Message] = BroadcastHistory(Process)
-    """A default, so that a subclass can replace it and still call `start`."""
 
     @init
     def start(self) -> None:

@@ -86,8 +86,8 @@ class FifoBroadcast(Spec):
     """The out-of-order packets at each process, by source."""
     log: dict[Process, Annotated[list[Message], MaxLen(TOTAL)]]
     links: PerfectLinks[Process, Packet]
+    # A default, so that a subclass can replace it and still call `start`.
     history: BroadcastHistory[Process, Message] = BroadcastHistory(Process)
-    """A default, so that a subclass can replace it and still call `start`."""
 
     @init
     def start(self) -> None:

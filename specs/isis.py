@@ -109,8 +109,8 @@ class Isis(Spec):
     largest_agreed: dict[Receiver, Number]
     queue: dict[Receiver, dict[Message, Entry]]
     log: dict[Receiver, Annotated[list[Message], MaxLen(len(Message) + 1)]]
+    # A default, so that a subclass can replace it and still call `start`.
     history: BroadcastHistory[Receiver, Message] = BroadcastHistory(Receiver, open_group=True)
-    """A default, so that a subclass can replace it and still call `start`."""
 
     @init
     def start(self) -> None:

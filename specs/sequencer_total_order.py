@@ -100,8 +100,8 @@ class SequencerTotalOrder(Spec):
     network: set[Request | Numbered | Copy]
     buffer: dict[Process, set[Numbered]]
     log: dict[Process, Annotated[list[Message], MaxLen(TOTAL)]]
+    # A default, so that a subclass can replace it and still call `start`.
     history: BroadcastHistory[Process, Message] = BroadcastHistory(Process)
-    """A default, so that a subclass can replace it and still call `start`."""
 
     @init
     def start(self) -> None:
