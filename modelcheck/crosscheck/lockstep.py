@@ -139,7 +139,7 @@ class CrossChecker:
             return attempt(walk.live, move, is_clean=False)
         except Found as found:  # perhaps only because guesses have disturbed the instance
             clean = self.module.replay(found.finding.moves[: walk.length])
-            return attempt(clean, found.finding.moves[-1], is_clean=True)
+            return attempt(clean, move if move.picks else found.finding.moves[-1], is_clean=True)
 
     def compare_stored_states(self) -> Difference | None:
         """Compare compiled code with the class on a sample of the stored states."""

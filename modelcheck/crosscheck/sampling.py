@@ -114,7 +114,7 @@ class Sampler:
                 self._reach_other_actions(visited, budget)
             if difference := checker.compare_stored_states():
                 return difference
-            self._look_up()
+            self.look_up()
         except _Confirmed as confirmed:
             return confirmed.finding
         return None
@@ -146,12 +146,12 @@ class Sampler:
                 ):
                     self._unchecked.setdefault(key, (moves, other.move))
             if len(self._unchecked) >= _LOOKUP_BATCH:
-                self._look_up()
+                self.look_up()
         self._on_step()
         return step
 
-    def _look_up(self) -> None:
-        """Look up the noted states in the visited set.  Raises: `_Confirmed` if one is missing."""
+    def look_up(self) -> None:
+        """Look up the noted states.  A missing one ends `run`, so call this only from within it."""
         if self._visited is None or not self._unchecked:
             return
         if missing := self._visited.find_missing([*self._unchecked]):
@@ -193,7 +193,7 @@ class Sampler:
         if not is_whole:
             return
         self.is_complete = True
-        self._look_up()
+        self.look_up()
         if len(orbits) != visited.size:
             sides = f"{visited.size} are stored", f"{len(orbits)} are reachable"
             self._refute_visited_set(Difference(None, "the number of states", *sides))

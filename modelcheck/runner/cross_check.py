@@ -287,8 +287,12 @@ class _CrossCheck:
             max_runs = ALL_TRANSITIONS if is_all else max(max_runs, _TOUR_RUNS // counts.distinct)
 
         def on_step() -> None:
-            if is_all:
-                poll(lambda: f"cross-check: {sampler.toured:,} transitions")
+            try:
+                if is_all:
+                    poll(lambda: f"cross-check: {sampler.toured:,} transitions")
+            except CancelledError:
+                sampler.look_up()  # a state that was walked must not be lost unnoticed
+                raise
 
         with use_context(searched.system.context):
             fields, classes = len(self._module.fields), self._live.classes
@@ -314,7 +318,7 @@ class _CrossCheck:
                     stored_states=checker.stored_states,
                     is_sampled=True,
                     is_expanded=self._live.is_expanded,
-                    tour=tour if is_all or sampler.is_complete else None,
+                    tour=tour if is_all or sampler.discovered else None,
                     looked_up=sampler.looked_up,
                     liveness=tuple(sampler.liveness),
                 )
