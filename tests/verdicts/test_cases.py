@@ -54,6 +54,7 @@ ANSWERS = [
     ("min_of_equal_objects", CHECK, "spare_is_last violated"),
     ("mutated_key", CHECK, "MC407"),
     ("negative_index_alias", CHECK, "MC401"),
+    ("own_process_decorator", CHECK, ""),
     ("stale_cached_property", CHECK, "routes_to_member violated"),
     ("stale_lru_cache", CHECK, "MC407"),
     ("tagged_tuples_false_alarm", CHECK, ""),

@@ -10,7 +10,7 @@ import pytest
 from modelcheck.cli.main import run
 from modelcheck.proofs.prove import relational_form
 from modelcheck.proofs.prove.encoding_limits import EncodingLimits
-from modelcheck.proofs.prove.manifest_proofs import reprove_claims
+from modelcheck.proofs.prove.manifest_proofs import reprove
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.source.diagnostic import ConfigError
 
@@ -85,7 +85,7 @@ def test_a_proof_uses_only_declared_or_proved_bounds_of_counts(
 @pytest.mark.parametrize(("changes", "for_all"), [({}, ("Node",)), (LARGE, ())])
 def test_the_gate_does_not_assume_the_default_bound(changes, for_all, edit):
     spec = prepare_single_spec(edit(COUNTER, changes), ())
-    assert not reprove_claims(spec, ["few_votes"], 600, for_all, 0)
+    assert not reprove(spec, ["few_votes"], 600, for_all, 0).proved
 
 
 def test_a_certificate_that_assumes_the_default_bound_is_rejected(edit, mc, monkeypatch, tmp_path):

@@ -448,7 +448,8 @@ class LiveWalk:
         self.is_expanded = self._live.is_expanded
         self._observed = self._scout = LiveInstance(self._live)
         self._list_meter = WorkMeter()  # its own, so that both forms get walks of one length
-        self._list_form = listed and LiveModule(self._list_meter.instrument(spec_file(listed)))
+        file = None if listed is None else self._list_meter.instrument(spec_file(listed))
+        self._list_form = None if file is None else LiveModule(file)
         self._follower: LiveInstance | None = None
         self.difference: tuple[str, str, str] | None = None
         """The first thing in which the forms differ, and its value in the relation and the list."""
@@ -462,7 +463,9 @@ class LiveWalk:
     def walk(self, moves: Sequence[Move] | None = None) -> Iterator[Step]:
         """Start again, and yield random steps, or those of `moves` while they are enabled."""
         live, self._scout = LiveInstance(self._live), LiveInstance(self._live)
-        self._observed, self._follower = live, self._list_form and LiveInstance(self._list_form)
+        self._observed, self._follower = live, None
+        if self._list_form is not None:
+            self._follower = LiveInstance(self._list_form)
         self.steps, self.moves, pending = list[Step](), list[Move](), iter(moves or ())
         self._postponed = {name for name in self._taken if self.random.getrandbits(1)}
         with suppress(Undecidable):

@@ -55,20 +55,17 @@ def reprove(
     limits = EncodingLimits(spec, for_all, deadline)
     try:
         with enforced(timeout_s), translate_z3_errors():
-            dependent = limits.needing_evaluation(names)
-            goals = [*names, EVALUATION] if dependent and EVALUATION not in names else names
+            lacks_evaluation = EVALUATION not in names and limits.needing_evaluation(names)
+            goals = [*names, EVALUATION] if lacks_evaluation else names
             (proved, undecided, axioms), formulas = _prove_claims(spec, goals, deadline, for_all)
             if EVALUATION in proved and (hidden := limits.hidden_error) is not None:
                 proved -= {EVALUATION}
                 if hidden.reason is not Reason.UNKNOWN:
                     undecided = {**undecided, EVALUATION: hidden.reason}
             if EVALUATION not in proved:
+                proved -= (void := limits.needing_evaluation(proved))
                 if EVALUATION in undecided:
-                    undecided = {
-                        **dict.fromkeys(proved & dependent, undecided[EVALUATION]),
-                        **undecided,
-                    }
-                proved -= dependent
+                    undecided = {**undecided, **dict.fromkeys(void, undecided[EVALUATION])}
         if not proved.issuperset(names):
             deadline.check_cancelled()  # `limits` assumes the worst once the time is up
         if proved and cross_check != 0:

@@ -20,6 +20,7 @@ from modelcheck.compiler.histories import classes_by_path
 from modelcheck.ir.expr import Constant, FieldRead, Literal
 from modelcheck.ir.module import History
 from modelcheck.ir.stmt import FieldPlace
+from modelcheck.lang import Component
 from modelcheck.lang.marks import MARK
 from modelcheck.loader.parameter_overrides import ORDER_PARAMETER
 from modelcheck.loader.user_modules import is_component_module
@@ -70,10 +71,10 @@ def form_for_proof(
     obstacles += _field_tests(spec)
     parameters = (*spec.parameters, (ORDER_PARAMETER, "relation"))
     relational = None if obstacles else _reload(spec, parameters)
-    if relational and (differences := _user_code(spec) ^ _user_code(relational)):
-        obstacles.append(_form_dependence(spec, min(span for span, _ in differences)))
-    for history in ordered + byzantine if relational else ():
-        obstacles += _overrides(cast("PreparedSpec", relational), history)
+    if relational is not None:
+        if differences := _user_code(spec) ^ _user_code(relational):
+            obstacles.append(_form_dependence(spec, min(span for span, _ in differences)))
+        obstacles += (x for history in ordered + byzantine for x in _overrides(relational, history))
     if obstacles and is_needed and ordered:
         raise ConfigError(obstacles[0])
     return spec if obstacles or relational is None else relational
@@ -142,8 +143,10 @@ def _overrides(spec: PreparedSpec, history: History) -> Iterator[NotEncodable]:
 
 def _has_usual_fields(spec: PreparedSpec, history: History, base: type) -> bool:
     """Return whether a history has those of `_REPLACED_FIELDS` that its bundled `base` would."""
-    module, prefix, plain = spec.loaded.module, f"{history.path}.", object.__new__(base)
-    plain.has_claim = lambda name: prefix + name in module.evaluated_claims()
+    module, prefix = spec.loaded.module, f"{history.path}."
+    claims = {x.removeprefix(prefix) for x in module.evaluated_claims() if x.startswith(prefix)}
+    plain = object.__new__(cast("type[Component]", base))
+    vars(plain)["has_claim"] = claims.__contains__
     declared = {name for cls in base.__mro__ for name in inspect.get_annotations(cls)}
     fields = {field.name for field in module.fields}
     return all(plain.has_field(x) == (prefix + x in fields) for x in declared & {*_REPLACED_FIELDS})
