@@ -1,0 +1,267 @@
+"""The sample reaches rare states, lost states and liveness."""
+
+from __future__ import annotations
+
+import json
+import re
+from itertools import count
+from pathlib import Path
+
+import pytest
+from support.documents.json_schema import schema_errors
+
+from modelcheck import check, limits
+from modelcheck.cli.main import run
+from modelcheck.crosscheck import sampling
+from modelcheck.crosscheck.interface import Verdicts
+from modelcheck.runner import cross_check
+
+HEADER = """
+from modelcheck.lang import *
+
+DIFFERS = "__live__" in globals()  # only in the module of the live instance
+"""
+GRID = f"""{HEADER}
+N = 3
+
+class S(Spec):
+    x: int = 0
+    y: int = 0
+
+    @action(fair="weak")
+    def right(self):
+        require(self.x < N)
+        self.x += 1
+
+    @action(fair="weak")
+    def up(self):
+        require(self.y < N)
+        self.y += 1
+
+    @final
+    def over(self):
+        return True
+"""
+HEARTBEATS = f"""{HEADER}
+LIMIT = 12
+NOISE = 1
+
+class S(Spec):
+    misses: int = 0
+    noise: int = 0
+    alarms: int = 0
+
+    @action
+    def heartbeat(self, ok: bool):
+        require(self.misses < LIMIT)
+        self.misses = 0 if ok else self.misses + 1
+
+    @action
+    def jitter(self):
+        self.noise = oneof(range(NOISE))
+
+    @action
+    def alarm(self):
+        require(self.misses == LIMIT and not self.alarms)
+        self.alarms = 2 if DIFFERS else 1
+"""
+TOGGLE = f"""{HEADER}
+class S(Spec):
+    on: bool = False
+    done: bool = False
+
+    @action(fair="weak")
+    def toggle(self):
+        self.on = not self.on
+
+    @action(fair=FAIRNESS)
+    def finish(self):
+        require(self.on and not self.done)
+        self.done = True
+
+    @temporal
+    def ends(self):
+        return eventually(lambda: self.done)
+
+    @temporal
+    def answers(self):
+        return leads_to(lambda: self.on, lambda: self.done)
+
+    @temporal
+    def recurs(self):
+        return always(eventually(lambda: self.on))
+
+    @temporal
+    def settles(self):
+        return eventually(always(lambda: self.done))
+
+    @temporal
+    def stays_on(self):
+        return eventually(always(lambda: self.on))
+
+    @recoverable
+    def can_end(self):
+        return self.done
+
+    @recoverable
+    def can_restart(self):
+        return not self.done
+"""
+LIVENESS = ["ends", "answers", "recurs", "settles", "stays_on", "can_end", "can_restart"]
+PROCESS_CASES = Path(__file__).parent / "specs" / "rare"
+
+
+@pytest.fixture
+def mc(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+    def mc(source, options="", form="json"):
+        Path("s.py").write_text(source, encoding="utf-8")
+        code = run(f"check s.py --report {form} -o out {options}".split())
+        text = Path("out").read_text(encoding="utf-8")
+        if form == "text":
+            return code, " ".join(text.split())
+        assert schema_errors(json.loads(text)) == []
+        return code, json.loads(text)["cross_check"]
+
+    return mc
+
+
+def grid_transitions(n):
+    return 1 + 2 * n * (n + 1)
+
+
+@pytest.mark.parametrize("options", ["--engine python", "--engine native", "--store store"])
+def test_every_transition_of_a_small_model_is_taken(mc, options):
+    code, summary = mc(GRID, options)
+    assert (code, summary["looked_up"]) == (0, 16)
+    assert f"all {grid_transitions(3)} transitions" in mc(GRID, options, "text")[1]
+
+
+def test_a_larger_model_is_toured_only_on_request(mc):
+    assert "transitions" not in mc(GRID, "-p N=12 --engine python")[1]
+    tour = mc(GRID, "-p N=12 --engine python --cross-check all")[1]["transitions"]
+    assert (tour["taken"], tour["complete"]) == (grid_transitions(12), True)
+
+
+def test_a_step_that_mutates_before_its_guard_does_not_shorten_the_tour():
+    gossip = Path(__file__).parents[2] / "specs" / "gossip.py"
+    result = check(f"{gossip}::FanoutOne", engine="python", keep_going=True, cross_check="all")
+    assert "all 73 transitions" in " ".join(result.report().split())
+
+
+@pytest.mark.parametrize("noise", [1, 30], ids=["small", "large"])
+def test_a_difference_behind_twelve_missed_heartbeats_is_found(mc, noise):
+    code, summary = mc(HEARTBEATS, f"-p NOISE={noise} --engine python")
+    assert (code, summary["disagreement"]["subject"]) == (20, "alarms")
+
+
+def test_a_rare_action_is_reached_even_if_it_leads_to_no_deep_state(mc):
+    source = HEARTBEATS.replace("self.misses == LIMIT and not self.alarms", "self.misses == 9")
+    source = source.replace("self.alarms = 2 if DIFFERS else 1", "self.alarms = int(DIFFERS)")
+    code, summary = mc(source, "-p NOISE=30 -p LIMIT=20 --engine python")
+    assert (code, summary["disagreement"]["subject"]) == (20, "alarms")
+
+
+def test_the_deepest_state_of_a_large_model_is_compared(mc):
+    source = GRID.replace("self.y += 1", "self.y += 1 + (DIFFERS and self.x + self.y == 2 * N - 1)")
+    source = source.replace(
+        "self.x += 1", "self.x += 1 + (DIFFERS and self.x + self.y == 2 * N - 1)"
+    )
+    assert mc(source, "-p N=40 --engine python --cross-check 20")[0] == 20
+
+
+@pytest.mark.parametrize("path", sorted(PROCESS_CASES.glob("*.py")), ids=lambda path: path.stem)
+def test_a_rare_fault_of_the_process_pass_is_noticed(path):
+    assert not check(path)
+
+
+def forget_states(monkeypatch):
+    """Make the visited set lack one state in four."""
+    view = cross_check.VisitedView
+
+    def forgetful(visited, *others):
+        def find_missing(states):
+            return {*visited.find_missing(states), *states[3::4]}
+
+        return view(visited._replace(find_missing=find_missing), *others)
+
+    monkeypatch.setattr(cross_check, "VisitedView", forgetful)
+
+
+@pytest.mark.parametrize("size", [3, 20])
+def test_a_state_that_the_visited_set_lacks_is_inconclusive(mc, monkeypatch, size):
+    forget_states(monkeypatch)
+    code, text = mc(GRID, f"-p N={size} --engine python", "text")
+    assert code == 20
+    assert "not in the visited set" in text
+
+
+@pytest.mark.parametrize("options", ["--engine python", "--engine native", "--store store"])
+def test_a_state_that_was_never_reached_is_not_found(mc, monkeypatch, options):
+    view, answers = cross_check.VisitedView, []
+
+    def probing(visited, *others):
+        absent = (99, 99) if "python" in options else (1 << 40) - 1
+        answers.append(visited.find_missing([absent]) == {absent})
+        return view(visited, *others)
+
+    monkeypatch.setattr(cross_check, "VisitedView", probing)
+    assert (mc(GRID, options)[0], answers) == (0, [True])
+
+
+def stop_after(monkeypatch, polls):
+    """Let the time run out at this poll of the cross-check."""
+    run_sampler, calls = sampling.Sampler.run, count(1)
+
+    def poll(*_):
+        return limits.Reason.TIME if next(calls) >= polls else None
+
+    def limited(*arguments):
+        monkeypatch.setattr(limits.Deadline, "poll", poll)
+        return run_sampler(*arguments)
+
+    monkeypatch.setattr(sampling.Sampler, "run", limited)
+
+
+def test_a_tour_that_runs_out_of_time_says_how_far_it_got(mc, monkeypatch):
+    stop_after(monkeypatch, 60)
+    code, text = mc(GRID, "-p N=12 --engine python --cross-check all --time 600", "text")
+    found = re.search(r"(\d+) of at least \d+ transitions; then a limit was reached", text)
+    assert code == 0
+    assert 20 <= int(found[1]) < 60
+
+
+def test_a_tour_that_runs_out_of_time_still_looks_up_its_states(mc, monkeypatch):
+    stop_after(monkeypatch, 60)
+    forget_states(monkeypatch)
+    assert mc(GRID, "-p N=12 --engine python --cross-check all --time 600")[0] == 20
+
+
+@pytest.mark.parametrize(
+    ("fairness", "violated"),
+    [
+        ("strong", {"stays_on", "can_restart"}),
+        ("weak", {"ends", "answers", "settles", "stays_on", "can_restart"}),
+    ],
+)
+def test_liveness_is_decided_again(mc, fairness, violated):
+    _, summary = mc(TOGGLE.replace("FAIRNESS", repr(fairness)), "--keep-going --engine python")
+    assert (sorted(summary["liveness"]), summary["disagreement"]) == (sorted(LIVENESS), None)
+    assert {c for c in LIVENESS if not check("s.py", properties=[c], engine="python")} == violated
+
+
+def test_fairness_is_read_from_the_decorators(mc):
+    source = TOGGLE.replace("FAIRNESS", '"weak" if DIFFERS else "strong"')
+    code, summary = mc(source, "--property ends --engine python")
+    assert (code, summary["disagreement"]["subject"]) == (20, "ends")
+
+
+@pytest.mark.parametrize("claim", LIVENESS)
+def test_the_opposite_liveness_verdict_is_contradicted(mc, monkeypatch, claim):
+    def flipped(selected, violated, unhit, liveness, actions):
+        return Verdicts(selected, violated, unhit, {claim: not liveness[claim]}, actions)
+
+    monkeypatch.setattr(cross_check, "Verdicts", flipped)
+    _, summary = mc(TOGGLE.replace("FAIRNESS", '"strong"'), "--keep-going --engine python")
+    assert summary["disagreement"]["subject"] == claim
