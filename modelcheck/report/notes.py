@@ -298,6 +298,9 @@ def cross_check_rows(check: CrossCheck | None) -> Iterator[tuple[str, str]]:
         yield "sampled", f"cross-check with plain CPython: {compared}"
         if check.liveness:
             yield "", f"liveness decided again: {', '.join(check.liveness)}"
+        if (tour := check.tour) and tour.left_out:
+            advice = " (use --cross-check all)" * tour.is_reduced
+            yield "", f"liveness not decided again: {', '.join(tour.left_out)}{advice}"
         if check.is_expanded:
             yield "", "processes ran as actions, not as generators: their file runs only once"
 

@@ -310,7 +310,11 @@ class _CrossCheck:
                 finding = sampler.run(budget, counts.generated)
             finally:
                 tour = verdicts.Tour(
-                    sampler.toured, sampler.discovered, sampler.is_complete, sampler.is_reduced
+                    sampler.toured,
+                    sampler.discovered,
+                    sampler.is_complete,
+                    sampler.is_reduced,
+                    tuple(name for name in expected.liveness if name not in sampler.liveness),
                 )
                 self.summary = replace(
                     self.summary,

@@ -26,7 +26,7 @@ _CONSOLE = re.compile(r"^```console\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 _MASKS = (
     (r"\d+\.\d+ s\b", "0.00 s"),
     (r'"(compile|explore|total)": [\d.e-]+', r'"\1": 0'),
-    (r"plain CPython: \d.*", "plain CPython: .."),
+    (r"plain CPython: (all )?\d.*", "plain CPython: .."),
     (r'"(steps|stored_states)": \d+(?=,\s+"(stored_states|traces)")', r'"\1": 0'),
     (r"sha256:[0-9a-f]+", "sha256:.."),
     (r"Python 3\.\d+\.\d+", "Python 3"),

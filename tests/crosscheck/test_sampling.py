@@ -107,6 +107,25 @@ class S(Spec):
     def can_restart(self):
         return not self.done
 """
+SYMMETRIC = f"""{HEADER}
+class P(Symmetric, size=7): ...
+
+class S(Spec):
+    joined: set[P] = set()
+
+    @action(fair="weak")
+    def join(self, p: P):
+        require(p not in self.joined)
+        self.joined.add(p)
+
+    @final
+    def over(self):
+        return True
+
+    @temporal
+    def joins(self, p: P):
+        return eventually(lambda: p in self.joined)
+"""
 LIVENESS = ["ends", "answers", "recurs", "settles", "stays_on", "can_end", "can_restart"]
 PROCESS_CASES = Path(__file__).parent / "specs" / "rare"
 
@@ -144,6 +163,7 @@ def test_a_larger_model_is_toured_only_on_request(mc):
     assert (tour["taken"], tour["complete"]) == (grid_transitions(12), True)
 
 
+@pytest.mark.thorough
 def test_a_step_that_mutates_before_its_guard_does_not_shorten_the_tour():
     gossip = Path(__file__).parents[2] / "specs" / "gossip.py"
     result = check(f"{gossip}::FanoutOne", engine="python", keep_going=True, cross_check="all")
@@ -171,8 +191,10 @@ def test_the_deepest_state_of_a_large_model_is_compared(mc):
     assert mc(source, "-p N=40 --engine python --cross-check 20")[0] == 20
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("path", sorted(PROCESS_CASES.glob("*.py")), ids=lambda path: path.stem)
 def test_a_rare_fault_of_the_process_pass_is_noticed(path):
+    assert check(path, cross_check="off")  # once the pass is right, move the case to `verdicts/`
     assert not check(path)
 
 
@@ -245,10 +267,19 @@ def test_a_tour_that_runs_out_of_time_still_looks_up_its_states(mc, monkeypatch)
         ("weak", {"ends", "answers", "settles", "stays_on", "can_restart"}),
     ],
 )
-def test_liveness_is_decided_again(mc, fairness, violated):
-    _, summary = mc(TOGGLE.replace("FAIRNESS", repr(fairness)), "--keep-going --engine python")
+def test_liveness_is_decided_again(mc, capfd, fairness, violated):
+    source = TOGGLE.replace("FAIRNESS", repr(fairness))
+    summary, printed = mc(source, "--keep-going --engine python")[1], capfd.readouterr().out
     assert (sorted(summary["liveness"]), summary["disagreement"]) == (sorted(LIVENESS), None)
-    assert {c for c in LIVENESS if not check("s.py", properties=[c], engine="python")} == violated
+    assert {claim for claim in LIVENESS if claim in printed} == violated
+
+
+def test_a_tour_up_to_symmetry_says_how_to_decide_liveness_again(mc):
+    code, text = mc(SYMMETRIC, "", "text")
+    assert code == 0
+    assert "up to symmetry liveness not decided again: joins (use --cross-check all)" in text
+    code, text = mc(SYMMETRIC, "--cross-check all", "text")
+    assert f"all {1 + 7 * 2**6} transitions liveness decided again: joins" in text
 
 
 def test_fairness_is_read_from_the_decorators(mc):

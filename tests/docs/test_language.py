@@ -38,7 +38,7 @@ def command_output(command: str) -> str:
 
 def normalised_lines(text: str) -> list[str]:
     """Return the non-blank lines, without timings, sample sizes and trailing spaces."""
-    text = re.sub(r"plain CPython: \d.*", "plain CPython", text)
+    text = re.sub(r"plain CPython: (all )?\d.*", "plain CPython", text)
     lines = re.sub(r"\d+\.\d+ s\b", "0.00 s", text).splitlines()
     return [line.rstrip() for line in lines if line.strip()]
 

@@ -525,12 +525,14 @@ class Tour:
     """An attempt to take every transition on a live instance: it has `taken` some of the `known`.
 
     If it `is_reduced`, they are those of one state of each orbit.  A limit may have `stopped` it.
+    The liveness claims that it `left_out` were not decided again.
     """
 
     taken: int
     known: int
     is_complete: bool
     is_reduced: bool
+    left_out: tuple[str, ...] = ()
     stopped: Reason | None = None
 
 
