@@ -29,7 +29,7 @@ from modelcheck.proofs.prove.manifest_proofs import reprove_claims
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.report.phrases import first_paragraph
 from modelcheck.report.results.outcome import Outcome
-from modelcheck.runner.spec_loading import Target
+from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.results.verdict import Holds, Limits
 
 ROOT: Final = Path(__file__).parents[1]
@@ -193,7 +193,8 @@ def time_proof(name: str) -> str:
     start = time.process_time()
     if expected.proved:
         names, for_all = expected.proved, expected.for_all
-        if {*names} - reprove_claims(Target(path, None), (), names, _PROOF_TIMEOUT_S, for_all):
+        spec = prepare_single_spec(str(path), ())
+        if {*names} - reprove_claims(spec, names, _PROOF_TIMEOUT_S, for_all):
             message = f"{name} is not proved, though its manifest says so"
             raise ValueError(message)
         return f"{time.process_time() - start:.1f} s"

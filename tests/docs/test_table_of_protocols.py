@@ -6,7 +6,15 @@
 from __future__ import annotations
 
 import pytest
-from protocols import PAGE, REPORT, format_table, manual_table, parse_timings, replace_table
+from protocols import (
+    PAGE,
+    REPORT,
+    format_table,
+    manual_table,
+    parse_timings,
+    replace_table,
+    time_proof,
+)
 from support.spec_library import lower_cached_spec, main_spec_name
 
 
@@ -25,3 +33,8 @@ def test_the_states_column_is_the_count_with_symmetry_reduction() -> None:
     rows = PAGE.read_text(encoding="utf-8").splitlines()
     (row,) = (row for row in rows if "[`two_phase_commit`]" in row)
     assert row.split(" | ")[3] == "80"
+
+
+@pytest.mark.thorough
+def test_the_proof_of_a_manifest_can_be_timed() -> None:
+    assert time_proof("two_phase_commit").endswith(" s")
