@@ -203,6 +203,8 @@ class BagType:
 
     element: Type
     max_count: int | None = None
+    is_count_declared: bool = field(default=False, kw_only=True, compare=False, repr=False)
+    """Whether the user wrote `max_count`, so that a proof may assume it."""
 
 
 def tuple_type(items: tuple[Type, ...]) -> RecordType:

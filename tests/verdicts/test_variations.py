@@ -57,6 +57,10 @@ def mc(capsys):
 
 COUNTER = "counter_bound_assumed"
 DECLARED = {"Counter[bool]": "Annotated[Counter[bool], Interval(le=9)]"}
+DECLARED_255 = {"Counter[bool]": "Annotated[Counter[bool], Interval(le=255)]"}
+BESIDE_255 = {
+    "    tally:": "    other: Annotated[Counter[bool], Interval(le=255)] = Counter()\n    tally:"
+}
 NEGATIVE = {"+= 1": "-= 3", "<= 300": ">= -5"}
 LARGE = {"+= 1": "+= 200"}
 
@@ -73,6 +77,9 @@ LARGE = {"+= 1": "+= 200"}
         ({"<= 300": ">= 0"}, FOR_ALL, True),  # it needs no upper bound
         ({"+= 1": "= 1"}, FOR_ALL, True),
         (DECLARED, FOR_ALL, True),
+        (DECLARED_255, FOR_ALL, True),
+        (NEGATIVE | DECLARED_255, FOR_ALL, False),
+        (BESIDE_255, FOR_ALL, False),
     ],
 )
 def test_a_proof_uses_only_declared_or_proved_bounds_of_counts(

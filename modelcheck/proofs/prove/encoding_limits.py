@@ -199,7 +199,7 @@ class EncodingLimits:
 
     @cached_property
     def _counters(self) -> list[str]:
-        return [field.name for field in self.spec.loaded.module.fields if _max_counts(field.type)]
+        return [field.name for field in self.spec.loaded.module.fields if _bags(field.type)]
 
     @cached_property
     def _keeps_counts(self) -> bool:
@@ -303,13 +303,13 @@ class EncodingLimits:
         return {} if isinstance(outcome, Unknown) else None
 
 
-def _max_counts(type_: Type) -> set[int | None]:
-    return {part.max_count for part in nested_types(type_) if isinstance(part, BagType)}
+def _bags(type_: Type) -> list[BagType]:
+    return [part for part in nested_types(type_) if isinstance(part, BagType)]
 
 
 def _is_default(type_: Type) -> bool:
     """Return whether `type_` has a `Counter` with the bound that it gets if none is declared."""
-    return DEFAULT_MAX_COUNT in _max_counts(type_)
+    return any(x.max_count == DEFAULT_MAX_COUNT and not x.is_count_declared for x in _bags(type_))
 
 
 def _prove_side_goal(context: k_induction.ProofContext, goal: Goal) -> k_induction.ProofResult:

@@ -216,7 +216,7 @@ class _TypeAnalyser:
             if high < 1:
                 problem = f"the maximum count {high} is too small"
                 raise LoweringError(typing_errors.InvalidBounds(problem, span=self.span))
-            return replace(result, max_count=high)
+            return replace(result, max_count=high, is_count_declared=True)
         return result
 
     def _inclusive_bounds(
