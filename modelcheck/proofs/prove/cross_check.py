@@ -23,6 +23,7 @@ from typing import Final, NamedTuple, TypeAlias, cast
 from modelcheck.crosscheck.instance import Call, LiveInstance, LiveModule, Move, Undecidable
 from modelcheck.crosscheck.values import OPAQUE, format_plain
 from modelcheck.crosscheck.work_limit import NO_VALUE, WorkMeter
+from modelcheck.engines.options import ALL_TRANSITIONS
 from modelcheck.engines.python.value_conversion import (
     describe_exception,
     to_declared_value,
@@ -201,6 +202,8 @@ def walk_encodings(
 
     The formulas have shown that those in `asserted` hold, in traces of up to `depth` steps.
     """
+    if budget == ALL_TRANSITIONS:  # random walks cannot tell when they have taken them all
+        budget = None
     # A `KeyboardInterrupt` raised in a z3 destructor is lost, so latch it and poll.
     with latch_interrupts() as interrupts, interrupts.critical_section(), silenced():
         check = _Comparison(selected, asserted, interrupts)
