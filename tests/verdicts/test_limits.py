@@ -11,11 +11,13 @@ import pytest
 from modelcheck.cli.main import run
 from modelcheck.commands.mutate import runner as mutant_runner
 from modelcheck.commands.mutate.report import MutantStatus
+from modelcheck.engines.options import ALL_TRANSITIONS
 from modelcheck.limits import Deadline
 from modelcheck.loader.errors.loading import ImportTimeout
 from modelcheck.proofs.first_order import induction
-from modelcheck.proofs.prove import manifest_proofs
+from modelcheck.proofs.prove import counterexamples, cross_check, manifest_proofs
 from modelcheck.proofs.smt.solver import Unknown
+from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.span import file_span
@@ -116,6 +118,11 @@ def test_a_proof_says_if_the_check_of_its_axioms_gave_up(spec, gate, capsys, mon
     assert "side axioms gave up" in " ".join(capsys.readouterr().out.split())
     code, text = gate(FOR_ALL, "--fresh")
     assert (code, "side axioms gave up" in text) == (0, True)
+    certificate = str(spec.with_suffix(".json"))
+    assert run([*command, "--certificate", certificate]) == 0
+    capsys.readouterr()
+    assert run(["prove", str(spec), "--recheck", certificate]) == 0
+    assert "side axioms gave up" in " ".join(capsys.readouterr().out.split())
 
 
 def test_a_mutant_whose_import_times_out_is_undecided(spec, capsys, monkeypatch):
@@ -125,3 +132,32 @@ def test_a_mutant_whose_import_times_out_is_undecided(spec, capsys, monkeypatch)
     monkeypatch.setattr(mutant_runner, "load_spec_file", time_out)
     assert run(["mutate", str(spec), "--workers", "1", "--json"]) == 20
     assert MutantStatus.UNDECIDED.value in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("size", [3, 13], ids=["next", "distant"])
+def test_a_proof_is_refused_if_the_import_at_another_size_times_out(
+    size, spec, capsys, monkeypatch
+):
+    load = counterexamples.load_target
+
+    def time_out(target, parameters):
+        if ("Node", str(size)) in parameters:
+            raise SpecError(ImportTimeout("5", span=file_span(str(spec))))
+        return load(target, parameters)
+
+    monkeypatch.setattr(counterexamples, "load_target", time_out)
+    assert run(["prove", str(spec), "--for-all", "Node", "--cross-check", "off"]) == 150
+    text = " ".join("".join(capsys.readouterr()).split())
+    assert ("MC119" in text, f"`Node={size}`" in text) == (True, True), text
+
+
+def test_the_gate_walks_a_proof_with_the_default_budget_for_all_transitions(spec, monkeypatch):
+    budgets = []
+    monkeypatch.setattr(
+        cross_check._Comparison,  # noqa: SLF001
+        "run",
+        lambda _self, _model, _encodings, budget, _depth: budgets.append(budget),
+    )
+    prepared = prepare_single_spec(str(spec), ())
+    assert manifest_proofs.reprove(prepared, ["done_was_sent"], None, (), ALL_TRANSITIONS).proved
+    assert budgets == [None]

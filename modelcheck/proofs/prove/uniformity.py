@@ -9,19 +9,19 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from collections.abc import Set as AbstractSet
-from contextlib import suppress
-from dataclasses import dataclass, fields, is_dataclass
+from dataclasses import dataclass, fields, is_dataclass, replace
 from typing import Final, cast
 
 from modelcheck.ir.expr import Constant, Domain
 from modelcheck.ir.module import NormalModule
 from modelcheck.ir.stmt import Parameter
 from modelcheck.ir.types import BagType, IntType, ListType, SetType, SortType
+from modelcheck.loader.errors.loading import ImportTimeout
 from modelcheck.loader.errors.parametric import SizeDependentSpec, UnsupportedDependency
 from modelcheck.proofs.parametric.dependency_analysis import format_names, source_snippet
 from modelcheck.proofs.parametric.symbolic_parameters import plain_int_hint, sorts_among
 from modelcheck.proofs.parametric.user_locations import user_location
-from modelcheck.proofs.prove.counterexamples import instantiate_spec, try_instantiate_spec
+from modelcheck.proofs.prove.counterexamples import assumptions_hold, instantiate_spec
 from modelcheck.runner.iteration_limits import table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.source.diagnostic import ConfigError, SpecError
@@ -142,7 +142,8 @@ def check_uniform(
     bounds the proof takes from their annotations.
 
     Raises: `ConfigError` (MC343, MC347) at the first difference; `SpecError` and `ConfigError` if
-    the spec is invalid at every neighbouring value of a parameter.
+    the spec is invalid at every neighbouring value of a parameter; `SpecError` if an import
+    times out (MC119).
     """
     normal, symbolic = normalise(spec), {*names, *derived}
     sorts = sorts_among(spec.loaded.module, names)
@@ -167,13 +168,24 @@ def _neighbours(spec: PreparedSpec, names: tuple[str, ...]) -> Iterator[tuple[st
     """Yield each parameter with the spec in which only it differs: two changes could cancel out."""
     declared = {parameter.name: parameter.value for parameter in spec.loaded.file.parameters}
     for name in dict.fromkeys(names):
-        value, other = cast("int", declared[name]), None
-        with suppress(SpecError, ConfigError):
-            other = instantiate_spec(spec, {name: value + 1})
+        value = cast("int", declared[name])
+        other = _load_if_valid(spec, name, value + 1)
         yield name, other or instantiate_spec(spec, {name: value - 1})
         # A distant value exposes a quotient such as `N // 3`. Tables may differ there, since a
         # proof shows that their lookups do not miss.
         if not table_lookups(spec.loaded.module):
-            distant = try_instantiate_spec(spec, {name: 3 * value + 7})
-            if distant is not None and not distant.loaded.reasons:
+            distant = _load_if_valid(spec, name, 3 * value + 7)
+            if distant is not None and assumptions_hold(distant) and not distant.loaded.reasons:
                 yield name, distant
+
+
+def _load_if_valid(spec: PreparedSpec, name: str, value: int) -> PreparedSpec | None:
+    """Return the spec with another value, or `None` if it rejects it.  A timeout is raised."""
+    try:
+        return instantiate_spec(spec, {name: value})
+    except (SpecError, ConfigError) as error:
+        for cause in error.diagnostics:
+            if isinstance(cause, ImportTimeout):
+                advice = f"the proof also loads it with `{name}={value}`: {cause.advice}"
+                raise SpecError(replace(cause, advice=advice)) from error
+        return None
