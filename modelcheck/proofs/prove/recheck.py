@@ -143,7 +143,8 @@ def recheck_certificate(path: Path, spec: str | None, timeout_s: float | None) -
     deadline = Deadline.after(timeout_s, current_latch().was_interrupted)
     methods = [method for _, method in certificate.lemmas]
     try:
-        regenerated = _regenerate_certificate(certificate, add_lemmas(prepared, methods), deadline)
+        extended = add_lemmas(prepared, methods)
+        regenerated, axioms = _regenerate_certificate(certificate, extended, deadline)
     except CancelledError as error:
         message = "its obligations were not all regenerated"
         return RecheckResult(certificate, (), 0, UnknownObligation((), "", error.reason, message))
@@ -162,7 +163,8 @@ def recheck_certificate(path: Path, spec: str | None, timeout_s: float | None) -
         regenerated = replace(regenerated, spec=certificate.spec, spec_hash=certificate.spec_hash)
         difference = _describe_difference(certificate, _downgrade_schema(certificate, regenerated))
         if difference is None:
-            return _check_obligations(path, regenerated, deadline, is_quantified=is_quantified)
+            result = _check_obligations(path, regenerated, deadline, is_quantified=is_quantified)
+            return replace(result, unchecked_axioms=axioms)
     if file.hash != certificate.spec_hash:
         raise ConfigError(errors.StaleCertificate(str(path), spec or certificate.spec))
     raise ConfigError(errors.ObligationMismatch(str(path), prepared.spec, difference))
@@ -170,18 +172,18 @@ def recheck_certificate(path: Path, spec: str | None, timeout_s: float | None) -
 
 def _regenerate_certificate(
     certificate: Certificate, spec: spec_loading.PreparedSpec, deadline: Deadline
-) -> Certificate:
-    """Return the certificate of the same inductions, with obligations encoded from the spec."""
+) -> tuple[Certificate, tuple[str, ...]]:
+    """Return the same inductions, encoded from the spec, and the steps with unchecked axioms."""
     names, file = certificate.unknowns, spec.loaded.file
     outline = EncodingLimits(spec, names, deadline).admissible(certificate.inductions)
     deadline.check_cancelled()
     if sorts_among(spec.loaded.module, names):
         prover = ParameterizedProver(spec, file, names, deadline)
         outline = [_with_string_bounds(induction, prover) for induction in outline]
-        return build_parameterized_certificate(prover, outline, deadline.check_cancelled)
-    return build_certificate(
-        spec, encode_spec(spec, file, names, deadline), outline, deadline.check_cancelled
-    )
+        regenerated = build_parameterized_certificate(prover, outline, deadline.check_cancelled)
+        return regenerated, prover.unchecked_axioms
+    context = encode_spec(spec, file, names, deadline)
+    return build_certificate(spec, context, outline, deadline.check_cancelled), ()
 
 
 def _with_string_bounds(induction: InductionProof, prover: ParameterizedProver) -> InductionProof:

@@ -267,6 +267,8 @@ def recheck_report(
         rows.add_wrapped("inconclusive", text, Style.OPEN)
     if certificate.not_proved:
         rows.add_wrapped("not in it", ", ".join(certificate.not_proved))
+    if result.unchecked_axioms:
+        rows.add_wrapped("axioms", phrases.unchecked_axioms_text(result.unchecked_axioms))
     rows.add_wrapped("model", f"{certificate.spec}, {_certificate_scope_text(certificate)}")
     rows.add_wrapped("sum", _summary_line(result))
     return rows.text()

@@ -579,3 +579,4 @@ class RecheckResult:
     claims: tuple[str, ...]
     answered: int
     undecided: UnknownObligation | None
+    unchecked_axioms: tuple[str, ...] = ()
