@@ -23,7 +23,7 @@ from modelcheck.proofs.prove.lemma_trials import LemmaTrials, Trial
 from modelcheck.proofs.prove.recheck import recheck_certificate
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.report.results.outcome import Outcome
-from modelcheck.runner.progress_log import InferenceProgress
+from modelcheck.runner.progress_log import StageProgress
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
 from modelcheck.semantics.results.proof import Certificate, InferredLemma
 from modelcheck.semantics.results.verdict import Holds, Reason
@@ -264,7 +264,7 @@ def test_a_search_that_runs_out_of_time_reports_its_progress_and_lemmas(
     assert isinstance(outcome, Outcome)
     assert (outcome.exit_code, outcome.result.lemmas) == (20, (HOLDS,))
     assert "--time" in (outcome.result.note or "")
-    stages = [report.stage for report in reports if isinstance(report, InferenceProgress)]
+    stages = [report.stage for report in reports if isinstance(report, StageProgress)]
     assert "trying 2 lemmas for every size" in stages
 
 
