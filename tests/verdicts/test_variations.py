@@ -80,6 +80,9 @@ LARGE = {"+= 1": "+= 200"}
         (DECLARED_255, FOR_ALL, True),
         (NEGATIVE | DECLARED_255, FOR_ALL, False),
         (BESIDE_255, FOR_ALL, False),
+        (LARGE | DECLARED_255, (), True),
+        (LARGE | BESIDE_255, (), False),
+        (NEGATIVE | DECLARED_255, (), False),
     ],
 )
 def test_a_proof_uses_only_declared_or_proved_bounds_of_counts(

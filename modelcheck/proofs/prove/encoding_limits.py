@@ -18,7 +18,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cached_property
-from itertools import product, takewhile
+from itertools import takewhile
 from typing import Final
 
 from modelcheck.compiler.checks.call_graph import CallGraph
@@ -47,6 +47,7 @@ from modelcheck.proofs.smt.integers import TooWideError
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.smt.terms import conj, disj_all, neg
 from modelcheck.proofs.values.algebra import EncodingError
+from modelcheck.proofs.values.flattening import fits_undeclared_counts
 from modelcheck.runner.engine_selection import explore
 from modelcheck.runner.iteration_limits import limited_loops, table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec
@@ -203,7 +204,7 @@ class EncodingLimits:
 
     @cached_property
     def _keeps_counts(self) -> bool:
-        """Whether it is proved that no step takes a count out of its range."""
+        """Whether it is proved that no step takes a count below 0 or above the default bound."""
         if not self._counters:
             return True
         with suppress(ConfigError, CancelledError):  # the main proof reports these
@@ -211,8 +212,9 @@ class EncodingLimits:
                 return EVALUATION in self._proved_with_counts(self.spec)
             context = encode_spec(self.spec, self.spec.loaded.file, self.for_all, self.deadline)
             overflows = (
-                conj(step.completes, neg(step.fits.get(name, True)))
-                for step, name in product(context.system.transitions, self._counters)
+                conj(step.completes, neg(fits_undeclared_counts(*counter, context.system.algebra)))
+                for step in context.system.transitions
+                for counter in step.counters
             )
             proof = _prove_side_goal(context, Goal(EVALUATION, neg(disj_all(overflows))))
             return isinstance(proof, Proved) or (

@@ -289,6 +289,11 @@ def flatten(
     return _Flattener(algebra, origins).flatten(type_, value)
 
 
+def fits_undeclared_counts(type_: Type, value: Symbolic, algebra: Algebra) -> Formula:
+    """Encode that `value` fits `type_`, apart from the maximum counts that the user declared."""
+    return _Flattener(algebra, NO_ORIGINS, checks_declared_counts=False).flatten(type_, value).fits
+
+
 def padding(type_: Type) -> tuple[LeafTerm, ...]:
     """Return the canonical leaves of an absent value."""
     return tuple(
@@ -305,6 +310,7 @@ def _padding_integer(leaf: IntLeaf) -> int:
 class _Flattener:
     algebra: Algebra
     origins: Origins
+    checks_declared_counts: bool = True
 
     def flatten(self, type_: Type, value: Symbolic) -> FlattenedValue:
         origin = self.origins.find(type_, value)
@@ -379,8 +385,9 @@ class _Flattener:
                 return self._flatten_map(map_type, contents)
             case ty.ListType(element, int(capacity)), types.SymbolicList(contents):
                 return self._flatten_list(element, capacity, contents)
-            case ty.BagType(element, int(capacity)), types.SymbolicBag(contents):
-                return self._flatten_bag(element, capacity, contents)
+            case ty.BagType(element, int(capacity)) as bag, types.SymbolicBag(contents):
+                is_checked = self.checks_declared_counts or not bag.is_count_declared
+                return self._flatten_bag(element, capacity if is_checked else None, contents)
             case _:
                 return FlattenedValue(padding(type_), fits=False)
 
@@ -423,7 +430,7 @@ class _Flattener:
         return FlattenedValue((length, *flat), conj_all(fits))
 
     def _flatten_bag(
-        self, element: Type, capacity: int, counts: Mapping[Value, SymbolicInt]
+        self, element: Type, capacity: int | None, counts: Mapping[Value, SymbolicInt]
     ) -> FlattenedValue:
         numbers = self.algebra.numbers
         domain = dict.fromkeys(key_domain(element))
@@ -431,7 +438,8 @@ class _Flattener:
         for key, number in counts.items():
             if key in domain:
                 fits.append(less_or_equal(numbers, concrete(0), number))
-                fits.append(less_or_equal(numbers, number, concrete(capacity)))
+                if capacity is not None:
+                    fits.append(less_or_equal(numbers, number, concrete(capacity)))
             else:
                 fits.append(numbers.equal(number, concrete(0)))
         return FlattenedValue(tuple(counts.get(key, concrete(0)) for key in domain), conj_all(fits))
