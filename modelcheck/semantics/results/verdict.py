@@ -581,3 +581,4 @@ class RecheckResult:
     claims: tuple[str, ...]
     answered: int
     undecided: UnknownObligation | None
+    unchecked_axioms: tuple[str, ...] = ()
