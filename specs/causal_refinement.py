@@ -29,10 +29,17 @@ from modelcheck.lang import (
 
 
 class CausalBatches(VectorClocks):
-    """The proved spec with its deliveries as ghosts, and a step that repeats `deliver`.
+    """The proved spec with a step that repeats `deliver`, which reaches no other state."""
 
-    Neither changes which states of the proved spec are reachable.
-    """
+    @action
+    def deliver_several(self, p: Node) -> None:
+        """A process delivers two or more messages in a row."""
+        for _ in range(oneof(range(2, len(Msg) + 1))):
+            self.deliver(p, oneof(Msg))
+
+
+class CausalDeliveries(CausalBatches):
+    """`CausalBatches` with its deliveries as ghosts, which disable no step."""
 
     log: Ghost[dict[Node, list[Msg]]] = {p: [] for p in Node}
     """What each process has delivered, in order; compared with the protocol's logs."""
@@ -45,12 +52,6 @@ class CausalBatches(VectorClocks):
         super().deliver(p, m)
         self.log[p].append(m)
         self.recorded[p].append(m)
-
-    @action
-    def deliver_several(self, p: Node) -> None:
-        """A process delivers two or more messages in a row."""
-        for _ in range(oneof(range(2, len(Msg) + 1))):
-            self.deliver(p, oneof(Msg))
 
 
 class CausalRefinement(CausalBroadcast):
@@ -96,8 +97,8 @@ class CausalRefinement(CausalBroadcast):
         """Both specs have the same number of processes."""
         return len(Node) == len(Process)
 
-    @refines(CausalBatches)
-    def stamped(self, abstract: CausalBatches) -> None:
+    @refines(CausalDeliveries)
+    def stamped(self, abstract: CausalDeliveries) -> None:
         """Forget the links and buffers, and keep the deliveries in their order."""
         abstract.source = {name: self.node(m.source) for name, m in self.message.items()}
         abstract.stamp = {m: {n: self.stamp[m][n] for n in Node} for m in Msg}

@@ -18,10 +18,18 @@ from modelcheck.lang import Ghost, action, assume, init, oneof, refines, the, va
 
 
 class IsisBatches(IsisPriorities):
-    """The proved spec with its deliveries as ghosts, and a step that repeats its own.
+    """The proved spec with a step that repeats its own, which reaches no other state."""
 
-    Neither changes which states of the proved spec are reachable.
-    """
+    @action
+    def learn_and_deliver(self, p: Node, m: Msg) -> None:
+        """A receiver learns an agreed rank, and then delivers one or more messages."""
+        self.learn(p, m)
+        for _ in range(oneof(range(1, len(Msg) + 1))):
+            self.deliver(p, oneof(Msg))
+
+
+class IsisDeliveries(IsisBatches):
+    """`IsisBatches` with its deliveries as ghosts, which disable no step."""
 
     log: Ghost[dict[Node, list[Msg]]] = {p: [] for p in Node}
     """What each process has delivered, in order; compared with the protocol's logs."""
@@ -34,13 +42,6 @@ class IsisBatches(IsisPriorities):
         super().deliver(p, m)
         self.log[p].append(m)
         self.recorded[p].append(m)
-
-    @action
-    def learn_and_deliver(self, p: Node, m: Msg) -> None:
-        """A receiver learns an agreed rank, and then delivers one or more messages."""
-        self.learn(p, m)
-        for _ in range(oneof(range(1, len(Msg) + 1))):
-            self.deliver(p, oneof(Msg))
 
 
 def node(r: Receiver) -> Node:
@@ -93,8 +94,8 @@ class IsisRefinement(Isis):
         """Both specs have the same number of receivers."""
         return len(Node) == len(Receiver)
 
-    @refines(IsisBatches)
-    def ranked(self, abstract: IsisBatches) -> None:
+    @refines(IsisDeliveries)
+    def ranked(self, abstract: IsisDeliveries) -> None:
         """Forget the network; keep the deliveries, and the larger of a receiver's two counters."""
         abstract.sent = set(self.name.values())
         abstract.queue = {node(r): {self.name[m] for m in self.queue[r]} for r in Receiver}

@@ -18,10 +18,17 @@ from modelcheck.lang import Ghost, action, assume, init, oneof, refines, require
 
 
 class SequencerBatches(Sequencer):
-    """The proved spec with its deliveries as ghosts, and a step that repeats `deliver`.
+    """The proved spec with a step that repeats `deliver`, which reaches no other state."""
 
-    Neither changes which states of the proved spec are reachable.
-    """
+    @action
+    def deliver_several(self, p: Node) -> None:
+        """A process delivers two or more messages in a row."""
+        for _ in range(oneof(range(2, len(Msg) + 1))):
+            self.deliver(p, oneof(Msg))
+
+
+class SequencerDeliveries(SequencerBatches):
+    """`SequencerBatches` with its deliveries as ghosts, which disable no step."""
 
     log: Ghost[dict[Node, list[Msg]]] = {p: [] for p in Node}
     """What each process has delivered, in order; compared with the protocol's logs."""
@@ -34,12 +41,6 @@ class SequencerBatches(Sequencer):
         super().deliver(p, m)
         self.log[p].append(m)
         self.recorded[p].append(m)
-
-    @action
-    def deliver_several(self, p: Node) -> None:
-        """A process delivers two or more messages in a row."""
-        for _ in range(oneof(range(2, len(Msg) + 1))):
-            self.deliver(p, oneof(Msg))
 
 
 class SequencerRefinement(SequencerTotalOrder):
@@ -86,8 +87,8 @@ class SequencerRefinement(SequencerTotalOrder):
         """Both specs have the same number of processes."""
         return len(Node) == len(Process)
 
-    @refines(SequencerBatches)
-    def slotted(self, abstract: SequencerBatches) -> None:
+    @refines(SequencerDeliveries)
+    def slotted(self, abstract: SequencerDeliveries) -> None:
         """Forget the network and the buffers, and keep the deliveries in their order."""
         abstract.requested = set(self.message)
         abstract.slot = {name: self.slot[m] for name, m in self.message.items() if m in self.slot}

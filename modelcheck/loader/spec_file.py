@@ -57,15 +57,25 @@ class SpecClass(NamedTuple):
     def is_auxiliary(self, specs: Collection[SpecClass]) -> bool:
         """Return whether it is an abstract base of another spec, or an import adapted for one.
 
-        That is a subclass of an imported spec that adds only actions, and that another refines.
+        That is a chain of subclasses of an imported spec that add only actions, the last of which
+        another spec refines.
         """
-        parent, marks = self.cls.__mro__[1], (mark for spec in specs for mark in spec.own_marks())
-        return self._is_abstract_base(specs) or (
-            parent is not Spec
-            and parent.__module__ != self.cls.__module__
-            and all(mark.role is Role.ACTION for mark in self.own_marks())
-            and any(mark.abstract is self.cls for mark in marks)
+        return self._is_abstract_base(specs) or any(
+            mark.abstract is target.cls and self in target._adapters(specs)
+            for spec in specs
+            for mark in spec.own_marks()
+            for target in specs
         )
+
+    def _adapters(self, specs: Collection[SpecClass]) -> list[SpecClass]:
+        """Return this class and its bases in `specs`, if they only add actions to an import."""
+        chain = [spec for spec in specs if spec.cls in self.cls.__mro__]
+        parents = {spec.cls.__mro__[1] for spec in chain} - {spec.cls for spec in chain}
+        extends_import = all(
+            parent is not Spec and parent.__module__ != self.cls.__module__ for parent in parents
+        )
+        roles = {mark.role for spec in chain for mark in spec.own_marks()}
+        return chain if extends_import and roles <= {Role.ACTION} else []
 
     def own_marks(self) -> list[Mark]:
         """Return the marks of the decorated methods that the class itself defines."""
