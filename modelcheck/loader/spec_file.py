@@ -61,13 +61,13 @@ class SpecClass(NamedTuple):
         another spec refines.
         """
         return self._is_abstract_base(specs) or any(
-            mark.abstract is target.cls and self in target._adapters(specs)
+            mark.abstract is target.cls and self in target.adapter_chain(specs)
             for spec in specs
             for mark in spec.own_marks()
             for target in specs
         )
 
-    def _adapters(self, specs: Collection[SpecClass]) -> list[SpecClass]:
+    def adapter_chain(self, specs: Collection[SpecClass]) -> list[SpecClass]:
         """Return this class and its bases in `specs`, if they only add actions to an import."""
         chain = [spec for spec in specs if spec.cls in self.cls.__mro__]
         parents = {spec.cls.__mro__[1] for spec in chain} - {spec.cls for spec in chain}

@@ -99,6 +99,43 @@ def test_several_specs_need_a_name(tmp_path: Path) -> None:
     assert location(diagnostic) == ("specs/s.py", 4, 7, 8)
 
 
+ADAPTERS = """\
+from base import Base
+from modelcheck.lang import action, invariant, refines
+class Batches(Base):
+    @{first}
+    def one(self): ...
+class Logged(Batches):
+    @{second}
+    def two(self): ...
+class Detailed(Spec):
+    @refines({target})
+    def mapped(self, abstract): ...
+"""
+BASE = "from modelcheck.lang import Spec\nclass Base(Spec): ...\n"
+
+
+def test_subclasses_that_add_only_actions_to_a_refined_import_are_not_specs(tmp_path: Path) -> None:
+    text = ADAPTERS.format(first="action", second="action", target="Logged")
+    assert load(tmp_path, HEAD + text, base=BASE).main_spec().name == "Detailed"
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "target"),
+    [
+        ("invariant", "action", "Logged"),
+        ("action", "invariant", "Logged"),
+        ("action", "action", "Batches"),
+    ],
+)
+def test_a_subclass_with_a_claim_or_that_nothing_refines_is_a_spec(
+    tmp_path: Path, first: str, second: str, target: str
+) -> None:
+    text = ADAPTERS.format(first=first, second=second, target=target)
+    with pytest.raises(SpecError, match=r"several specs: .*`Logged`"):
+        load(tmp_path, HEAD + text, base=BASE).main_spec()
+
+
 def test_a_file_of_variants_has_no_main_spec(tmp_path: Path) -> None:
     loaded = load(tmp_path, HEAD + "@variant(breaks='x')\nclass T(Spec): ...\n")
     with pytest.raises(SpecError, match="has only variants") as caught:
