@@ -96,4 +96,4 @@ def test_a_mapping_of_only_counts_onto_the_batches_holds(tmp_path, capsys):
 def test_the_batches_add_no_variable_that_a_mapping_must_assign(link, batches, stem, proved):
     extended = lower_cached_spec(SPECS / f"{link}_refinement.py", batches).module
     original = lower_cached_spec(SPECS / "all_n" / f"{stem}.py", proved).module
-    assert [each.name for each in extended.variables] == [each.name for each in original.variables]
+    assert [each.name for each in extended.fields] == [each.name for each in original.fields]
