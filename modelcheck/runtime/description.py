@@ -36,7 +36,9 @@ class TypeHint:
     limits: tuple[tuple[str, PyObject], ...] = ()
     """The declared bounds: `ge`, `gt`, `le`, `lt`, `min_length` or `max_length`, and a number."""
     keys: tuple[frozenset[str], frozenset[str]] | None = None
-    """The required and the optional keys of a `TypedDict`."""
+    """The keys that a `TypedDict` certainly requires, and all its keys."""
+    alternatives: list[tuple[frozenset[str], frozenset[str]]] = field(default_factory=list)
+    """The `keys` of the `TypedDict`s that some union lists beside this one."""
 
     def matches_shape(self, obj: PyObject) -> bool:
         """Return whether a member of a guard's collection has this class, length and tags."""
@@ -45,8 +47,10 @@ class TypeHint:
         if not self.admits_argument(obj):
             return False
         if self.keys is not None:
-            required, optional = self.keys
-            return required <= obj.keys() <= required | optional
+            # A dict with further keys may be of a subtype, unless it is of an alternative.
+            required, declared = self.keys
+            is_other = any(least <= obj.keys() <= most for least, most in self.alternatives)
+            return required <= obj.keys() and (obj.keys() <= declared or not is_other)
         if self.cls is not tuple or not self.attributes:
             return True
         items = self.attributes.values()

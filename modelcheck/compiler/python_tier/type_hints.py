@@ -7,7 +7,7 @@ import typing
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import is_dataclass, replace
 from enum import Enum, Flag
-from itertools import combinations, product
+from itertools import combinations, permutations, product
 from math import prod
 from typing import Annotated, Any, Final, ForwardRef, Literal, TypeVar, get_args, get_origin
 
@@ -67,18 +67,34 @@ class HintAnalyser:
         if origin is Literal:
             return TypeHint(literals=arguments)
         if origin is typing.Union or origin is types.UnionType:
-            return TypeHint(options=tuple(map(analyse, arguments)))
+            options = tuple(map(analyse, arguments))
+            for option, other in permutations(options, 2):
+                if option.keys and other.keys and other.keys not in option.alternatives:
+                    option.alternatives.append(other.keys)
+            return TypeHint(options=options)
         if origin is tuple and ... not in arguments:
             return TypeHint(tuple, attributes={str(n): analyse(a) for n, a in enumerate(arguments)})
         cls = types.NoneType if annotation is None else origin or annotation
         if not isinstance(cls, type) or getattr(cls, "_is_protocol", False):
             return TypeHint()
         if typing.is_typeddict(cls):
-            declared: PyObject = cls
-            return TypeHint(dict, keys=(declared.__required_keys__, declared.__optional_keys__))
+            return self._classes.setdefault(cls, TypeHint(dict, keys=self._keys(cls)))
         hint = self._class_hint(cls)
         items = tuple(analyse(argument) for argument in arguments if argument is not ...)
         return replace(hint, arguments=items) if items else hint
+
+    def _keys(self, cls: PyObject) -> tuple[frozenset[str], frozenset[str]]:
+        """Return `TypeHint.keys`.  `__required_keys__` overlooks a quoted `NotRequired`."""
+        required: set[str] = set()
+        for key in cls.__required_keys__:
+            item = cls.__annotations__[key]
+            module = getattr(item, "__forward_module__", None) or cls.__module__
+            item = type_annotations.evaluate_annotation(item, self._namespace_of(module) or {})
+            item = get_args(item)[0] if get_origin(item) is Annotated else item
+            is_unknown = isinstance(item, type_annotations.InvalidAnnotation)
+            if not is_unknown and get_origin(item) is not typing.NotRequired:
+                required.add(key)
+        return frozenset(required), frozenset(cls.__annotations__)
 
     def _class_hint(self, cls: type) -> TypeHint:
         if cls not in self._classes:

@@ -195,6 +195,39 @@ def test_the_python_tier_takes_the_same_members(name, tmp_path, capsys):
     assert (found["not_taken"], found["not_strayed"]) == ("violated", "holds")
 
 
+DICTS = """
+from typing import NotRequired
+
+class Noted(TypedDict):
+    a: int
+    note: "NotRequired[int]"
+
+class Derived(Short):
+    c: int
+
+TAKEN, OTHER ="""
+
+
+@pytest.mark.parametrize("extra", ["", PYTHON_TIER], ids=["plain", "python_tier"])
+@pytest.mark.parametrize(
+    ("parameter", "element", "member"),
+    [
+        ("Noted", "Noted", "{'a': 1}"),
+        ("Short", "Derived", "{'a': 1, 'c': 1}"),
+        ("Short", "Derived | Long", "{'a': 1, 'c': 1}"),
+        ("Short", "Long", "{'a': 1, 'b': 1}"),
+        ("Short", "Short", "{'a': 1, 'undeclared': 1}"),
+    ],
+)
+def test_a_dict_that_may_have_the_type_is_offered(
+    parameter, element, member, extra, tmp_path, capsys
+):
+    parts = case(parameter, "", "1", is_taken="m['a'] == 1", pool=f"list[{element}]")
+    source = SPEC.format(**parts | {"initial": f"[{member}]"}, extra=extra)
+    path = write(tmp_path, source.replace("\nTAKEN, OTHER =", DICTS))
+    assert verdicts("check --keep-going", path, capsys)["not_taken"] == "violated"
+
+
 @pytest.mark.parametrize("name", COMPILED)
 def test_the_interpreter_takes_the_same_members(name, tmp_path):
     space = cached_state_space(write_case(tmp_path, name), "Members")
