@@ -73,9 +73,11 @@ def test_an_own_name_is_not_taken_for_the_languages(form, flags, check):
         ("from helpers import require", ""),
     ],
 )
-def test_a_process_keeps_its_meaning_beside_other_bindings(before, after, check):
+@pytest.mark.parametrize("returns", [" -> Steps", ""])
+def test_a_process_keeps_its_meaning_beside_other_bindings(before, after, returns, check):
     plain = check(PROCESS.format(before="", after=""), "--keep-going")
-    report = check(PROCESS.format(before=before, after=after), "--keep-going")
+    text = PROCESS.format(before=before, after=after).replace(" -> Steps", returns)
+    report = check(text, "--keep-going")
     assert (report["exit_code"], report.get("distinct")) == (12, plain["distinct"]), report
 
 

@@ -95,7 +95,9 @@ def process_decorator(node: ast.AST, editor: ModuleEditor) -> ast.expr | None:
             is_certain = not (isinstance(callee, ast.Name) and callee.id in editor.api.rebound)
             if is_certain or returns_steps(node) or has_yield(node):
                 return decorator
-        elif unqualified_name(callee) == "process" and returns_steps(node):
+        elif unqualified_name(callee) == "process" and (
+            returns_steps(node) or (ast.unparse(callee) in editor.api.names and has_yield(node))
+        ):
             definitions = (x for x in editor.tree.body if isinstance(x, ast.FunctionDef))
             if isinstance(callee, ast.Attribute) or all(x.name != "process" for x in definitions):
                 return decorator
