@@ -126,6 +126,8 @@ class LoadedFile:
     """Whether its sizes come from a log, so that parameters may have too many values to list."""
     has_logged_arguments: bool = False
     """Whether a log supplies the arguments of actions, so that their parameters need no domain."""
+    drops_guard_members: bool = False
+    """Whether to lower guards as an earlier release did, only to recognise what it stored."""
     presumed_integers: frozenset[int] | None = None
     """What an f-string is presumed to format; `None` for a command that does not speculate.
 

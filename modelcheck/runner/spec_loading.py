@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from modelcheck.compiler.histories import with_histories
-from modelcheck.compiler.pipeline import LoadedSpec
+from modelcheck.compiler.pipeline import LoadedSpec, lower
 from modelcheck.compiler.processes import with_processes
 from modelcheck.compiler.tiers import has_undefined_name, select_tier, with_remaining_errors
 from modelcheck.engines.python.loaded_spec import Program
@@ -97,7 +97,19 @@ def build_program(loaded: LoadedSpec) -> Program:
         searches={site: partial(_order_error, *search) for site, search in loaded.searches.items()},
         parse=running_tree,
         is_speculative=loaded.is_speculative,
+        outdated_module=lambda: outdated_form(loaded).module,
     )
+
+
+def outdated_form(loaded: LoadedSpec) -> LoadedSpec:
+    """Return the spec as a release lowered it whose guards dropped members beyond a bound.
+
+    It identifies that release's stores and certificates, and must never decide a verdict.
+    """
+    with suppress(SpecError):
+        file = replace(loaded.file, drops_guard_members=True)
+        return with_processes(with_histories(lower(file, loaded.module.name)))
+    return loaded
 
 
 def _order_error(function: str, span: Span, collection: str, error: BaseException) -> SpecError:
@@ -224,6 +236,7 @@ def prepare_spec(
             load_spec_file(target.path, dict(overrides), text=target.text),
             is_grown=file.is_grown,
             has_logged_arguments=file.has_logged_arguments,
+            drops_guard_members=file.drops_guard_members,
             presumed_integers=file.presumed_integers,
         )
     try:

@@ -112,6 +112,8 @@ class Program:
     """Returns the syntax tree that runs for a path, if that is not the one that is written."""
     is_speculative: bool = False
     """Whether a value that the types cannot hold raises `Misspeculation`."""
+    outdated_module: Callable[[], Typed] | None = None
+    """Returns the untransformed module that an earlier release searched, to recognise its store."""
 
     def method(self, name: str) -> Callable[..., object]:
         """Return the method with this IR name, as a function of the spec's instance."""

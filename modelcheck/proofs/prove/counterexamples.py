@@ -37,6 +37,7 @@ def instantiate_spec(spec: PreparedSpec, values: Mapping[str, int]) -> PreparedS
     parameters = {**dict(spec.parameters), **{key: str(value) for key, value in values.items()}}
     target = Target(Path(path), name, text=spec.loaded.file.source.text)
     file, (cls,) = load_target(target, tuple(parameters.items()))
+    file = replace(file, drops_guard_members=spec.loaded.file.drops_guard_members)
     return prepare_spec(target, tuple(parameters.items()), file, cls)
 
 

@@ -8,6 +8,7 @@ the spec first, and need obligations like any claim.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from itertools import filterfalse
 from pathlib import Path
@@ -142,8 +143,24 @@ def recheck_certificate(path: Path, spec: str | None, timeout_s: float | None) -
     prepared, file = _load_certified_spec(path, certificate, spec)
     deadline = Deadline.after(timeout_s, current_latch().was_interrupted)
     methods = [method for _, method in certificate.lemmas]
+
+    def as_stored(built: Certificate) -> Certificate:
+        built = with_inferred_lemmas(built, prepared, methods)
+        return replace(built, spec=certificate.spec, spec_hash=certificate.spec_hash)
+
+    def compare(built: Certificate) -> str | None:
+        return _describe_difference(certificate, _downgrade_schema(certificate, as_stored(built)))
+
     try:
-        regenerated = _regenerate_certificate(certificate, add_lemmas(prepared, methods), deadline)
+        extended = add_lemmas(prepared, methods)
+        regenerated = _regenerate_certificate(certificate, extended, deadline)
+        difference = compare(regenerated)
+        if difference is not None:
+            # The text may be an earlier release's.  Only today's obligations are ever checked.
+            outdated = replace(extended, loaded=spec_loading.outdated_form(extended.loaded))
+            with suppress(certificate_obligations.InvalidCertificateError, ConfigError):
+                if compare(_regenerate_certificate(certificate, outdated, deadline)) is None:
+                    difference = None
     except CancelledError as error:
         message = "its obligations were not all regenerated"
         return RecheckResult(certificate, (), 0, UnknownObligation((), "", error.reason, message))
@@ -158,10 +175,8 @@ def recheck_certificate(path: Path, spec: str | None, timeout_s: float | None) -
         difference = "a lemma"
     else:
         is_quantified = regenerated.version == _SORTS_VERSION
-        regenerated = with_inferred_lemmas(regenerated, prepared, methods)
-        regenerated = replace(regenerated, spec=certificate.spec, spec_hash=certificate.spec_hash)
-        difference = _describe_difference(certificate, _downgrade_schema(certificate, regenerated))
         if difference is None:
+            regenerated = as_stored(regenerated)
             return _check_obligations(path, regenerated, deadline, is_quantified=is_quantified)
     if file.hash != certificate.spec_hash:
         raise ConfigError(errors.StaleCertificate(str(path), spec or certificate.spec))

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import ExitStack
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
+from typing import Final
 
 from modelcheck.engines.native.abi.monitor import BACK_EDGE, MISSED, Fact, fact, monitored_claims
 from modelcheck.engines.native.capacities.widening import Capacities
@@ -25,7 +26,7 @@ from modelcheck.engines.sharded.store.folder import StoreFolder
 from modelcheck.engines.sharded.stored_levels import summarise
 from modelcheck.engines.symmetry_group import SymmetryGroup
 from modelcheck.ir.bit_width import set_bits
-from modelcheck.ir.module import Module
+from modelcheck.ir.module import Module, Typed
 from modelcheck.limits import CancelledError, Deadline, Progress
 from modelcheck.liveness.acyclic.verdicts import confirm_stuck_states, decide
 from modelcheck.liveness.checker import inconclusive_liveness
@@ -33,6 +34,7 @@ from modelcheck.liveness.result import LivenessResult, merge_results
 from modelcheck.liveness.safety_vacuity import SAMPLE_SIZE, packed_wasteful_ghosts
 from modelcheck.passes.effects import unused_ghosts
 from modelcheck.passes.liveness_to_safety import obligations
+from modelcheck.passes.shift_normalisation import normalise_shifts
 from modelcheck.runner.drivers.native_counterexamples import ResultBuilder
 from modelcheck.runner.drivers.python import empty_result
 from modelcheck.runner.drivers.searched import NativeSample, Searched, Visited
@@ -45,6 +47,8 @@ from modelcheck.semantics.results.verdict import (
     Sharding,
     Symmetry,
 )
+
+_OUTDATED_NOTE: Final = "searching again: the release that wrote the store may have missed steps"
 
 
 def check_sharded(
@@ -68,7 +72,10 @@ def check_sharded(
         folder = None
         if native.store is not None:
             identity = store_identity(module, names, is_symmetric=native.uses_symmetry)
+            identity = replace(identity, outdated=cache(partial(_outdated_module, program)))
             folder = resources.enter_context(StoreFolder.open(native.store, identity))
+            if folder.was_outdated:
+                deadline.report(lambda at: Progress(0, 0, 0, 0, at, _OUTDATED_NOTE, Sharding()))
         if unmonitored := [claim.name for claim in unchecked if claim.name not in monitored]:
             note = (
                 f"{', '.join(unmonitored)} will be inconclusive:"
@@ -113,6 +120,22 @@ def check_sharded(
         note=_stop_note(coordinator, stopped, native) or why,
     )
     return merge_results(result, liveness), is_shared_bit_set
+
+
+def _outdated_module(program: Program) -> Module:
+    """Return the module that an earlier release searched in place of the program's."""
+    module = program.module
+    if program.outdated_module is None:
+        return module
+    whole, kept = program.outdated_module(), module.claim_kinds()
+    outdated = replace(
+        whole,
+        claims=tuple(claim for claim in whole.claims if claim.name in kept),
+        temporal=tuple(claim for claim in whole.temporal if claim.name in kept),
+        refinements=tuple(mapping for mapping in whole.refinements if mapping.name in kept),
+        fair=whole.fair if module.fair else (),
+    )
+    return normalise_shifts(Typed(outdated)) if module.normalised else outdated
 
 
 def _find_missing(cluster: Cluster, states: Sequence[int]) -> set[int]:

@@ -157,7 +157,7 @@ class _SignatureBuilder:
         if not any(is_assignable(member, type_) for member in union_members(element)):
             raise LoweringError(type_mismatch_error(element, type_, lowered.span))
         members, widened = lowered, type_
-        if declared is not None:
+        if declared is not None and not self.scope.context.loaded.drops_guard_members:
             members, widened = select_members(lowered, declared, self.signature.types)
         # A choice made during the step cannot bound a parameter of the step.
         is_value = not any(map(ty.is_mutable, union_members(type_))) or self._is_read_only(type_)

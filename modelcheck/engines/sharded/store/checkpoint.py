@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, fields, replace
 from typing import Any, Final
 
@@ -205,6 +205,16 @@ class StoreIdentity:
     module: Module
     properties: frozenset[str] | None
     is_symmetric: bool
+    outdated: Callable[[], Module] | None = None
+    """Returns the same spec as an earlier release lowered it, which may have missed steps."""
+
+    def outdated_as(self, stored: Mapping[str, Any]) -> StoreIdentity | None:
+        """Return the identity with the outdated module, if only that has the stored digest."""
+        digest = stored["digest"]
+        if self.outdated is None or digest == module_digest(self.module):
+            return None
+        module = self.outdated()
+        return replace(self, module=module) if digest == module_digest(module) else None
 
     def to_json(self) -> dict[str, Any]:
         return {

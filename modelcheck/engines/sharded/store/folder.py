@@ -68,6 +68,8 @@ class StoreFolder:
         self._root = path.absolute()  # the spec may change the working directory
         self.segments = self._root / _SEGMENTS_NAME
         """The folder for the segment files."""
+        self.was_outdated = False
+        """Whether it held this search by a release that may have missed steps, and was emptied."""
         self._identity = identity
         self._header = {
             "release": __version__,
@@ -169,7 +171,7 @@ class StoreFolder:
             raise errors.StoreError(diagnostic) from error
 
     def _read_index(self) -> dict[str, Any] | None:
-        """Return the index of a store of this search, or `None` if the folder is unused."""
+        """Return the index of a store of this search, or `None` if it is unused or outdated."""
         path = str(self.path)
         if self._root.exists() and not self._root.is_dir():
             raise errors.StoreError(errors.NotAStore(path, "it is not a folder"))
@@ -185,10 +187,15 @@ class StoreFolder:
         require_only_stores(self._root, path)
         return None
 
-    def _require_same_search(self, index: dict[str, Any]) -> dict[str, Any]:
+    def _require_same_search(self, index: dict[str, Any]) -> dict[str, Any] | None:
         with _reading_index():
-            if (difference := self._identity.difference(index["identity"])) is not None:
+            stored = index["identity"]
+            outdated = self._identity.outdated_as(stored)
+            if (difference := (outdated or self._identity).difference(stored)) is not None:
                 raise errors.StoreError(errors.StoreOfOtherSearch(str(self.path), *difference))
+            if outdated is not None:
+                self.was_outdated = True
+                return None
             if index["numbering"] != self._header["numbering"]:
                 why = f"release {index['release']} numbered its claims differently"
                 raise errors.StoreError(errors.UnsupportedStoreFormat(str(self.path), why))
