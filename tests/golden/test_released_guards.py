@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from modelcheck.cli.main import run
+from modelcheck.proofs.prove.encoding_limits import EncodingLimits
 
 FOLDER = Path(__file__).parent / "released" / "e0213ee2"
 
@@ -53,3 +54,12 @@ def test_a_certificate_rechecks(capsys, name):
 def test_a_certificate_that_overlooked_a_member_is_rejected(capsys):
     assert run(["prove", "--recheck", "certificates/Late.json"]) != 0
     assert "MC362" in capsys.readouterr().err
+
+
+def test_a_certificate_is_rejected_if_today_some_induction_is_not_admissible(monkeypatch, capsys):
+    def admissible(limits, outline):
+        return [*outline] if limits.spec.loaded.file.drops_guard_members else []
+
+    monkeypatch.setattr(EncodingLimits, "admissible", admissible)
+    assert run(["prove", "--recheck", "certificates/Stamps.json"]) != 0
+    assert "MC361" in capsys.readouterr().err

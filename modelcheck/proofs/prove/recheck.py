@@ -155,8 +155,9 @@ def recheck_certificate(path: Path, spec: str | None, timeout_s: float | None) -
         extended = add_lemmas(prepared, methods)
         regenerated, axioms = _regenerate_certificate(certificate, extended, deadline)
         difference = compare(regenerated)
-        if difference is not None:
-            # The text may be an earlier release's.  Only today's obligations are ever checked.
+        if difference is not None and regenerated.claims == certificate.claims:
+            # The text may be an earlier release's.  Only today's obligations are ever checked,
+            # so they must cover every claim.
             outdated = replace(extended, loaded=spec_loading.outdated_form(extended.loaded))
             with suppress(certificate_obligations.InvalidCertificateError, ConfigError):
                 if compare(_regenerate_certificate(certificate, outdated, deadline)[0]) is None:
