@@ -17,7 +17,7 @@ from modelcheck.crosscheck.instance import LiveInstance, LiveModule, Move, Undec
 from modelcheck.crosscheck.interface import Engine, State
 from modelcheck.crosscheck.values import OPAQUE, Plain, PyObject, Reader, are_same
 from modelcheck.lang.formulas import Formula
-from modelcheck.lang.marks import Role
+from modelcheck.lang.marks import Role, member_name
 
 _T = TypeVar("_T")
 
@@ -315,11 +315,15 @@ class _Step:
     def _targets(self, source: State, action: PyObject, first: tuple[object, ...]) -> list[State]:
         owners = self._instance(self._state).owners()
         (prefix,) = (prefix for prefix, owner in owners.items() if owner is action.__self__)
-        name, wanted = prefix + action.__name__, tuple(map(Reader().read_field, first))
+        name, wanted = prefix + member_name(action), tuple(map(Reader().read_field, first))
         if OPAQUE in wanted:
             raise Undecidable
-        return [
-            edge.target
-            for edge in self._edges[source]
-            if edge.move.action == name and edge.move.arguments[: len(wanted)] == wanted
-        ]
+        build, targets = self._instance(self._state).build, list[State]()
+        for (other, arguments, _), target, _ in self._edges[source]:
+            if other == name:
+                is_match = arguments[: len(first)] == wanted
+                if is_match != (tuple(map(build, arguments[: len(first)])) == first):
+                    raise Undecidable  # `==` differs from the values, as for a `StrEnum`
+                if is_match:
+                    targets.append(target)
+        return targets

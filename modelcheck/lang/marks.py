@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from enum import Enum
-from typing import Literal, TypeVar, overload
+from typing import Any, Literal, TypeVar, overload
 
 from modelcheck.lang.formulas import Formula
 
@@ -265,3 +265,12 @@ def variant(
         return spec
 
     return decorate
+
+
+def member_name(method: Any) -> str:  # noqa: ANN401  # a bound method, or an object like one
+    """Return the name of a bound method in its class.  A factory's function has another one."""
+    function, cls = getattr(method, "__func__", method), type(method.__self__)
+    if getattr(cls, method.__name__, None) is function:
+        return method.__name__
+    names = (name for name in dir(cls) if getattr(cls, name, None) is function)
+    return next(names, method.__name__)

@@ -31,6 +31,7 @@ from modelcheck.engines.python.value_conversion import (
 from modelcheck.ir.values import Value
 from modelcheck.lang import Disabled
 from modelcheck.lang.intrinsics import OutsideRunError
+from modelcheck.lang.marks import member_name
 from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Binding, State, Step
 from modelcheck.source.diagnostic import SpecError
@@ -391,7 +392,7 @@ class ActionPredicates:
     ) -> list[InternedState]:
         owner: object = action.__self__
         path: str = getattr(type(owner), PATH_ATTRIBUTE)
-        name = f"{path}.{action.__name__}" if path else action.__name__
+        name = f"{path}.{member_name(action)}" if path else member_name(action)
         steps = self.steps_by_action(state).get(name, [])
         return [target for arguments, target in steps if arguments[: len(prefix)] == prefix]
 
