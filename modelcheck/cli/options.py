@@ -112,10 +112,11 @@ def require_z3() -> None:
         raise click.UsageError(message) from error
 
 
-def _parse_cross_check(_: click.Context, option: click.Parameter, text: str | None) -> int | None:
+def _parse_cross_check(
+    _: click.Context, __: click.Parameter, text: str | None, *, has_all: bool = False
+) -> int | None:
     if text is None or text == "off":
         return None if text is None else 0
-    has_all = "all" in str(option.metavar)
     if text == "all" and has_all:
         return ALL_TRANSITIONS
     with suppress(ValueError):
@@ -236,7 +237,7 @@ engine_options: Final = _option_group(
 cross_check_option: Final = click.option(
     "--cross-check",
     metavar="STEPS|all|off",
-    callback=_parse_cross_check,
+    callback=partial(_parse_cross_check, has_all=True),
     help="Compare this many steps, or all transitions, with plain CPython before a green result "
     "(default: automatic).",
 )

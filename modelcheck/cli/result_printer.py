@@ -68,7 +68,7 @@ class Reporter:
             self._print_blockers(progress.spec, progress.tier_note)
             return
         if isinstance(progress, StageProgress):
-            self.show_inference_progress(progress)
+            self.show_stage_progress(progress)
             return
         self.print_note_once(progress.note)
         if progress.sharding is not None:
@@ -92,8 +92,8 @@ class Reporter:
         if progress.seconds >= _PROGRESS_DELAY_S:
             self._progress.show_text(f"traces of {progress.depth} steps, {progress.seconds:.0f} s")
 
-    def show_inference_progress(self, progress: Progress) -> None:
-        """Update the progress line of a search for lemmas."""
+    def show_stage_progress(self, progress: Progress) -> None:
+        """Update the progress line of a search for lemmas, or of a tour by the cross-check."""
         if isinstance(progress, StageProgress):
             line = f"{progress.stage} (after {progress.seconds:.0f} s)"
             self._progress.show_or_log(line, progress.seconds)

@@ -133,7 +133,7 @@ def deliver(self, process: Node, message: int) -> None:
         (DELIVER.format("ORDER_IS_RELATION"), "as a list or as a relation"),
     ],
 )
-def test_a_subclass_that_tells_the_forms_apart_keeps_the_list(member, why, edit):
+def test_a_subclass_that_distinguishes_the_forms_keeps_the_list(member, why, edit):
     spec = prepare_single_spec(path := edit(HISTORY, {OVERRIDE: member}), ())
     assert relational_form.form_for_proof(spec, ()) is spec
     with pytest.raises(ConfigError) as error:

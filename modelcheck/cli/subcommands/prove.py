@@ -151,7 +151,7 @@ def command(
         spec, **flags, wants_certificate=certificate is not None, on_note=print_note
     )
     reporter = Reporter(writer, brief=Path(spec).is_dir(), titled=Path(spec).is_dir())
-    checked = prove_all(request, reporter.show_inference_progress)
+    checked = prove_all(request, reporter.show_stage_progress)
     if certificate is not None:
         resolve_single_target(spec)
         check_safe_to_overwrite(certificate, [spec])
