@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from dataclasses import replace
 from itertools import count
+from pathlib import Path
 
 import pytest
 
@@ -15,7 +16,7 @@ from modelcheck.engines.options import ALL_TRANSITIONS
 from modelcheck.limits import Deadline
 from modelcheck.loader.errors.loading import ImportTimeout
 from modelcheck.proofs.first_order import induction
-from modelcheck.proofs.prove import counterexamples, cross_check, manifest_proofs
+from modelcheck.proofs.prove import counterexamples, cross_check, manifest_proofs, relational_form
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.results.verdict import Reason
@@ -149,6 +150,17 @@ def test_a_proof_is_refused_if_the_import_at_another_size_times_out(
     assert run(["prove", str(spec), "--for-all", "Node", "--cross-check", "off"]) == 150
     text = " ".join("".join(capsys.readouterr()).split())
     assert ("MC119" in text, f"`Node={size}`" in text) == (True, True), text
+
+
+def test_a_proof_is_refused_if_the_import_of_the_other_form_times_out(capsys, monkeypatch):
+    path = Path(__file__).parents[2] / "specs/all_n/sequencer.py"
+
+    def time_out(*_):
+        raise SpecError(ImportTimeout("5", span=file_span(str(path))))
+
+    monkeypatch.setattr(relational_form, "load_target", time_out)
+    assert run(["prove", str(path), "--for-all", "Process,Message"]) == 150
+    assert "MC119" in "".join(capsys.readouterr())
 
 
 def test_the_gate_walks_a_proof_with_the_default_budget_for_all_transitions(spec, monkeypatch):

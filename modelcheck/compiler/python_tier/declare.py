@@ -41,7 +41,7 @@ from modelcheck.lang import Symmetric, happened, old
 from modelcheck.lang.marks import Role
 from modelcheck.lang.sorts import Sort
 from modelcheck.loader.declarations import rules
-from modelcheck.loader.declarations.annotations import type_variables
+from modelcheck.loader.declarations.annotations import extended_typed_dicts, type_variables
 from modelcheck.loader.declarations.classes import Method, with_role
 from modelcheck.loader.errors.classes import NoActions, NoInit, UnboundedParameter, WrongSignature
 from modelcheck.loader.spec_file import LoadedFile, find_spec_classes
@@ -87,7 +87,8 @@ class _Declarer:
         self.hints = HintAnalyser(
             lambda module: getattr(
                 loaded.local_module(module) or loaded.user_module(module), "namespace", None
-            )
+            ),
+            extended_typed_dicts(loaded),
         )
         self.members = MemberCollector(loaded, self.hints)
         self.root = self.members.collect(self.spec.cls, self.spec.span)

@@ -26,10 +26,18 @@ Variables = Mapping[object, TypeHint]
 
 
 class HintAnalyser:
-    """Converts annotations; `namespace_of` gives the globals of a user module, by its name."""
+    """Converts annotations; `namespace_of` gives the globals of a user module, by its name.
 
-    def __init__(self, namespace_of: Callable[[str], Mapping[str, object] | None]) -> None:
+    `extended` has the `TypedDict`s that have a subclass, whose dicts they must admit.
+    """
+
+    def __init__(
+        self,
+        namespace_of: Callable[[str], Mapping[str, object] | None],
+        extended: Iterable[type],
+    ) -> None:
         self._namespace_of = namespace_of
+        self._extended_keys = {*map(self._keys, extended)}
         self._classes: dict[type, TypeHint] = {}
 
     def analyse(
@@ -69,7 +77,8 @@ class HintAnalyser:
         if origin is typing.Union or origin is types.UnionType:
             options = tuple(map(analyse, arguments))
             for option, other in permutations(options, 2):
-                if option.keys and other.keys and other.keys not in option.alternatives:
+                is_open = option.keys is None or option.keys in self._extended_keys
+                if not is_open and other.keys and other.keys not in option.alternatives:
                     option.alternatives.append(other.keys)
             return TypeHint(options=options)
         if origin is tuple and ... not in arguments:

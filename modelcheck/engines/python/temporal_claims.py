@@ -158,6 +158,12 @@ class FairnessConstraint:
     arguments: Arguments
     kind: FairKind
 
+    def __hash__(self) -> int:
+        try:
+            return hash((self.name, self.arguments))
+        except TypeError:  # a guard may offer a dict or a mutable record
+            return hash(self.name)
+
 
 class FairnessEvaluator:
     """Evaluates a spec's fairness constraints.

@@ -23,6 +23,7 @@ from typing import (
     cast,
     get_args,
     get_origin,
+    is_typeddict,
 )
 
 from modelcheck.lang import Component, Map
@@ -30,6 +31,7 @@ from modelcheck.lang.formulas import Formula
 from modelcheck.lang.values import GhostMark
 from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.loader.syntax.language_imports import import_hint
+from modelcheck.loader.syntax.traversal import module_classes
 from modelcheck.source.quoting import did_you_mean
 
 if sys.version_info >= (3, 14):
@@ -132,6 +134,19 @@ def evaluate_annotation(annotation: object, namespace: Mapping[str, object]) -> 
         return InvalidAnnotation(str(error), hint)
     except Exception as error:  # noqa: BLE001  # annotations are user code
         return InvalidAnnotation(str(error) or type(error).__name__)
+
+
+def extended_typed_dicts(loaded: LoadedFile) -> list[type]:
+    """Return the `TypedDict`s with a subclass, which only the source shows before Python 3.12."""
+    bases = (
+        evaluate_annotation(ast.unparse(name), module.namespace)
+        for module in loaded.local_modules()
+        for node in module_classes(module.tree)
+        for base in node.bases
+        for name in [base.value if isinstance(base, ast.Subscript) else base]
+        if isinstance(name, ast.Name | ast.Attribute)
+    )
+    return [base for base in bases if isinstance(base, type) and is_typeddict(base)]
 
 
 @lru_cache(maxsize=_CACHE_SIZE)

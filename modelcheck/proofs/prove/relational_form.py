@@ -22,6 +22,7 @@ from modelcheck.ir.module import History
 from modelcheck.ir.stmt import FieldPlace
 from modelcheck.lang import Component
 from modelcheck.lang.marks import MARK
+from modelcheck.loader.errors.loading import ImportTimeout
 from modelcheck.loader.parameter_overrides import ORDER_PARAMETER
 from modelcheck.loader.user_modules import is_component_module
 from modelcheck.proofs.parametric.symbolic_parameters import sorts_among
@@ -93,7 +94,9 @@ def _reload(spec: PreparedSpec, parameters: tuple[tuple[str, str], ...]) -> Prep
     try:
         file, (cls,) = load_target(target, parameters)
         other = prepare_spec(target, parameters, file, cls)
-    except SpecError:
+    except SpecError as error:
+        if any(isinstance(cause, ImportTimeout) for cause in error.diagnostics):
+            raise
         return None
     return other if other.loaded.module.has_bodies else None
 

@@ -215,6 +215,8 @@ TAKEN, OTHER ="""
         ("Noted", "Noted", "{'a': 1}"),
         ("Short", "Derived", "{'a': 1, 'c': 1}"),
         ("Short", "Derived | Long", "{'a': 1, 'c': 1}"),
+        ("Short", "Short | Derived", "{'a': 1, 'c': 1}"),
+        ("Short | Noted", "Short | Noted | Derived", "{'a': 1, 'c': 1}"),
         ("Short", "Long", "{'a': 1, 'b': 1}"),
         ("Short", "Short", "{'a': 1, 'undeclared': 1}"),
     ],

@@ -13,6 +13,7 @@ from dataclasses import replace
 from functools import partial, reduce
 
 from modelcheck.compiler.lowering.core import builders
+from modelcheck.compiler.lowering.core.inference import typed_dict_shapes
 from modelcheck.compiler.lowering.core.narrowing import make_union
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
@@ -20,15 +21,19 @@ from modelcheck.ir.expr import Expr
 from modelcheck.ir.stmt import For
 from modelcheck.ir.traversal import walk_with_callees
 from modelcheck.ir.type_relations import (
+    dict_shapes,
     element_type,
     erase_bounds,
     interval_join,
     max_bound,
+    nested_types,
     same_erased_type,
     union_members,
 )
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import is_tuple
+from modelcheck.loader.declarations.annotations import extended_typed_dicts
+from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.passes.range_analysis import BoundsEnv, infer_bounds
 
 
@@ -51,6 +56,21 @@ def select_members(domain: Expr, declared: Type, earlier: BoundsEnv) -> tuple[Ex
         result = ty.SetType(variable.type, frozen=True)
         domain = ex.SetComprehension(variable, generators, result, span=domain.span)
     return domain, type_
+
+
+def base_with_other_members(file: LoadedFile, declared: Type, element: Type) -> type | None:
+    """Return a `TypedDict` of `declared` whose subclass may be a member with more keys."""
+    wanted, offered = (
+        {frozenset(dict(x.fields)) for part in nested_types(type_) for x in dict_shapes(part)}
+        for type_ in (declared, element)
+    )
+    if offered <= wanted:
+        return None
+    for base in extended_typed_dicts(file):
+        own = wanted & {*map(frozenset, typed_dict_shapes(base))}
+        if any(keys < other for keys in own for other in offered - wanted):
+            return base
+    return None
 
 
 def _same_class(type_: Type, other: Type) -> Type | None:

@@ -26,7 +26,10 @@ from modelcheck.compiler.lowering.core.enumerable import (
 )
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.core.type_errors import format_type, type_mismatch_error
-from modelcheck.compiler.lowering.declarations.guard_members import select_members
+from modelcheck.compiler.lowering.declarations.guard_members import (
+    base_with_other_members,
+    select_members,
+)
 from modelcheck.compiler.lowering.expressions.comprehensions import lower_iterable
 from modelcheck.compiler.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.compiler.lowering.resolution.type_analysis import analyse_annotation
@@ -157,7 +160,11 @@ class _SignatureBuilder:
         if not any(is_assignable(member, type_) for member in union_members(element)):
             raise LoweringError(type_mismatch_error(element, type_, lowered.span))
         members, widened = lowered, type_
-        if declared is not None and not self.scope.context.loaded.drops_guard_members:
+        file = self.scope.context.loaded
+        if declared is not None and not file.drops_guard_members:
+            if base := base_with_other_members(file, declared, element):
+                hint = f"a subclass of `{base.__name__}` has more keys: list it in the annotation"
+                raise LoweringError(UnsupportedParameter(name, shown, hint, span=self._span(name)))
             members, widened = select_members(lowered, declared, self.signature.types)
         # A choice made during the step cannot bound a parameter of the step.
         is_value = not any(map(ty.is_mutable, union_members(type_))) or self._is_read_only(type_)
