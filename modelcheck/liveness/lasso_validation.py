@@ -17,7 +17,6 @@ from modelcheck.engines.python.temporal_claims import (
     TemporalInstance,
 )
 from modelcheck.engines.python.transition_system import TransitionSystem
-from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.ir.module import Refinement
 from modelcheck.ir.temporal import Temporal
 from modelcheck.ir.values import Value
@@ -104,7 +103,7 @@ def violated_fairness(
 ) -> tuple[SetOfSteps, ...]:
     """Return the constraints that a lasso violates, and those similar to them."""
     similar = fairness.with_siblings(fairness.violated_constraints(states, loop))
-    return tuple((sibling.name, tuple(map(to_value, sibling.arguments))) for sibling in similar)
+    return tuple((x.name, tuple(value for _, value in fairness.binding(x))) for x in similar)
 
 
 def _instantiate_claim(

@@ -21,7 +21,12 @@ class Broker(Spec):
     ready: list[{job}] = []
     unacked: list[{job}] = []
     published: int = 0
+    beat: bool = False
     {extra}
+
+    @action
+    def heartbeat(self):
+        self.beat = not self.beat
 
     @action
     def publish(self):
@@ -35,7 +40,7 @@ class Broker(Spec):
         require(self.ready and not self.unacked)
         self.unacked.append(self.ready.pop(0))
 
-    @action(fair="{fair}")
+    @action(fair="weak")
     def handle(self, job: {job}):
         require(job in self.unacked)
         n = {poison}
@@ -54,12 +59,25 @@ class Broker(Spec):
 JOBS = {"Keyed": "{'attempts': n}", "Mutable": "Mutable(n)", "list[int]": "[n]", "set[int]": "{n}"}
 
 
-@pytest.mark.parametrize("extra", ["", "scale: float = 0.5"], ids=["plain", "python_tier"])
-@pytest.mark.parametrize(("poison", "fair", "code"), [(1, "weak", 13), (2, "strong", 0)])
-@pytest.mark.parametrize("job", JOBS)
-def test_a_queue_drains_unless_it_requeues_a_job_forever(
-    job, poison, fair, code, extra, tmp_path
-):
+def write_broker(tmp_path, job, poison, extra=""):
     path = tmp_path / "broker.py"
-    path.write_text(SPEC.format(job=job, value=JOBS[job], poison=poison, fair=fair, extra=extra))
-    assert run(["check", str(path), "--engine", "python"]) == code
+    path.write_text(SPEC.format(job=job, value=JOBS[job], poison=poison, extra=extra))
+    return str(path)
+
+
+@pytest.mark.parametrize("extra", ["", "scale: float = 0.5"], ids=["plain", "python_tier"])
+@pytest.mark.parametrize(("poison", "code"), [(1, 13), (2, 0)])
+@pytest.mark.parametrize("job", JOBS)
+def test_a_queue_drains_unless_it_requeues_a_job_forever(job, poison, code, extra, tmp_path):
+    assert run(["check", write_broker(tmp_path, job, poison, extra), "--engine", "python"]) == code
+
+
+@pytest.mark.parametrize(("poison", "code"), [(1, 13), (2, 0)])
+def test_the_native_engine_agrees(poison, code, tmp_path):
+    assert run(["check", write_broker(tmp_path, "Keyed", poison), "--engine", "native"]) == code
+
+
+@pytest.mark.parametrize("job", ["Keyed", "Mutable", "list[int]"])
+def test_the_lasso_is_explained(job, tmp_path, capsys):
+    assert run(["why", write_broker(tmp_path, job, 1)]) == 0
+    assert "unavoidable" in capsys.readouterr().out

@@ -34,7 +34,7 @@ class HintAnalyser:
     def __init__(
         self,
         namespace_of: Callable[[str], Mapping[str, object] | None],
-        extended: Iterable[type],
+        extended: Iterable[type] = (),
     ) -> None:
         self._namespace_of = namespace_of
         self._extended_keys = {*map(self._keys, extended)}

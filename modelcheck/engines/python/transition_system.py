@@ -263,9 +263,14 @@ class TransitionSystem:
         for arguments in enumerate_bindings(self.instances.instance_over(state)):
             if isinstance(arguments, DomainError):
                 return None
-            if tuple(map(to_value, arguments)) == argument_values:
+            if self.argument_values(index, arguments) == argument_values:
                 return run(body, arguments)
         return None
+
+    def argument_values(self, index: int, arguments: Arguments) -> tuple[Value, ...]:
+        """Return an action's arguments as a trace has them; unlike a dict, these can be hashed."""
+        parameters = self.program.module.actions[index].function.parameters
+        return tuple(value for _, value in self.to_binding(parameters, arguments))
 
     def _run_all_choices(
         self, index: int, body: PyObject, arguments: Arguments, state: InternedState | None

@@ -43,7 +43,7 @@ from modelcheck.engines.native.kernel.hash_table import define_find
 from modelcheck.engines.native.llvm.dsl import declare_function
 from modelcheck.engines.native.llvm.emitter import LLVMObject
 from modelcheck.engines.python.temporal_claims import FairnessConstraint
-from modelcheck.engines.python.value_conversion import to_value
+from modelcheck.engines.python.value_conversion import to_declared_value
 from modelcheck.ir.module import Claim, Module
 from modelcheck.ir.stmt import Function
 from modelcheck.ir.temporal import Temporal
@@ -101,7 +101,8 @@ class CompiledPredicates:
     def fairness_entry(self, constraint: FairnessConstraint) -> list[int]:
         """Encode a fairness constraint as a table entry."""
         index = self.names.index(constraint.name)
-        arguments = [to_value(argument) for argument in constraint.arguments]
+        pairs = zip(constraint.arguments, self._sets[index].function.parameters, strict=True)
+        arguments = [to_declared_value(argument, parameter.type) for argument, parameter in pairs]
         return encode_entry(index, self._sets[index], arguments, entry_words(self._sets))
 
     def proposition_entry(self, atom: GroundAtom) -> list[int]:

@@ -225,8 +225,9 @@ class TraceReducer:
         transitions = list(islice(self._system.successors(state), limit + 1))
         if len(transitions) > limit:
             return None
+        values = self._system.argument_values
         return [
-            (action_id, tuple(map(to_value, arguments)), tuple(map(to_value, choices)))
+            (action_id, values(action_id, arguments), tuple(map(to_value, choices)))
             for action_id, arguments, choices, outcome in transitions
             if outcome != state
         ]
@@ -449,8 +450,10 @@ class _AlternativeSearch:
                 harmless = [path for path, prefix in level if self._is_harmless(prefix)]
                 if harmless:
                     # Reversed, so that the first path with each sequence of actions wins.
+                    values = self._system.argument_values
                     by_actions = {
-                        tuple(step[:2] for step in path): path for path in reversed(harmless)
+                        tuple((step[0], values(*step[:2])) for step in path): path
+                        for path in reversed(harmless)
                     }
                     return list(reversed(by_actions.values()))[:_MAX_ALTERNATIVES]
         return []

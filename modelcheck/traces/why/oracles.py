@@ -9,8 +9,8 @@ from dataclasses import replace
 from modelcheck.engines.claim_hits import Hit
 from modelcheck.engines.model import StepError, target_states
 from modelcheck.engines.python.choice_enumeration import InternedState
-from modelcheck.engines.python.parameter_domains import Arguments, claim_bindings
-from modelcheck.engines.python.transition_system import Outcome, TransitionSystem
+from modelcheck.engines.python.parameter_domains import claim_bindings
+from modelcheck.engines.python.transition_system import Outcome, Transition, TransitionSystem
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Refinement
 from modelcheck.ir.temporal import Temporal
@@ -143,21 +143,23 @@ class LivenessOracle(Oracle):
     def starved_actions(self, subtrace: delta_debugging.Subtrace) -> tuple[StarvedAction, ...]:
         """Return the non-fault actions that are enabled but never taken in the cycle."""
         numbers, system = (0, *subtrace.step_numbers), self._system
-        done = {transition[:2] for transition in subtrace.transitions[subtrace.stem + 1 :]}
+
+        def call(transition: Transition) -> tuple[str, Binding]:
+            step = system.to_step(transition)
+            return step.action or "", step.arguments
+
+        done = {*map(call, subtrace.transitions[subtrace.stem + 1 :])}
         positions = range(subtrace.stem, max(subtrace.stem + 1, len(subtrace.step_numbers)))
-        enabled_at: dict[tuple[int, Arguments], set[int]] = {}
+        enabled_at: dict[tuple[str, Binding], set[int]] = {}
         for position in positions:
             state = subtrace.transitions[position][3]
             for taken in [] if isinstance(state, StepError) else list(system.successors(state)):
-                is_done = taken[:2] in done or taken[3] == state
-                if not is_done and not system.is_fault(taken):
-                    enabled_at.setdefault(taken[:2], set()).add(numbers[position])
+                if taken[3] != state and not system.is_fault(taken) and call(taken) not in done:
+                    enabled_at.setdefault(call(taken), set()).add(numbers[position])
         starved: list[StarvedAction] = []
-        for (action_id, arguments), enabled in enabled_at.items():
-            action = system.program.module.actions[action_id]
-            binding = system.to_binding(action.function.parameters, arguments)
+        for (name, binding), enabled in enabled_at.items():
             disabled = next((numbers[at] for at in positions if numbers[at] not in enabled), None)
-            starved.append(StarvedAction(action.name, binding, min(enabled), disabled))
+            starved.append(StarvedAction(name, binding, min(enabled), disabled))
         return tuple(starved)
 
 
