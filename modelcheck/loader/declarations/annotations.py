@@ -31,7 +31,6 @@ from modelcheck.lang.formulas import Formula
 from modelcheck.lang.values import GhostMark
 from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.loader.syntax.language_imports import import_hint
-from modelcheck.loader.syntax.traversal import module_classes
 from modelcheck.source.quoting import did_you_mean
 
 if sys.version_info >= (3, 14):
@@ -138,10 +137,12 @@ def evaluate_annotation(annotation: object, namespace: Mapping[str, object]) -> 
 
 def extended_typed_dicts(loaded: LoadedFile) -> list[type]:
     """Return the `TypedDict`s with a subclass, which only the source shows before Python 3.12."""
+    external = filter(None, map(loaded.user_module, loaded.executed.external))
     bases = (
         evaluate_annotation(ast.unparse(name), module.namespace)
-        for module in loaded.local_modules()
-        for node in module_classes(module.tree)
+        for module in (*loaded.local_modules(), *external)
+        for node in ast.walk(module.tree)
+        if isinstance(node, ast.ClassDef)
         for base in node.bases
         for name in [base.value if isinstance(base, ast.Subscript) else base]
         if isinstance(name, ast.Name | ast.Attribute)

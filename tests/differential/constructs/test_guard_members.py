@@ -230,6 +230,39 @@ def test_a_dict_that_may_have_the_type_is_offered(
     assert verdicts("check --keep-going", path, capsys)["not_taken"] == "violated"
 
 
+SUBCLASS_PLACES = {
+    "class": """
+class Messages:
+    class Derived(Short):
+        c: int
+
+Derived = Messages.Derived""",
+    "other_folder": "from distant_dicts import Derived, Short",
+}
+DISTANT_DICTS = """
+from typing import TypedDict
+
+class Short(TypedDict):
+    a: int
+
+class Derived(Short):
+    c: int
+"""
+
+
+@pytest.mark.parametrize("place", SUBCLASS_PLACES)
+def test_a_subclass_is_offered_wherever_it_is_defined(place, tmp_path, monkeypatch, capsys):
+    for folder in ("library", "specs"):
+        (tmp_path / folder).mkdir()
+    (tmp_path / "library" / "distant_dicts.py").write_text(DISTANT_DICTS)
+    monkeypatch.syspath_prepend(tmp_path / "library")
+    parts = case("Short", "", "1", is_taken="m['a'] == 1", pool="list[Short | Derived]")
+    source = SPEC.format(**parts | {"initial": "[{'a': 1, 'c': 1}]"}, extra="")
+    source = source.replace("\nTAKEN, OTHER =", f"\n{SUBCLASS_PLACES[place]}\nTAKEN, OTHER =")
+    path = write(tmp_path / "specs", source)
+    assert verdicts("check --keep-going", path, capsys)["not_taken"] == "violated"
+
+
 @pytest.mark.parametrize("name", COMPILED)
 def test_the_interpreter_takes_the_same_members(name, tmp_path):
     space = cached_state_space(write_case(tmp_path, name), "Members")
