@@ -81,3 +81,48 @@ def test_the_native_engine_agrees(poison, code, tmp_path):
 def test_the_lasso_is_explained(job, tmp_path, capsys):
     assert run(["why", write_broker(tmp_path, job, 1)]) == 0
     assert "unavoidable" in capsys.readouterr().out
+
+
+OWNED = """
+from typing import TypedDict
+
+from modelcheck import Spec, Symmetric, action, invariant, require
+
+class Node(Symmetric, size=2): ...
+
+class Job(TypedDict):
+    owner: Node
+
+class {name}(Spec):
+    queue: list[Job] = []
+    handled: bool = False
+
+    @action
+    def publish(self, node: Node):
+        require(not self.queue)
+        self.queue.append({{"owner": node}})
+
+    @action({options})
+    def handle(self, job: Job):
+        require(job in self.queue)
+        self.handled = True
+
+    @invariant
+    def unhandled(self):
+        return not self.handled
+"""
+
+
+@pytest.mark.parametrize("actor", ["job.owner", "job"])
+def test_the_actor_may_be_a_dict_or_its_item(actor, tmp_path):
+    path = tmp_path / "owned.py"
+    path.write_text(OWNED.format(name="Owned", options=f"by={actor!r}"))
+    assert run(["check", str(path), "--engine", "python"]) == 12
+
+
+def test_another_class_allows_a_step_whose_argument_is_a_dict(tmp_path, capsys):
+    path, report = tmp_path / "owned.py", str(tmp_path / "run.json")
+    path.write_text(OWNED.format(name="First", options=""))
+    run(["check", str(path), "--engine", "python", "--report", "json", "-o", report])
+    path.write_text(OWNED.format(name="Second", options=""))
+    assert run(["replay", str(path), report]) == 0, capsys.readouterr().out

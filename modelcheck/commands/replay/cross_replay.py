@@ -296,12 +296,12 @@ def _match_action_and_arguments(
     if isinstance(state, StepError):
         return replaying.MisplacedStep("the previous step is an evaluation error")
     transitions = system.action_successors(action, state)
-    matches = [step for step in transitions if _has_arguments(step, parameters, attempt.arguments)]
+    matches = [step for step in transitions if _has_arguments(system, step, attempt.arguments)]
     return matches or replaying.ActionDisabled(attempt.action, attempt.arguments)
 
 
-def _has_arguments(transition: Transition, parameters: Sequence[str], arguments: Binding) -> bool:
-    actual = dict(zip(parameters, map(to_value, transition[1]), strict=False))
+def _has_arguments(system: TransitionSystem, transition: Transition, arguments: Binding) -> bool:
+    actual = dict(system.to_step(transition).arguments)
     return all(actual.get(name) == value for name, value in arguments)
 
 

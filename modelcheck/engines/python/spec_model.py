@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager
-from functools import cached_property, reduce
+from functools import cached_property
 from typing import Final, assert_never, cast
 
 from modelcheck.engines.claim_hits import ClaimInfo
@@ -15,10 +15,13 @@ from modelcheck.engines.python.claim_evaluator import ClaimEvaluator
 from modelcheck.engines.python.claims import check_assumptions
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.transition_system import Transition, TransitionSystem
+from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.engines.symmetry_group import SortPartition, permute_state, sorts_in, symmetry_group
 from modelcheck.ir.module import Module
 from modelcheck.ir.types import SortType
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
+from modelcheck.lang.order import class_of
+from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.results.verdict import AssumptionResult
 from modelcheck.semantics.trace import State, Step
 
@@ -142,7 +145,10 @@ class SpecModel(Model):
         position = self._signature.actions[index].parameters.index(parameter)
         if position >= len(arguments):  # the parameter's domain raised
             return None
-        return reduce(getattr, fields, arguments[position])
+        actor: PyObject = arguments[position]
+        for name in fields:
+            actor = actor.get(name) if class_of(actor) is dict else getattr(actor, name)
+        return actor if isinstance(actor, Hashable) else to_value(actor)
 
     def check_assumptions(self) -> tuple[AssumptionResult, ...]:
         return check_assumptions(self.system.program)
