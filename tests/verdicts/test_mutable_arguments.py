@@ -1,5 +1,7 @@
 """Liveness under the fairness of an action whose argument cannot be hashed."""
 
+from pathlib import Path
+
 import pytest
 
 from modelcheck.cli.main import run
@@ -75,6 +77,12 @@ def test_a_queue_drains_unless_it_requeues_a_job_forever(job, poison, code, extr
 @pytest.mark.parametrize(("poison", "code"), [(1, 13), (2, 0)])
 def test_the_native_engine_agrees(poison, code, tmp_path):
     assert run(["check", write_broker(tmp_path, "Keyed", poison), "--engine", "native"]) == code
+
+
+def test_a_typed_dict_may_be_the_backported_one(tmp_path):
+    path = Path(write_broker(tmp_path, "Keyed", 2))
+    path.write_text(path.read_text().replace("from typing import", "from typing_extensions import"))
+    assert run(["check", str(path)]) == 0
 
 
 @pytest.mark.parametrize("job", ["Keyed", "Mutable", "list[int]"])

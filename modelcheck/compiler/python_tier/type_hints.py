@@ -86,7 +86,7 @@ class HintAnalyser:
         cls = types.NoneType if annotation is None else origin or annotation
         if not isinstance(cls, type) or getattr(cls, "_is_protocol", False):
             return TypeHint()
-        if typing.is_typeddict(cls):
+        if type_annotations.is_typed_dict(cls):
             return self._classes.setdefault(cls, TypeHint(dict, keys=self._keys(cls)))
         hint = self._class_hint(cls)
         items = tuple(analyse(argument) for argument in arguments if argument is not ...)

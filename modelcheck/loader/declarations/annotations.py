@@ -23,7 +23,6 @@ from typing import (
     cast,
     get_args,
     get_origin,
-    is_typeddict,
 )
 
 from modelcheck.lang import Component, Map
@@ -135,6 +134,11 @@ def evaluate_annotation(annotation: object, namespace: Mapping[str, object]) -> 
         return InvalidAnnotation(str(error) or type(error).__name__)
 
 
+def is_typed_dict(cls: type) -> bool:
+    """Like `typing.is_typeddict`, but also true of those from `typing_extensions`."""
+    return dict in cls.__mro__ and hasattr(cls, "__required_keys__")
+
+
 def extended_typed_dicts(loaded: LoadedFile) -> list[type]:
     """Return the `TypedDict`s with a subclass, which only the source shows before Python 3.12."""
     external = filter(None, map(loaded.user_module, loaded.executed.external))
@@ -147,7 +151,7 @@ def extended_typed_dicts(loaded: LoadedFile) -> list[type]:
         for name in [base.value if isinstance(base, ast.Subscript) else base]
         if isinstance(name, ast.Name | ast.Attribute)
     )
-    return [base for base in bases if isinstance(base, type) and is_typeddict(base)]
+    return [base for base in bases if isinstance(base, type) and is_typed_dict(base)]
 
 
 @lru_cache(maxsize=_CACHE_SIZE)
