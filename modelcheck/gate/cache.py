@@ -145,6 +145,8 @@ class _HermeticityChecker:
                 names = {name.asname or name.name for name in node.names}
                 self._declare_values(names)
                 if module not in _ALLOWED_MODULES:
+                    if is_component_module(module):  # A field's default may be a component.
+                        self._callable_names |= {name for name in names if name[0].isupper()}
                     return module in self._local
                 self._callable_names |= names
                 public: Iterable[str] = getattr(sys.modules.get(module), "__all__", ())
