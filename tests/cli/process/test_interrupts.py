@@ -13,7 +13,7 @@ import pexpect
 import pytest
 
 from modelcheck.cli.main import run
-from modelcheck.crosscheck.lockstep import CrossChecker
+from modelcheck.crosscheck.sampling import Sampler
 
 ROOT = Path(__file__).parents[3]
 RING = """\
@@ -112,14 +112,14 @@ def test_an_interrupt_at_any_call_is_reported(
 def test_an_interrupt_that_a_finaliser_swallows_during_the_cross_check_is_reported(
     ring, monkeypatch, capsys
 ):
-    walk = CrossChecker.run
+    walk = Sampler.run
 
-    def swallow_interrupt(checker, *arguments):
+    def swallow_interrupt(sampler, *arguments):
         with suppress(KeyboardInterrupt):
             signal.raise_signal(signal.SIGINT)
-        return walk(checker, *arguments)
+        return walk(sampler, *arguments)
 
-    monkeypatch.setattr(CrossChecker, "run", swallow_interrupt)
+    monkeypatch.setattr(Sampler, "run", swallow_interrupt)
     assert run(["check", ring, "--engine", "python"]) == 20
     assert "interrupted" in capsys.readouterr().out
 
