@@ -161,6 +161,10 @@ def domain_hint(definition: ast.FunctionDef, name: str, site: MethodSite, role: 
         method, collection = known
         return f"start the {subject} with `require({name} in {collection})`, as in `{method}`"
     is_number = annotation is None or ast.unparse(annotation) == "int"
+    if role is Role.ACTION and not is_number:  # a number may be the index of a list
+        for node in (node for guard in guards for node in walk(guard.test)):
+            if isinstance(node, ast.Subscript) and is_name(node.slice, name):
+                return f"start the action with `require({name} in {ast.unparse(node.value)})`"
     guard = f"require({name} in range(3))" if is_number else f"require({name} in ...)"
     what = "with the range or collection" if is_number else "with the collection"
     return f"start the {subject} with `{guard}`, {what} that holds its values"
