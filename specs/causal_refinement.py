@@ -63,7 +63,7 @@ class CausalRefinement(CausalBroadcast):
     """Which message each name of the proved spec stands for, from its broadcast on."""
     stamp: Ghost[dict[Msg, dict[Node, int]]]
     """The vector clocks, which the protocol discards after the last delivery."""
-    history: LoggingHistory[Process, Message] = LoggingHistory(Process)
+    history: LoggingHistory[Process, Message] = LoggingHistory(Process)  # pyright: ignore[reportIncompatibleVariableOverride]
 
     @init
     def start(self) -> None:

@@ -61,7 +61,7 @@ class FifoRefinement(FifoBroadcast):
     """Which process each node of the proved spec stands for."""
     message: dict[Msg, Message]
     """Which message each name of the proved spec stands for, from its broadcast on."""
-    history: LoggingHistory[Process, Message] = LoggingHistory(Process)
+    history: LoggingHistory[Process, Message] = LoggingHistory(Process)  # pyright: ignore[reportIncompatibleVariableOverride]
 
     @init
     def start(self) -> None:

@@ -58,7 +58,7 @@ class IsisRefinement(Isis):
     proposed: Ghost[dict[Node, dict[Msg, int]]]
     """The proposed numbers, or 0; the protocol discards them, like the agreed priorities."""
     agreed: Ghost[dict[Msg, Rank]]
-    history: LoggingHistory[Receiver, Message] = LoggingHistory(Receiver, open_group=True)
+    history: LoggingHistory[Receiver, Message] = LoggingHistory(Receiver, open_group=True)  # pyright: ignore[reportIncompatibleVariableOverride]
 
     @init
     def start(self) -> None:

@@ -52,7 +52,7 @@ class SequencerRefinement(SequencerTotalOrder):
     """Which message each name of the proved spec stands for, from its broadcast on."""
     slot: Ghost[dict[Message, int]]
     """The sequence numbers, counted from 0, which the protocol discards on delivery."""
-    history: LoggingHistory[Process, Message] = LoggingHistory(Process)
+    history: LoggingHistory[Process, Message] = LoggingHistory(Process)  # pyright: ignore[reportIncompatibleVariableOverride]
 
     @init
     def start(self) -> None:
