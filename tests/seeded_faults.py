@@ -40,11 +40,13 @@ STORE: Final = "STORE"
 """In a command, it stands for a new folder, so that no run resumes another."""
 REQUIRED_SHARE: Final = Fraction(27, 30)
 TIMEOUT_S: Final = 600
-NO_VERDICT: Final = frozenset({2, 150, 255})
+REJECTION: Final = 150
+NO_VERDICT: Final = frozenset({2, REJECTION, 255})
 """The exit codes of a usage error, a rejected spec and an internal error."""
 COUNTS: Final = ("distinct", "generated", "depth")
 CAUGHT: Final = "caught"
 MISSED: Final = "missed"
+REJECTED: Final = "rejected first"
 SMALL: Final = "small"
 LARGE: Final = "large"
 SYMBOLIC: Final = "symbolic"
@@ -57,7 +59,8 @@ class Fault:
     `file` is relative to the package. `command` has the arguments of `mc`, with the spec relative
     to the repository. `effect` says how the fault changes the states or steps, and is only for one
     that leaves the verdicts and the counts as they are. With `larger`, the command is run on two
-    models: once with the options in `smaller`, and once with those in `larger`.
+    models: once with the options in `smaller`, and once with those in `larger`. A fault
+    `is_rejected` if another self-check stops the run before the cross-check; it is not caught.
     """
 
     name: str
@@ -69,6 +72,7 @@ class Fault:
     effect: str = ""
     smaller: str = ""
     larger: str = ""
+    is_rejected: bool = False
 
     @property
     def commands(self) -> list[str]:
@@ -228,6 +232,7 @@ TRANSLATION_FAULTS: Final[tuple[Fault, ...]] = (
         "dict.fromkeys(reads)",
         "dict.fromkeys([*reads][:-1])",
         f"check {README_ONLY}/distance_vector.py --property deadlock",
+        is_rejected=True,  # The tier repeats a sample of its runs without the cache.
     ),
     Fault(
         "offer-key-is-size",
@@ -249,8 +254,8 @@ TRANSLATION_FAULTS: Final[tuple[Fault, ...]] = (
         "last-action-skipped",
         "Python tier",
         "engines/python/tier/steps.py",
-        "yield from self._untimed",
-        "yield from self._untimed[:-1]",
+        "if not actions[action.index].timeout]",
+        "if not actions[action.index].timeout][:-1]",
         f"check {README_ONLY}/mesi_cache.py",
     ),
     Fault(
@@ -536,9 +541,11 @@ def seed(fault: Fault, correct: Path, folder: Path) -> None:
 
 
 def judge(fault: Fault, expected: Run, unchecked: Run, checked: Run) -> str:
-    """Return `CAUGHT`, `MISSED`, or the reason why the fault cannot be judged."""
+    """Return `CAUGHT`, `MISSED`, `REJECTED`, or the reason why the fault cannot be judged."""
     if expected.alarm:
         return "false alarm"
+    if fault.is_rejected and expected.has_verdict and unchecked.exit_code == REJECTION:
+        return REJECTED
     if not (expected.has_verdict and unchecked.has_verdict):
         return "without a verdict"
     if unchecked.result == expected.result and not fault.effect:
@@ -606,7 +613,7 @@ def main(arguments: list[str]) -> int:
     sys.stdout.write(f"\nCounts are {'/'.join(COUNTS)}.\n\n")
     write_tallies("translation", translation)
     write_tallies("search", search)
-    is_judged = all(trial.outcome in {CAUGHT, MISSED} for trial in trials)
+    is_judged = all(trial.outcome in {CAUGHT, MISSED, REJECTED} for trial in trials)
     caught = sum(trial.outcome == CAUGHT for trial in translation)
     are_small_caught = all(Trial(trial.fault, SMALL, CAUGHT) in search for trial in search)
     return (

@@ -5,6 +5,7 @@ The tests share one connection, and the last one destroys the second host.
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import shlex
@@ -24,6 +25,7 @@ from support.fuzzing import fuzz_spec_count
 from support.network_namespace import Host, isolated_host
 from support.oracles.sharded_comparison import compare_sharded
 
+from modelcheck.cli.main import run
 from modelcheck.engines.options import Options
 from modelcheck.engines.sharded import coordinator
 from modelcheck.engines.sharded.messages import NodeConfig
@@ -159,6 +161,15 @@ def test_a_search_resumes_on_more_nodes(tmp_path):
     assert result.sharding.nodes == 2
     assert 0 < result.sharding.resumed.distinct < COUNTS[0]
     assert (result.statistics.distinct, result.statistics.generated) == COUNTS
+
+
+@pytest.mark.usefixtures("cluster")
+def test_the_cross_check_looks_up_its_states_on_the_nodes(capsys):
+    options = "-p", "ResourceManager=4", "--cluster", ADDRESS, "--json"
+    assert run(["check", str(SPECS / "two_phase_commit.py"), *options]) == 0
+    cross_check = json.loads(capsys.readouterr().out)["cross_check"]
+    assert cross_check["looked_up"] > 0
+    assert cross_check["disagreement"] is None
 
 
 def test_without_a_store_a_lost_node_is_inconclusive(cluster, second_host, monkeypatch):
