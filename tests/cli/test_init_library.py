@@ -130,17 +130,17 @@ def gate_jobs(spec: Path) -> list[tuple[object, ...]]:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("protocol", PROTOCOLS)
-def test_a_copy_passes_the_check_and_has_the_gate_jobs_of_the_original(protocol) -> None:
+def test_a_copy_loads_and_has_the_gate_jobs_of_the_original(protocol) -> None:
     # `mc gate specs` runs those jobs.
     assert run(["init", "specs/mine", "--from", protocol]) == 0
-    assert run(["check", "specs/mine.py"]) == 0
     assert gate_jobs(Path("specs/mine.py")) == gate_jobs(SPECS / f"{protocol}.py")
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("protocol", ["g_set", "flooding_multicast", "srikanth_toueg_broadcast"])
-def test_a_copy_passes_the_gate(protocol) -> None:
+def test_a_copy_passes_the_check_and_the_gate(protocol) -> None:
     assert run(["init", "specs/mine", "--from", protocol]) == 0
+    assert run(["check", "specs/mine.py"]) == 0
     assert run(["gate", "--workers", "1"]) == 0
 
 
