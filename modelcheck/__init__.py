@@ -39,6 +39,7 @@ if TYPE_CHECKING:
     from modelcheck.api.state import StepError as StepError
     from modelcheck.lang import *  # noqa: F403  # what specs are written in
     from modelcheck.lang import __all__ as __all__
+    from modelcheck.lang import aliases as aliases
 else:
 
     def __getattr__(name: str) -> object:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 
 from modelcheck.engines.random_walk import SimulationOptions
@@ -47,8 +47,9 @@ def _simulate_spec(request: SimulateRequest, context: SpecContext) -> Iterator[O
     run = spec_runner.SpecRun(
         context, None if request.properties else relevant_lemmas(context.spec)
     )
+    names = spec_runner.resolve_claim_names(run.spec, request.properties)
+    request = replace(request, properties=names)
     with run.searching():
-        spec_runner.validate_claim_names(run.spec, request.properties)
         keep(Method.SIMULATION)
         result, second = _simulate(request, context, run.spec), None
     if run.spec.omits_lemmas and request.lists_lemmas:

@@ -178,6 +178,7 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
             refinements=tuple(refinement for refinement, _ in refined),
             temporal=temporal,
             fair=fair,
+            aliases=spec.aliases,
             span=spec.span,
         )
     )

@@ -17,7 +17,7 @@ from modelcheck.limits import ProgressObserver
 from modelcheck.report.phrases import count_text, steps_text
 from modelcheck.runner.engine_selection import explore
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.runner.spec_runner import validate_claim_names
+from modelcheck.runner.spec_runner import resolve_claim_names
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.results.verdict import Result
 from modelcheck.semantics.trace import Binding, Trace
@@ -80,7 +80,8 @@ def find_path(
     Raises: `ConfigError` (MC301) if the spec has no such goal.
     """
     goals = {known.name: known for known in list_goals(spec)}
-    validate_claim_names(spec, () if goal is None else (goal,))
+    if goal is not None:
+        (goal,) = resolve_claim_names(spec, (goal,))
     program = spec.program
     if trace.steps:
         trace = _replayed(spec, trace)  # on the Python tier, only a replay gives a usable state

@@ -11,6 +11,8 @@ from modelcheck.gate.cache import source_digest
 from modelcheck.gate.claim_digest import claim_digest, user_modules
 from modelcheck.gate.comparison import exempt_claims, format_claim_names, unknown_name_diagnostic
 from modelcheck.gate.job import Job, failed_row
+from modelcheck.ir.claims import ClaimNames
+from modelcheck.loader.declarations.classes import marks_of
 from modelcheck.loader.errors.loading import EachLengthMismatch, InvalidSortSize, SeveralSpecs
 from modelcheck.loader.spec_file import LoadedFile, SpecClass
 from modelcheck.loader.syntax.parser import parse, read_source
@@ -210,8 +212,7 @@ def _variant_mismatches(
             if name not in variants:
                 yield unknown_name_diagnostic(main.name, "variant", name, list(variants), span)
                 continue
-            breaks = variants[name].breaks
-            violated = tuple(claim for claim, _ in expected.violated)
+            breaks, violated = _with_same_names(variants[name], [*dict(expected.violated)])
             exempt = exempt_claims(variants[name].cls)
             if set(breaks) != set(required_breaks(violated, breaks, exempt)):
                 span = expected.key_span("violated")
@@ -225,6 +226,18 @@ def _variant_mismatches(
                 for n in variants
                 if n not in listed
             )
+
+
+def _with_same_names(variant: SpecClass, violated: list[str]) -> Iterator[tuple[str, ...]]:
+    """Yield the variant's `breaks`, then `violated`, with one spelling for each claim.
+
+    The variant is not lowered yet, so the components' claims are known only if they are mentioned.
+    Its job resolves both lists again, and rejects a name that turns out to be ambiguous.
+    """
+    mentioned = (*variant.breaks, *violated, *dict(variant.aliases).values())
+    declared = (*marks_of(variant.cls), *(name for name in mentioned if "." in name))
+    for names in (variant.breaks, violated):
+        yield tuple(map(ClaimNames(declared, variant.aliases).resolve, names))
 
 
 def _orphan_manifests(folder: DiscoveryResult) -> Iterator[GateRow]:

@@ -114,7 +114,8 @@ def _unrecordable_row(job: Job, row: GateRow) -> GateRow | None:
     if not job.is_variant:
         return None
     names = names_under_key(row, "violated")
-    diagnostics = tuple(breaks_mismatches(job.class_name, names, job.expected, job.command))
+    expected = job.expected.with_full_names(row.names.resolve)
+    diagnostics = tuple(breaks_mismatches(job.class_name, names, expected, job.command))
     return replace(row, findings=diagnostics, exit_code=ExitCode.UNREACHED) if diagnostics else None
 
 
@@ -209,7 +210,9 @@ def _spec_manifest_update(
 
 def _violation_warnings(row: GateRow, expected: Expectation | None) -> Iterator[str]:
     """Warn if the spec itself violates claims that its manifest does not list as violated yet."""
-    declared = {} if expected is None else dict(expected.violated)
+    declared = (
+        {} if expected is None else dict(expected.with_full_names(row.names.resolve).violated)
+    )
     names = names_under_key(row, "violated")
     new = ", ".join(f"`{name}`" for name in names if name not in declared)
     if new:

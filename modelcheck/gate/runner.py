@@ -142,7 +142,8 @@ def run_job(job: Job, limits: Limits, workers: int | None) -> GateRow:
     if isinstance(searched, RejectedSpec):
         return _rejected_row(job, searched)
     spec, unreduced, orbits = searched
-    expected = job.expected
+    names = unreduced.module.claim_names()
+    expected = job.expected.with_full_names(names.resolve)
     notes = [*result_notes(unreduced), *cross_check_notes(unreduced.result, orbits)]
     if (note := python_tier_note(unreduced)) is not None and expected.holds is not None:
         notes.append(f"`{job.spec}` is {note.text}")
@@ -164,7 +165,9 @@ def run_job(job: Job, limits: Limits, workers: int | None) -> GateRow:
         notes.append(f"of `{job.spec}`, only the states within {within} were explored")
     proof_cutoff = None
     if not diagnostics and expected.proved:
-        diagnostics, proof_cutoff = _check_proofs(job, spec, limits, notes)
+        diagnostics, proof_cutoff = _check_proofs(
+            replace(job, expected=expected), spec, limits, notes
+        )
         stopped = stopped or proof_cutoff
     is_complete = actual.stop_reason in {None, Reason.CONSTRAINT}
     code = ExitCode.UNREACHED if diagnostics else ExitCode.HOLDS
@@ -187,6 +190,7 @@ def run_job(job: Job, limits: Limits, workers: int | None) -> GateRow:
         found=_manifest_entries(actual, is_variant=job.is_variant) if is_complete else None,
         descriptions=tuple(_docstring_summaries(unreduced)),
         lemmas=tuple(claim.name for claim in unreduced.module.claims if claim.lemma),
+        names=names,
         violations=filter_outcome(unreduced, violated) if violated else None,
     )
     # A machine with the native engine must not find this row, which skips `orbits`.

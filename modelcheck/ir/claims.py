@@ -8,7 +8,7 @@ second is an independent oracle.
 from __future__ import annotations
 
 from enum import Enum, auto
-from typing import Final, Self
+from typing import Final, NamedTuple, Self
 
 from modelcheck.source.exit_codes import ExitCode
 
@@ -192,6 +192,26 @@ class StepRole(RoleTraits):
 
 IMPLICIT_CLAIMS: Final = {kind.value: kind for kind in (ClaimKind.DEADLOCK, ClaimKind.EVALUATION)}
 """The claims that every spec has without declaring them, by their names in results."""
+
+
+class ClaimNames(NamedTuple):
+    """The full names of a spec's claims, and its `@aliases`."""
+
+    declared: tuple[str, ...] = ()
+    aliases: tuple[tuple[str, str], ...] = ()
+
+    def resolve(self, name: str) -> str:
+        """Return the full name that `name` selects.  Every name that a user gives comes here.
+
+        An exact name wins, then an alias, then the only full name that ends in `.name`.  An unknown
+        or ambiguous name is left for the caller to reject, with the hint of `did_you_mean`.
+        """
+        known = {*self.declared, *IMPLICIT_CLAIMS}
+        if name not in known:
+            name = dict(self.aliases).get(name, name)
+        matches = [full for full in known if full.endswith(f".{name}")]
+        return matches[0] if len(matches) == 1 and name not in known else name
+
 
 INVARIANT_KINDS: Final = tuple(kind for kind in ClaimKind if kind.is_invariant)
 SEARCHED_KINDS: Final = tuple(kind for kind in ClaimKind if kind.is_searched)

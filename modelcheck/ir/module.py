@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final, Literal, NewType, NoReturn, TypeAlias
 
-from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.claims import ClaimKind, ClaimNames
 from modelcheck.ir.expr import Expr, Located
 from modelcheck.ir.processes import Instance, Process, resumed_instance
 from modelcheck.ir.types import DIGEST_IF_SET, NEVER, IterableType
@@ -199,6 +199,8 @@ class Module(Located):
     """Where the histories are, for reports. Their fields and claims are listed with the others."""
     processes: tuple[Process, ...] = field(default=(), kw_only=True, compare=False, repr=False)
     """The `@process`es, for reports. Their fields and actions are listed with the others."""
+    aliases: tuple[tuple[str, str], ...] = field(default=(), compare=False, repr=False)
+    """Further names that select claims.  They are no part of the model, nor of its digest."""
     normalised: tuple[MonotonicSort, ...] = field(
         default=(), kw_only=True, repr=False, metadata=DIGEST_IF_SET
     )
@@ -216,6 +218,10 @@ class Module(Located):
         kinds = {claim.name: claim.kind for claim in self.claims}
         kinds |= {claim.name: ClaimKind.TEMPORAL for claim in self.temporal}
         return kinds | {mapping.name: mapping.kind for mapping in self.refinements}
+
+    def claim_names(self) -> ClaimNames:
+        """Return the names by which the user can select a claim."""
+        return ClaimNames(tuple(self.evaluated_claims()), self.aliases)
 
     def invariants(self) -> tuple[Claim, ...]:
         """Return the claims that must be true in every state or on every step, in source order."""

@@ -29,6 +29,7 @@ from modelcheck.lang.intrinsics import (
 from modelcheck.lang.marks import (
     Spec,
     action,
+    aliases,  # noqa: F401  # in `PUBLIC_NAMES`
     assume,
     constraint,
     cover,
@@ -91,5 +92,5 @@ __all__ = [
     "variant",
 ]
 
-PUBLIC_NAMES = (*__all__,)
+PUBLIC_NAMES = (*__all__, "aliases")
 """What can be imported by name.  A new name goes here, since `__all__` is frozen."""

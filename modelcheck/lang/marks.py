@@ -9,6 +9,7 @@ from typing import Any, Literal, TypeVar, overload
 
 from modelcheck.lang.formulas import Formula
 
+ALIASES = "__modelcheck_aliases__"
 MARK = "__modelcheck_mark__"
 NO_INIT = "_start_with_defaults"
 VARIANT = "__modelcheck_variant__"
@@ -262,6 +263,20 @@ def variant(
 
     def decorate(spec: _C) -> _C:
         setattr(spec, VARIANT, mark)
+        return spec
+
+    return decorate
+
+
+def aliases(**claims: str) -> Callable[[_C], _C]:
+    """Give a spec's claims further names: `@aliases(agreement="history.consistency")`.
+
+    An alias selects its claim wherever a name does, also in subclasses. Reports show the claim's
+    own name.
+    """
+
+    def decorate(spec: _C) -> _C:
+        setattr(spec, ALIASES, getattr(spec, ALIASES, {}) | claims)
         return spec
 
     return decorate

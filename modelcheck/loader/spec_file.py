@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Final, NamedTuple, TypeGuard
 
 from modelcheck.lang import Spec
-from modelcheck.lang.marks import MARK, VARIANT, Mark, Role, VariantMark
+from modelcheck.lang.marks import ALIASES, MARK, VARIANT, Mark, Role, VariantMark
 from modelcheck.loader.definition_graph import DefinitionGraph
 from modelcheck.loader.errors.loading import NoSpec, SeveralSpecs, UnknownClass
 from modelcheck.loader.execution import ExecutedModule, ModuleRunner, UserModule
@@ -53,6 +53,11 @@ class SpecClass(NamedTuple):
     def breaks(self) -> tuple[str, ...]:
         """The claims that this variant is declared to violate."""
         return () if self.variant is None else self.variant.breaks
+
+    @property
+    def aliases(self) -> tuple[tuple[str, str], ...]:
+        """The arguments of `@aliases`, inherited ones included."""
+        return tuple(getattr(self.cls, ALIASES, {}).items())
 
     def is_auxiliary(self, specs: Collection[SpecClass]) -> bool:
         """Return whether it is an abstract base of another spec, or an import adapted for one.

@@ -5,8 +5,8 @@ Key names follow the manifests of the TLA+ Examples repository where possible.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import dataclass, field
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias
 
@@ -98,6 +98,20 @@ class Expectation:
     def has_covers(self) -> bool:
         """Whether the depths of covers are to be compared."""
         return not self.is_brief or "covers" in self.spans
+
+    def with_full_names(self, resolve: Callable[[str], str]) -> Expectation:
+        """Return the expectation with `resolve` applied to the names of claims and covers."""
+        lists = {
+            key: tuple(dict.fromkeys(map(resolve, names)))
+            for key in ("holds", "unreachable", "untested", "vacuous", "proved")
+            if (names := getattr(self, key))
+        }
+        return replace(
+            self,
+            violated=tuple(dict.fromkeys((resolve(name), steps) for name, steps in self.violated)),
+            covers=tuple((resolve(name), steps) for name, steps in self.covers),
+            **lists,
+        )
 
     def key_span(self, key: str, name: str | None = None) -> Span:
         """Return the span of `name` under `key`, falling back to the key and then the table."""

@@ -127,15 +127,17 @@ def _load_within_time_limit(limits: verdicts.Limits, spec: str, work: Callable[[
         raise InconclusiveError(TimeoutBeforeLoad(spec)) from None
 
 
-def validate_claim_names(spec: PreparedSpec, names: tuple[str, ...]) -> None:
-    """Check that `names` are claims or covers of `spec`.
+def resolve_claim_names(spec: PreparedSpec, names: tuple[str, ...]) -> tuple[str, ...]:
+    """Return the full names of the claims and covers that `names` select, without duplicates.
 
-    Raises: `ConfigError` (MC301) for those that are not.
+    Raises: `ConfigError` (MC301) for a name that is unknown or ambiguous.
     """
     module = spec.loaded.module
     kinds = module.claim_kinds() | IMPLICIT_CLAIMS
     known = [name for name, kind in kinds.items() if kind.is_selectable]
+    names = tuple(dict.fromkeys(map(module.claim_names().resolve, names)))
     _validate_names(UnknownProperty, module.name, names, known)
+    return names
 
 
 def validate_constraint_names(spec: PreparedSpec, names: tuple[str, ...]) -> None:

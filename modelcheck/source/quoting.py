@@ -82,10 +82,13 @@ def quote_names(names: Iterable[str]) -> str:
 def did_you_mean(word: str, candidates: list[str], *, any_case: bool = True) -> str | None:
     """Return a "did you mean" hint for the closest candidate, or `None` if none is close.
 
-    With `any_case`, a candidate that differs only in case always counts as close.
+    With `any_case`, a candidate that differs only in case always counts as close.  If several
+    dotted candidates end in `word`, the hint lists them all.
     """
     from difflib import get_close_matches  # Only an error needs it.
 
+    if len(qualified := [name for name in candidates if name.endswith(f".{word}")]) > 1:
+        return f"`{word}` is ambiguous: write one of {quote_names(qualified)}"
     close = get_close_matches(word, candidates, n=1) or [
         candidate for candidate in candidates if any_case and candidate.lower() == word.lower()
     ]

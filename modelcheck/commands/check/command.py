@@ -124,6 +124,7 @@ def _check_spec(request: CheckRequest, context: SpecContext) -> Outcome:
     if not (request.regardless or run.should_search):
         return run.skipped_outcome()
     spec, graph, second = run.spec, None, None
+    request = replace(request, properties=spec_runner.resolve_claim_names(spec, request.properties))
     options = replace(
         request.options,
         limits=request.limits,
@@ -131,7 +132,6 @@ def _check_spec(request: CheckRequest, context: SpecContext) -> Outcome:
         shows_covers=request.has_diagrams,
     )
     with run.searching():
-        spec_runner.validate_claim_names(spec, request.properties)
         spec_runner.validate_constraint_names(spec, request.within)
         if request.has_graph or request.has_dot_report:
             result, graph = _search_with_graph(request, context, spec, options)
@@ -248,7 +248,8 @@ def _note_overridden_parameters(variant: SpecClass, overrides: RawParameters) ->
 def _apply_expected_violations(outcome: Outcome, variant: SpecClass) -> Outcome:
     exempt = {claim.name for claim in outcome.module.claims if claim.lemma}
     exempt |= {refinement.name for refinement in outcome.module.refinements}
-    declared = compare_violations(variant.breaks, outcome.result, frozenset(exempt))
+    breaks = tuple(dict.fromkeys(map(outcome.module.claim_names().resolve, variant.breaks)))
+    declared = compare_violations(breaks, outcome.result, frozenset(exempt))
     verdict, reason, exit_code = variant_status(outcome.result, declared)
     return replace(outcome, verdict=verdict, reason=reason, exit_code=exit_code, declared=declared)
 

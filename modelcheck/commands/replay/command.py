@@ -23,7 +23,7 @@ from modelcheck.runner import errors, spec_loading
 from modelcheck.runner.engine_selection import explore
 from modelcheck.runner.histories import explain_trace
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.runner.spec_runner import validate_claim_names
+from modelcheck.runner.spec_runner import resolve_claim_names
 from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Reason, Result, Violated
 from modelcheck.semantics.shifts import cycle_shift, shift_state
 from modelcheck.semantics.trace import Binding, Trace, state_diff
@@ -189,9 +189,10 @@ def find_trace(
     """
     prepared, spec_class = spec_loading.prepare_with_model(spec, parameters, model)
     lemmas = spec_loading.relevant_lemmas(spec_class)
-    if name is None and lemmas is not None:
+    if name is not None:
+        (name,) = resolve_claim_names(prepared, (name,))
+    elif lemmas is not None:
         prepared = prepared.with_lemmas(lemmas)
-    validate_claim_names(prepared, () if name is None else (name,))
     # Any claim may raise, so `evaluation` selects them all.
     selected = None if name is None or name == ClaimKind.EVALUATION.value else frozenset({name})
     options = Options(limits, properties=selected)

@@ -127,6 +127,7 @@ class _Declarer:
             refinements=refinements,
             temporal=temporal,
             fair=fair,
+            aliases=spec.aliases,
             span=spec.span,
             has_bodies=False,
         )

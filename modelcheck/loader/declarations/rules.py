@@ -12,7 +12,7 @@ from dataclasses import replace
 from difflib import get_close_matches
 from typing import Final
 
-from modelcheck.ir.claims import IMPLICIT_CLAIMS, ROLES, ClaimKind
+from modelcheck.ir.claims import IMPLICIT_CLAIMS, ROLES, ClaimKind, ClaimNames
 from modelcheck.ir.module import Action
 from modelcheck.ir.stmt import Function
 from modelcheck.ir.types import SortType
@@ -137,10 +137,21 @@ def check_inits(spec: SpecClass, methods: Sequence[Method]) -> Iterator[Diagnost
 def check_breaks(
     spec: SpecClass, methods: Sequence[Method], source: SourceFile
 ) -> Iterator[Diagnostic]:
-    """Report each name in the `breaks` of a variant that is not one of its claims."""
+    """Report each name in the `breaks` of a variant that is not one of its claims.
+
+    The targets of the class's own `@aliases` are checked too.  Inherited ones are not, since a
+    subclass may promise less.
+    """
+    declared = [method.qualified_name for method in methods if method.mark]
+    names = ClaimNames(tuple(declared), spec.aliases)
+    for alias, name in spec.aliases:
+        span = _literal_span(spec.node, name, source)
+        if span and names.resolve(alias) not in declared:
+            hint = did_you_mean(name, declared) or f"name another claim, or remove `{alias}`"
+            yield classes.UnknownClaim(name, spec.name, hint, span=span)
     claims = [x.qualified_name for x in methods if x.mark and x.traits.has_counterexamples]
     for name in spec.breaks:
-        if name not in claims and name not in IMPLICIT_CLAIMS:
+        if names.resolve(name) not in {*claims, *IMPLICIT_CLAIMS}:
             listed = quote_names([*claims, *IMPLICIT_CLAIMS])
             hint = did_you_mean(name, claims, any_case=False)
             hint = hint or f"`breaks` takes the names of claims: {listed}"

@@ -108,7 +108,7 @@ class WrongSignature(LikelyMistake):
 
 
 class UnknownClaim(Diagnostic):
-    """A variant names a claim that the spec does not have."""
+    """A variant or an alias names a claim that the spec does not have."""
 
     code = "MC171"
     message_template = "`{name}` is not a claim of `{spec}`"

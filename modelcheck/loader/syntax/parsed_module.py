@@ -49,6 +49,7 @@ _LITERAL_KEYWORDS: Final = {
 }
 """The keyword arguments that must be literals, with their types."""
 _MISSING_ARGUMENTS: Final = {
+    "aliases": "names no claim",
     "refines": "does not say which spec is refined",
     "fair": "is missing the kind of fairness",
     "variant": "is missing `breaks`",
@@ -58,6 +59,7 @@ _EXAMPLES: Final[Mapping[str, str]] = {
         'write `@action`, `@action(fair="weak")`, `@action(by="p")`, `@action(fault=True)` '
         'or `@action(hears="a traitor")`'
     ),
+    "aliases": 'write `@aliases(agreement="history.consistency")`',
     "invariant": "write `@invariant`, or `@invariant(lemma=True)` for a lemma of proofs",
     "constraint": "write `@constraint`, or `@constraint(within=True)` to accept it as a bound",
     "fair": 'write `@fair("weak")` or `@fair("strong")`',
@@ -211,6 +213,9 @@ def _argument_problem(decorator: ast.expr, name: str) -> str | None:
         if keywords or len(args) > 1:
             return "takes only the kind of fairness"
         return None if args else _MISSING_ARGUMENTS[name]
+    if name == "aliases":
+        are_names = all(x.arg and isinstance(getattr(x.value, "value", 0), str) for x in keywords)
+        return None if are_names and not args else "takes only keywords with string literals"
     if name not in _ALLOWED_KEYWORDS:
         return "takes no arguments" if name in ROLES else None
     if invalid := [*args, *(x for x in keywords if not _accepts_keyword(x, name))]:

@@ -135,6 +135,7 @@ def _prove_spec(
     request: ProveRequest, spec: PreparedSpec, context: spec_runner.SpecContext
 ) -> Result:
     require_compiled(spec.loaded, "`mc prove`")
+    request = replace(request, properties=spec_runner.resolve_claim_names(spec, request.properties))
     keep(request.method)
     with (
         enforced(request.limits.seconds, request.limits.memory_bytes),
@@ -179,7 +180,6 @@ class _ProofSession:
         )
 
     def run(self) -> Result:
-        spec_runner.validate_claim_names(self.spec, self.request.properties)
         self._check_selected_claims()
         self._check_symbolic_parameters()
         seconds = self.request.limits.seconds

@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from modelcheck.ir.claims import ClaimNames
+
 if TYPE_CHECKING:
     from modelcheck.report.results.outcome import Outcome
     from modelcheck.semantics.results.verdict import Reason, Statistics
@@ -21,7 +23,7 @@ class GateRow:
     and `notes` are caveats about the check. `found` is the manifest table that matches a complete
     search. `is_cached` marks a cached row. `descriptions` has the descriptions of the claims that
     hold, and that of the class under "". `lemmas` names the lemmas among them. `violations` has
-    the counterexamples that the manifest does not expect.
+    the counterexamples that the manifest does not expect. `names` resolves the manifest's names.
     """
 
     spec: str
@@ -38,6 +40,7 @@ class GateRow:
     is_cached: bool = False
     descriptions: tuple[tuple[str, str], ...] = ()
     lemmas: tuple[str, ...] = ()
+    names: ClaimNames = field(default=ClaimNames(), compare=False, repr=False)
     violations: Outcome | None = field(default=None, compare=False, repr=False)
 
     @property
