@@ -4,17 +4,21 @@ from __future__ import annotations
 
 import pickle
 import sys
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field
 from html import escape
-from typing import TYPE_CHECKING, Final, Literal, TypeAlias
+from typing import TYPE_CHECKING, Final, Literal, TypeAlias, TypeVar
 
 from modelcheck.api.errors import Finding
 from modelcheck.formats import OUTCOME
 from modelcheck.lang.values import Map
+from modelcheck.source.quoting import did_you_mean
 
 if TYPE_CHECKING:
+    from modelcheck.ir.claims import ClaimNames
     from modelcheck.report.results.outcome import Outcome
+
+_V = TypeVar("_V")
 
 Verdict: TypeAlias = Literal["holds", "holds within", "violated", "inconclusive"]
 Form: TypeAlias = Literal["text", "json", "html", "itf", "mermaid", "dot"]
@@ -35,6 +39,27 @@ _HEADER_HEIGHT_PX: Final = 420
 """The height of the HTML report without any trace steps."""
 _ROW_HEIGHT_PX: Final = 44
 _MAX_HEIGHT_PX: Final = 900
+
+
+class ClaimMap(Map[str, _V]):
+    """A `Map` from the full names of claims, in which a short name or an alias finds them too."""
+
+    def __init__(self, items: Iterable[tuple[str, _V]], names: ClaimNames) -> None:
+        """Copy `items`."""
+        super().__init__(items)
+        self._names = names
+
+    def __contains__(self, key: object) -> bool:
+        """Return whether `key` selects an entry."""
+        return isinstance(key, str) and self._names.resolve(key) in self._items
+
+    def __getitem__(self, key: str) -> _V:
+        """Return the entry that `key` selects.  Raises: `KeyError` if unknown or ambiguous."""
+        try:
+            return self._items[self._names.resolve(key)]
+        except KeyError as error:
+            error.add_note(did_you_mean(str(key), [*self]) or f"the names are {[*self]}")
+            raise
 
 
 @dataclass(frozen=True)
@@ -155,7 +180,8 @@ class Slowdown:
 class CheckResult:
     """The result of a check; true exactly when `mc check` would exit with 0.
 
-    `claims` and `covers` are keyed by name.  `reason` explains an inconclusive verdict, or a
+    `claims` and `covers` are keyed by full name, and also find a short name or an alias.
+    `reason` explains an inconclusive verdict, or a
     `holds` that still fails.  For a variant, `breaks` lists the claims that it is declared to
     violate.  `complete` means that every reachable state was explored.  `untested` describes the
     claims that hold vacuously, and `vacuous` is the part of it that concerns fairness: no fair

@@ -29,6 +29,7 @@ def to_check_result(outcome: Outcome, variants: Iterable[Outcome] = ()) -> publi
     remarks = [] if note is None else [note.text]
     remarks += [*notes.result_notes(outcome), *notes.cross_check_notes(result)]
     remarks += [caveat.text for caveat in outcome.history_notes]
+    names = module.claim_names()
     vacuous = (entry for entry in result.untested if entry.is_vacuous_liveness)
     return public.CheckResult(
         spec=outcome.spec,
@@ -36,8 +37,12 @@ def to_check_result(outcome: Outcome, variants: Iterable[Outcome] = ()) -> publi
         verdict=outcome.verdict.value,
         reason=outcome.reason,
         exit_code=int(outcome.exit_code),
-        claims=Map((claim.name, _convert_claim(outcome, claim)) for claim in result.properties),
-        covers=Map((cover.name, _convert_cover(outcome, cover)) for cover in result.covers),
+        claims=public.ClaimMap(
+            ((x.name, _convert_claim(outcome, x)) for x in result.properties), names
+        ),
+        covers=public.ClaimMap(
+            ((x.name, _convert_cover(outcome, x)) for x in result.covers), names
+        ),
         actions=Map((action.name, action.taken) for action in result.actions),
         figures=public.Figures(figures.distinct, figures.generated, figures.depth),
         complete=result.complete,

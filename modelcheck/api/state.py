@@ -13,7 +13,7 @@ from typing import Any, Final, NoReturn
 
 from modelcheck.api import result_conversion as convert
 from modelcheck.api.errors import has_type, validate_argument, validate_count
-from modelcheck.api.result import Run, Value, notebook_frame
+from modelcheck.api.result import ClaimMap, Run, Value, notebook_frame
 from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.explorer.position import INIT_KEY, Position
 from modelcheck.explorer.stepper import why_impossible
@@ -216,12 +216,14 @@ class State:
 
         It is `None` if the claim raises, or is about steps and none has been taken.
         """
-        return Map((claim.name, claim.value) for claim in self._claims())
+        values = ((claim.name, claim.value) for claim in self._claims())
+        return ClaimMap(values, self._position.shared.module.claim_names())
 
     @property
     def claim_errors(self) -> Map[str, str]:
         """The exception of each claim that raises here."""
-        return Map((claim.name, claim.error) for claim in self._claims() if claim.error is not None)
+        errors = ((claim.name, claim.error) for claim in self._claims() if claim.error is not None)
+        return ClaimMap(errors, self._position.shared.module.claim_names())
 
     @property
     def violated_claims(self) -> tuple[str, ...]:

@@ -126,7 +126,16 @@ def _complete_variants(path: str) -> Iterator[str]:
 
 
 def _complete_claims(path: str) -> Iterable[str]:
-    return [*_decorated_methods(path, {*CLAIM_DECORATORS, "cover"}), "deadlock", "evaluation"]
+    names = [*_decorated_methods(path, {*CLAIM_DECORATORS, "cover"})]
+    for node in ast.walk(_parse_or_empty(path)):
+        match node:
+            case ast.keyword("promises", ast.Tuple(items)):
+                names += (str(item.value) for item in items if isinstance(item, ast.Constant))
+            case ast.Call(ast.Name("aliases"), keywords=keywords):
+                names += (keyword.arg for keyword in keywords if keyword.arg)
+            case _:
+                pass
+    return dict.fromkeys([*names, "deadlock", "evaluation"])
 
 
 def _decorated_methods(path: str, decorators: set[str]) -> Iterable[str]:

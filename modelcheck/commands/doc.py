@@ -129,7 +129,7 @@ def _variant_doc(
     return VariantDoc(
         name=variant.name,
         doc=ast.get_docstring(variant.node) or "",
-        breaks=variant.breaks,
+        breaks=module.claim_names().resolve_all(variant.breaks),
         parameters=tuple(own.items()),
         steps=tuple(
             step

@@ -76,7 +76,7 @@ def conform(
     """
     start = time.monotonic()
     loader = LogLoader(request.spec, request.parameters, request.options)
-    loader.check_claim_names(request.properties)
+    request = replace(request, properties=loader.resolve_claim_names(request.properties))
     try:
         with enforced(request.limits.seconds, request.limits.memory_bytes):
             logs = Deadline.start(request.limits).run_with_limits(

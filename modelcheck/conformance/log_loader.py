@@ -75,11 +75,12 @@ class LogLoader:
             self.spec = source.initial.spec
             _, self._mapper = self._load_spec(source.initial)
 
-    def check_claim_names(self, names: Sequence[str]) -> None:
-        """Raise `ConfigError` unless each name is a claim that one trace can violate."""
+    def resolve_claim_names(self, names: tuple[str, ...]) -> tuple[str, ...]:
+        """Return the full names.  Raises: `ConfigError` unless one trace can violate each claim."""
         known: list[str] = []
         if not isinstance(self._source, growth.SequentialClass):
             module = self._source.initial.loaded.module
+            names = module.claim_names().resolve_all(names)
             known += [claim.name for claim in (*module.invariants(), *module.refinements)]
         for name in names:
             if name not in known:
@@ -87,6 +88,7 @@ class LogLoader:
                 scope = "only invariants and refinements apply to one trace"
                 fix = did_you_mean(name, known) or scope
                 raise ConfigError(UnknownProperty(self.spec, name, present, fix))
+        return names
 
     def read(self, paths: Sequence[str], *, is_each_file_a_log: bool = False) -> list[RawLog]:
         """Return at least one log: each history, and the other files together.

@@ -111,10 +111,13 @@ def load_trace(
     The report may be of another class, such as a variant, or of an earlier version of the spec.
     Raises: `ConfigError` (MC330 to MC336) if it has no trace, or not even its initial state fits.
     """
-    saved = saved_traces.read_saved_trace(
-        text, path, stepper.module.name, name, allow_other_specs=True
-    )
-    return follow_saved_trace(stepper, saved)
+    return follow_saved_trace(stepper, read_trace(stepper, text, path, name))
+
+
+def read_trace(stepper: Stepper, text: str, path: str, name: str | None) -> saved_traces.SavedTrace:
+    """Read the trace that `load_trace` follows."""
+    spec, names = stepper.module.name, stepper.module.claim_names()
+    return saved_traces.read_saved_trace(text, path, spec, name, names, allow_other_specs=True)
 
 
 def follow_saved_trace(stepper: Stepper, saved: saved_traces.SavedTrace) -> Followed:

@@ -237,7 +237,7 @@ def _with_same_names(variant: SpecClass, violated: list[str]) -> Iterator[tuple[
     mentioned = (*variant.breaks, *violated, *dict(variant.aliases).values())
     declared = (*marks_of(variant.cls), *(name for name in mentioned if "." in name))
     for names in (variant.breaks, violated):
-        yield tuple(map(ClaimNames(declared, variant.aliases).resolve, names))
+        yield ClaimNames(declared, variant.aliases).resolve_all(names)
 
 
 def _orphan_manifests(folder: DiscoveryResult) -> Iterator[GateRow]:

@@ -7,6 +7,7 @@ second is an independent oracle.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from enum import Enum, auto
 from typing import Final, NamedTuple, Self
 
@@ -211,6 +212,10 @@ class ClaimNames(NamedTuple):
             name = dict(self.aliases).get(name, name)
         matches = [full for full in known if full.endswith(f".{name}")]
         return matches[0] if len(matches) == 1 and name not in known else name
+
+    def resolve_all(self, names: Iterable[str]) -> tuple[str, ...]:
+        """Resolve each name, and drop the duplicates."""
+        return tuple(dict.fromkeys(map(self.resolve, names)))
 
 
 INVARIANT_KINDS: Final = tuple(kind for kind in ClaimKind if kind.is_invariant)

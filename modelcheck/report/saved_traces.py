@@ -7,11 +7,12 @@ hand-written trace may omit the statistics, and the states and choices of its st
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final
 
+from modelcheck.ir.claims import ClaimNames
 from modelcheck.ir.expr import Call, OneOf
 from modelcheck.ir.module import NO_BODY, OPAQUE, Module
 from modelcheck.ir.stmt import Function
@@ -30,6 +31,7 @@ from modelcheck.source.quoting import quote_names, quote_tuple_item
 PLAIN_TRACE_NAME: Final = "trace"
 """The name under which the explorer saves a trace that is for no claim or cover."""
 
+_NO_NAMES: Final = ClaimNames()
 _MAX_NESTING: Final = 100
 """Values are decoded recursively; no report comes near this depth."""
 _SAVE_AGAIN: Final = "save a new report: `mc check SPEC --report json -o NEW_FILE`"
@@ -61,19 +63,28 @@ class SavedTrace:
 
 
 def read_saved_trace(
-    text: str, path: str, spec: str, name: str | None, *, allow_other_specs: bool = False
+    text: str,
+    path: str,
+    spec: str,
+    name: str | None,
+    names: ClaimNames = _NO_NAMES,
+    *,
+    allow_other_specs: bool = False,
+    is_required: bool = True,
 ) -> SavedTrace:
     """Return a trace of the class `spec` from `text`, the content of the file `path`.
 
     `name` selects a claim or cover; by default, the first that has a trace. If there is no report
     for `spec`, `allow_other_specs` falls back to the first other class that has such a trace.
+    `names` are the spec's: they resolve both `name` and the names in the report, which may be
+    older.  Unless `is_required`, an unknown `name` selects the first trace.
     Raises: `ConfigError` (MC330 to MC336, MC374) if there is no such trace.
     """
     reports = [_validate_report(report, path) for report in _parse_reports(text, path)]
     with_verdict = [report for report in reports if report.get("verdict", "") is not None]
     named = {str(report["spec"]).rpartition("::")[2]: report for report in reversed(with_verdict)}
     if spec not in named and allow_other_specs and named:
-        spec = _first_spec_with_trace(named, name)
+        spec = _first_spec_with_trace(named, name, names)
     if spec not in named:
         for document in reports:
             if document not in with_verdict:
@@ -85,10 +96,10 @@ def read_saved_trace(
     entries = _entries_with_traces(report)
     if not entries:
         raise ConfigError(errors.NoTrace(path, spec))
-    chosen = next(iter(entries)) if name is None else name
-    if chosen not in entries:
-        known = quote_names(entries)
-        raise ConfigError(errors.NoSuchTrace(path, chosen, known))
+    chosen = _select_entry(entries, name, names)
+    if chosen is None and is_required:
+        raise ConfigError(errors.NoSuchTrace(path, str(name), quote_names(entries)))
+    chosen = chosen or next(iter(entries))
     entry = entries[chosen]
     trace, binding, raiser = entry.get("trace"), entry.get("binding"), entry.get("claim")
     steps = trace if is_json_list(trace) else []
@@ -99,24 +110,36 @@ def read_saved_trace(
         path,
         spec,
         str(report["spec"]),
-        chosen,
+        names.resolve(chosen),
         spec_hash if isinstance(spec_hash, str) else None,
         _parameter_texts(report, "parameters"),
         _parameter_texts(report, "constants"),
         tuple(step for step in steps if is_json_object(step)),
         binding if is_json_object(binding) else {},
-        raiser if isinstance(raiser, str) else None,
+        names.resolve(raiser) if isinstance(raiser, str) else None,
         _validate_loop_index(entry.get("loop"), path, steps),
         tuple(entries),
     )
 
 
-def _first_spec_with_trace(reports: Mapping[str, Mapping[str, object]], name: str | None) -> str:
+def _select_entry(entries: Collection[str], name: str | None, names: ClaimNames) -> str | None:
+    """Return the entry for the same claim as `name`, or without a name the first."""
+    if name in entries:
+        return name
+    # A report of another class may have claims of components that the spec lacks.
+    names = names._replace(declared=(*names.declared, *(key for key in entries if "." in key)))
+    matches = (key for key in entries if name is None or names.resolve(key) == names.resolve(name))
+    return next(matches, None)
+
+
+def _first_spec_with_trace(
+    reports: Mapping[str, Mapping[str, object]], name: str | None, names: ClaimNames
+) -> str:
     """Return the first class with a trace for `name`, preferably a violated one; else any."""
     candidates = [
         spec
         for spec, report in reports.items()
-        if (name is None and _entries_with_traces(report)) or name in _entries_with_traces(report)
+        if _select_entry(_entries_with_traces(report), name, names) is not None
     ]
     violated = [spec for spec in candidates if reports[spec].get("verdict") == "violated"]
     return next(iter(violated or candidates or reports))

@@ -77,7 +77,7 @@ def keeps_outcome() -> bool:
 
 def _overrun_outcome(outcome: Outcome, crash: ChildOverrun, selected: Collection[str]) -> Outcome:
     reason, undecided = Reason(crash.limit.value), outcome.result
-    selected = {*map(outcome.module.claim_names().resolve, selected)}
+    selected = outcome.module.claim_names().resolve_all(selected)
     claims = {
         claim.name: replace(claim, verdict=Inconclusive(reason))
         for claim in undecided.properties

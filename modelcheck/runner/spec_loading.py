@@ -73,7 +73,7 @@ class PreparedSpec:
     def with_lemmas(self, names: Collection[str]) -> PreparedSpec:
         """Return the spec without any lemma that is not in `names`."""
         module = self.loaded.module
-        names = {*map(module.claim_names().resolve, names)}
+        names = module.claim_names().resolve_all(names)
         claims = tuple(claim for claim in module.claims if not claim.lemma or claim.name in names)
         loaded = replace(self.loaded, module=Typed(replace(module, claims=claims)))
         return replace(self, loaded=loaded, omits_lemmas=len(claims) < len(module.claims))

@@ -135,7 +135,7 @@ def resolve_claim_names(spec: PreparedSpec, names: tuple[str, ...]) -> tuple[str
     module = spec.loaded.module
     kinds = module.claim_kinds() | IMPLICIT_CLAIMS
     known = [name for name, kind in kinds.items() if kind.is_selectable]
-    names = tuple(dict.fromkeys(map(module.claim_names().resolve, names)))
+    names = module.claim_names().resolve_all(names)
     _validate_names(UnknownProperty, module.name, names, known)
     return names
 

@@ -102,12 +102,26 @@ class SpecFile(pytest.File):
                     if b"modelcheck" in path.read_bytes() and is_spec_file(path):
                         yield path
 
+    def _claims_in_arguments(self, spec: str) -> Iterator[str]:
+        """Yield the claims that node IDs name, as in `isis.py::Isis.total_order`.
+
+        The source does not show which claims the components have, so these are tests on request.
+        """
+        for argument in self.config.args:
+            path, _, claim = argument.partition(f"::{spec}.")
+            if (
+                claim
+                and (self.config.invocation_params.dir / path).resolve() == self.path.resolve()
+            ):
+                yield claim.partition("[")[0]
+
     def _make_tests(self, tree: ast.Module, search: SharedCheck, model: str) -> Iterator[SpecTest]:
         specs = spec_outlines(tree)
         test = partial(SpecTest.from_parent, self, search=search)
         for spec in specs:
             yield test(name=f"{spec.name}{model}", line=spec.line, spec=spec.name)
-            for claim, line in spec.claims:
+            named = dict.fromkeys(self._claims_in_arguments(spec.name), spec.line)
+            for claim, line in (named | dict(spec.claims)).items():
                 name = f"{spec.name}.{claim}{model}"
                 yield test(name=name, line=line, spec=spec.name, claim=claim)
             for variant, line in spec.variants:

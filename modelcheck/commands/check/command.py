@@ -248,7 +248,7 @@ def _note_overridden_parameters(variant: SpecClass, overrides: RawParameters) ->
 def _apply_expected_violations(outcome: Outcome, variant: SpecClass) -> Outcome:
     exempt = {claim.name for claim in outcome.module.claims if claim.lemma}
     exempt |= {refinement.name for refinement in outcome.module.refinements}
-    breaks = tuple(dict.fromkeys(map(outcome.module.claim_names().resolve, variant.breaks)))
+    breaks = outcome.module.claim_names().resolve_all(variant.breaks)
     declared = compare_violations(breaks, outcome.result, frozenset(exempt))
     verdict, reason, exit_code = variant_status(outcome.result, declared)
     return replace(outcome, verdict=verdict, reason=reason, exit_code=exit_code, declared=declared)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 
 from modelcheck.commands.replay import cross_replay
@@ -12,7 +13,7 @@ from modelcheck.engines.python.spec_model import spec_model
 from modelcheck.engines.replay import AcceptedTrace, ActionDisabled, RejectedStep, StateMismatch
 from modelcheck.engines.replay import replay_trace as replay_on_model
 from modelcheck.host.overrun import enforced
-from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.claims import ClaimKind, ClaimNames
 from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report import saved_traces
@@ -67,13 +68,25 @@ def saved_report_target(path: Path, name: str | None) -> str:
     Raises: `ConfigError` if the report has no trace (MC307, MC330 to MC336).
     """
     text = read_trace_file(path)
-    target = saved_traces.read_saved_trace(text, str(path), "", name, allow_other_specs=True).target
+    read = partial(
+        saved_traces.read_saved_trace,
+        text,
+        str(path),
+        "",
+        name,
+        allow_other_specs=True,
+        is_required=False,
+    )
+    saved = read()
     try:
-        Path(target).is_dir()
+        Path(saved.target).is_dir()
     except OSError as error:
         reason = f'its "spec" is not a usable path: {error.strerror}'
         raise ConfigError(NotAReport(str(path), reason)) from error
-    return target
+    if name not in {None, saved.name}:  # It may be an alias, which only the spec's file knows.
+        _, (spec,) = spec_loading.load_target(spec_loading.resolve_single_target(saved.target), ())
+        saved = read(ClaimNames((), spec.aliases))
+    return saved.target
 
 
 def load_or_cross_replay(
@@ -107,9 +120,9 @@ def load_trace_and_spec(
     target = spec_loading.resolve_single_target(spec)
     text = read_trace_file(path) if text is None else text
     file, (spec_class,) = spec_loading.load_target(target, parameters)
-    saved = saved_traces.read_saved_trace(
-        text, str(path), spec_class.name, name, allow_other_specs=of_others
-    )
+    # The claims depend on the saved parameters, so the first reading is only for those.
+    read = partial(saved_traces.read_saved_trace, text, str(path), allow_other_specs=of_others)
+    saved = read(spec_class.name, name, ClaimNames((), spec_class.aliases), is_required=False)
     saved_parameters = spec_loading.applicable_parameters(saved.parameters, spec_class)
     if saved.spec != spec_class.name:
         declared = {parameter.name for parameter in file.parameters}
@@ -119,7 +132,8 @@ def load_trace_and_spec(
     merged = tuple({**dict(saved_parameters), **dict(parameters)}.items())
     if merged != parameters:
         file, (spec_class,) = spec_loading.load_target(target, merged, parameters)
-    return saved, spec_loading.prepare_spec(target, merged, file, spec_class), file
+    prepared = spec_loading.prepare_spec(target, merged, file, spec_class)
+    return read(saved.spec, name, prepared.loaded.module.claim_names()), prepared, file
 
 
 def _decode_saved_trace(

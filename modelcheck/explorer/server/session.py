@@ -21,13 +21,14 @@ from modelcheck.explorer.trace_files import (
     confirm_violation,
     follow_saved_trace,
     parse_violation,
+    read_trace,
     save_trace,
 )
 from modelcheck.host.resources import tune_runtime
 from modelcheck.loader.import_hooks import observe_imports
 from modelcheck.report.errors import NoResult
 from modelcheck.report.json_report import binding_json
-from modelcheck.report.saved_traces import changed_parameters, read_saved_trace
+from modelcheck.report.saved_traces import changed_parameters
 from modelcheck.runner.spec_loading import read_diagnostic_sources
 from modelcheck.source.diagnostic import ConfigError, ModelcheckError
 from modelcheck.source.quoting import escape_controls_multiline
@@ -145,7 +146,7 @@ class Session:
 
     def _load(self, call: protocol.Load) -> protocol.Answer:
         module, text = self.stepper.module, call.text.removeprefix("\ufeff")
-        saved = read_saved_trace(text, _UPLOAD_NAME, module.name, None, allow_other_specs=True)
+        saved = read_trace(self.stepper, text, _UPLOAD_NAME, None)
         note = ""
         if (changes := changed_parameters(saved, module)) is not None:
             note = f"To explore with {changes[0]}, as it was saved, run mc explore SPEC TRACE."
@@ -169,7 +170,7 @@ class Session:
         return self._follow_file(file.text, str(file.path), file.name)
 
     def _follow_file(self, text: str, path: str, name: str | None) -> protocol.Answer:
-        saved = read_saved_trace(text, path, self.stepper.module.name, name, allow_other_specs=True)
+        saved = read_trace(self.stepper, text, path, name)
         followed = follow_saved_trace(self.stepper, saved)
         if followed.dropped:
             return _followed_answer(followed, None)

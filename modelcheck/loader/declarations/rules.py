@@ -12,7 +12,7 @@ from dataclasses import replace
 from difflib import get_close_matches
 from typing import Final
 
-from modelcheck.ir.claims import IMPLICIT_CLAIMS, ROLES, ClaimKind, ClaimNames
+from modelcheck.ir.claims import IMPLICIT_CLAIMS, ROLES, ClaimKind, ClaimNames, Purpose
 from modelcheck.ir.module import Action
 from modelcheck.ir.stmt import Function
 from modelcheck.ir.types import SortType
@@ -142,14 +142,15 @@ def check_breaks(
     The targets of the class's own `@aliases` are checked too.  Inherited ones are not, since a
     subclass may promise less.
     """
-    declared = [method.qualified_name for method in methods if method.mark]
-    names = ClaimNames(tuple(declared), spec.aliases)
+    declared = [x for x in methods if x.mark and x.traits.purpose is not Purpose.EXECUTE]
+    names = ClaimNames(tuple(x.qualified_name for x in declared), spec.aliases)
+    targets = [x.qualified_name for x in declared if x.traits.is_selectable]
     for alias, name in spec.aliases:
         span = _literal_span(spec.node, name, source)
-        if span and names.resolve(alias) not in declared:
-            hint = did_you_mean(name, declared) or f"name another claim, or remove `{alias}`"
+        if span and names._replace(aliases=()).resolve(name) not in targets:
+            hint = did_you_mean(name, targets) or f"name a claim or a cover, or remove `{alias}`"
             yield classes.UnknownClaim(name, spec.name, hint, span=span)
-    claims = [x.qualified_name for x in methods if x.mark and x.traits.has_counterexamples]
+    claims = [x.qualified_name for x in declared if x.traits.has_counterexamples]
     for name in spec.breaks:
         if names.resolve(name) not in {*claims, *IMPLICIT_CLAIMS}:
             listed = quote_names([*claims, *IMPLICIT_CLAIMS])

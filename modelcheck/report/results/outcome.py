@@ -129,7 +129,7 @@ class Outcome:
 
 def filter_outcome(outcome: Outcome, names: Collection[str]) -> Outcome:
     """Return `outcome` restricted to the claims and covers `names`, without vacuity warnings."""
-    result = outcome.result
+    result, names = outcome.result, outcome.module.claim_names().resolve_all(names)
     filtered = replace(
         result,
         properties=tuple(claim for claim in result.properties if claim.name in names),
