@@ -6,7 +6,9 @@ counterexample as state diffs, the statistics and the command that opens the deb
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from itertools import groupby
 from typing import assert_never
 
@@ -43,6 +45,8 @@ def text_report(outcome: Outcome, options: RenderOptions) -> str:
         from modelcheck.report.text.prove import proof_report  # only proofs need it
 
         return proof_report(outcome, options)
+    selected = outcome.module.claim_names().resolve_all(options.selected)
+    options = replace(options, selected=frozenset(selected))
     violated = [(claim.name, verdict.trace.depth) for claim, verdict in result.violations]
     footer = LabeledRows(options)
     _add_verdicts(footer, outcome, options)
@@ -133,17 +137,20 @@ def unused_parameters_text(outcome: Outcome) -> str | None:
 
 
 def _add_verdicts(rows: LabeledRows, outcome: Outcome, options: RenderOptions) -> None:
-    """Add a row for each claim that is not violated and for each cover."""
+    """Add a row for each claim that is not violated and for each cover; lemmas may share one."""
     locations = {
         name: phrases.location_text(span) for name, span in outcome.module.claim_spans().items()
     }
     entries: list[tuple[str, str, str, Style]] = []
     undecided: dict[verdicts.Reason, list[str]] = {}
     cut_off: list[str] = []
+    foldable, folded = _foldable_lemmas(outcome, options), Counter[str]()
     for result in outcome.result.properties:
         match result.verdict:
             case verdicts.Holds() if phrases.cut_off_text(outcome):
                 cut_off.append(result.name)
+            case verdicts.Holds(within=within) if result.name in foldable:
+                folded["holds within" if within else "holds"] += 1
             case verdicts.Holds(fair=fair, within=within):
                 word = "holds within" if within else "holds"
                 entries.append(
@@ -155,14 +162,17 @@ def _add_verdicts(rows: LabeledRows, outcome: Outcome, options: RenderOptions) -
                 pass
             case _:
                 assert_never(result.verdict)
+    entries += [
+        (word, phrases.count_text(n, "lemma"), "", Style.GOOD) for word, n in folded.items()
+    ]
     if cut_off:
         rows.add_wrapped("cut off", f"{', '.join(cut_off)}: {phrases.NOT_VIOLATED_YET}", Style.OPEN)
     if outcome.result.stopped is not verdicts.Reason.STOPPED:
         entries += _cover_rows(outcome, options)
     name_width = max((len(name) for _, name, _, _ in entries), default=0)
-    location_width = max((len(locations[name]) for _, name, _, _ in entries), default=0)
+    location_width = max((len(locations.get(name, "")) for _, name, _, _ in entries), default=0)
     for label, name, detail, style in entries:
-        head = f"{name:<{name_width}}  {locations[name]:<{location_width}}  "
+        head = f"{name:<{name_width}}  {locations.get(name, ''):<{location_width}}  "
         # A cover's binding is also shown with its trace, so it may be dropped here.
         short = detail.partition(":")[0] if label == "reached" else detail
         fitting = next(
@@ -189,6 +199,15 @@ def _add_verdicts(rows: LabeledRows, outcome: Outcome, options: RenderOptions) -
             why = "no states to check (see `evaluation`)"
         text = f"{', '.join(claims)}: {why}"
         rows.add_wrapped("inconclusive", text, Style.OPEN)
+
+
+def _foldable_lemmas(outcome: Outcome, options: RenderOptions) -> set[str]:
+    """Return the lemmas that need no row of their own if they hold: all, or none if selected."""
+    kinds, listed = outcome.module.claim_kinds(), {x.name for x in outcome.result.properties}
+    # The API has no `options.selected`; its selection shows in the claims that are missing.
+    is_selection = any(kinds[name].has_counterexamples for name in kinds.keys() - listed)
+    lemmas = {claim.name for claim in outcome.module.claims if claim.lemma}
+    return set() if is_selection or options.selected else lemmas
 
 
 def _add_required_fairness(rows: LabeledRows, outcome: Outcome) -> None:
