@@ -180,15 +180,15 @@ class Slowdown:
 class CheckResult:
     """The result of a check; true exactly when `mc check` would exit with 0.
 
-    `claims` and `covers` are keyed by full name, and also find a short name or an alias.
-    `reason` explains an inconclusive verdict, or a
-    `holds` that still fails.  For a variant, `breaks` lists the claims that it is declared to
-    violate.  `complete` means that every reachable state was explored.  `untested` describes the
-    claims that hold vacuously, and `vacuous` is the part of it that concerns fairness: no fair
-    behaviour exercises the claim, or fairness forces a fault.  `not_compiled` lists the lines that
-    are outside the compiled subset; if there are any, `note` says what that means for the check.
-    `slowdowns` lists whatever else left compiled code or turned symmetry reduction off, and
-    `slow_path_share` is the fraction of the generated steps that took the slow path.
+    `claims` and `covers` are keyed by full name, and also find a short name or an alias.  `reason`
+    explains an inconclusive verdict, or a `holds` that still fails.  For a variant, `breaks` lists
+    the claims that it is declared to violate.  `complete` means that every reachable state was
+    explored.  `untested` describes the claims that hold vacuously, and `vacuous` is the part of it
+    that concerns fairness: no fair behaviour exercises the claim, or fairness forces a fault.
+    `not_compiled` lists the lines that are outside the compiled subset; if there are any, `note`
+    says what that means for the check.  `slowdowns` lists whatever else left compiled code or
+    turned symmetry reduction off, and `slow_path_share` is the fraction of the generated steps that
+    took the slow path.
     """
 
     spec: str

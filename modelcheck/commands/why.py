@@ -46,15 +46,20 @@ def explain_counterexample(
     replayed = command.replay_trace(loaded)
     if isinstance(replayed, RejectedStep):
         return replayed
-    if loaded.name == PLAIN_TRACE_NAME not in loaded.spec.loaded.module.evaluated_claims():
+    module = loaded.spec.loaded.module
+    claims, kind = module.evaluated_claims(), module.claim_kinds().get(loaded.name)
+    if loaded.name == PLAIN_TRACE_NAME not in claims:
         why = "the trace was saved without a violation or a cover"
         raise ConfigError(NoResult(why, "extend it in `mc explore`, or print it with `mc replay`"))
+    # Only a safety claim's arguments are found again from the trace.
+    if kind and kind.spans_states and len(loaded.binding) != len(claims[loaded.name].parameters):
+        why = f"the trace was saved when `{loaded.name}` had other parameters"
+        raise ConfigError(NoResult(why, "check the spec again, and save the new trace"))
     analysis = explain(
         loaded.spec.program, replayed.trace, loaded.name, loaded.binding, loaded.loop, limits
     )
     if analysis is None:
-        covers = loaded.spec.loaded.module.claims_of_kind(ClaimKind.COVER)
-        verb = "reach" if any(cover.name == loaded.name for cover in covers) else "violate"
+        verb = "reach" if kind is ClaimKind.COVER else "violate"
         raise ConfigError(TraceNoLongerReproduces(loaded.spec.spec, verb, loaded.name))
     numbers = (0, *(step.number for step in analysis.necessary_steps))
     minimised = explain_claim_result(loaded.spec, analysis.minimised, numbers)

@@ -11,7 +11,13 @@ from modelcheck.lang import Spec
 from modelcheck.lang.marks import Role
 from modelcheck.loader.declarations.classes import marks_of
 from modelcheck.manifests import errors
-from modelcheck.manifests.manifest import LOOP, Expectation, ResultKind, TraceLength
+from modelcheck.manifests.manifest import (
+    LOOP,
+    Expectation,
+    ResultKind,
+    TraceLength,
+    ViolationLengths,
+)
 from modelcheck.manifests.toml_editor import inline_toml
 from modelcheck.report.explanations.vacuity import untested_message, vacuity_line
 from modelcheck.report.results.outcome import Outcome
@@ -260,11 +266,9 @@ class _Comparison:
             yield from self._holds_mismatches(expected.holds, violated)
         exempt = expected.exempt.union(expected.holds or ()).difference(declared)
         reported = {name: length for name, length in violated.items() if name not in exempt}
-        yield from self._length_mismatches("violated", declared, reported)
+        yield from self._length_mismatches("violated", expected.violated, reported)
         if expected.has_covers:
-            yield from self._length_mismatches(
-                "covers", dict(expected.covers), cover_depths(result)
-            )
+            yield from self._length_mismatches("covers", expected.covers, cover_depths(result))
         yield from self._unreachable_mismatches()
         yield from self._vacuity_mismatches()
 
@@ -282,10 +286,10 @@ class _Comparison:
                 yield self.unlisted("holds", name, f"the claim `{name}` holds")
 
     def _length_mismatches(
-        self, key: str, declared: Mapping[str, TraceLength | None], found: Mapping[str, TraceLength]
+        self, key: str, declared: ViolationLengths, found: Mapping[str, TraceLength]
     ) -> Iterator[Diagnostic]:
         is_claim = key == "violated"
-        for name, steps in declared.items():
+        for name, steps in declared:  # Two aliases may give one claim two lengths.
             if name not in found:
                 yield self.unmet(key, name, "it holds" if is_claim else "it is not reached")
             elif steps is not None and found[name] != steps:
@@ -293,7 +297,7 @@ class _Comparison:
                 span = self.expected.key_span(key, name)
                 yield errors.ValueMismatch(f"{key}.{name}", old, new, "", self.command, span=span)
         for name, steps in found.items():
-            if name not in declared and (is_claim or name not in self.expected.unreachable):
+            if name not in dict(declared) and (is_claim or name not in self.expected.unreachable):
                 what = f"claim `{name}` is violated" if is_claim else f"cover `{name}` is reached"
                 yield self.unlisted(key, name, f"the {what} {_format_when_reached(steps)}", steps)
 

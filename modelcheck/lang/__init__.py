@@ -29,7 +29,6 @@ from modelcheck.lang.intrinsics import (
 from modelcheck.lang.marks import (
     Spec,
     action,
-    aliases,  # noqa: F401  # in `PUBLIC_NAMES`
     assume,
     constraint,
     cover,
@@ -43,6 +42,7 @@ from modelcheck.lang.marks import (
     temporal,
     variant,
 )
+from modelcheck.lang.marks import aliases as aliases
 from modelcheck.lang.monotonic import Monotonic
 from modelcheck.lang.processes import Steps, process
 from modelcheck.lang.sorts import Ordered, Symmetric

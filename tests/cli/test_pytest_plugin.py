@@ -162,6 +162,19 @@ def test_specs_claims_and_variants_are_tests_with_one_search_per_class(
     ]
 
 
+@pytest.mark.usefixtures("requests")
+def test_a_node_id_selects_a_claim_that_the_source_does_not_show(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    aliased = 'from modelcheck import aliases\n@aliases(one="few", none="never")\nclass Room('
+    (tmp_path / "room.py").write_text(SPEC.replace("class Room(", aliased))
+    monkeypatch.chdir(tmp_path)
+    recorder = run_pytest(tmp_path, *(f"room.py::Room.{x}[Lamp=3]" for x in ("one", "none", "x")))
+    assert recorder.passed == ["room.py::Room.one[Lamp=3]"]
+    assert recorder.failed["room.py::Room.none[Lamp=3]"].startswith("violated   never")
+    assert recorder.failed["room.py::Room.x[Lamp=3]"].startswith("no verdict for `x`")
+
+
 def test_a_spec_test_that_runs_alone_shows_the_whole_report(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, requests: list[CheckRequest]
 ) -> None:

@@ -139,8 +139,9 @@ def claim_status(
             return ClaimStatus.HOLDS
         states = [system.instances.intern_values(step.state or ()) for step in steps]
         binding = get_binding()
-        fits = isinstance(claim, Refinement) or len(binding) == len(claim.parameters)
-        if not fits or (loop is not None and states[-1] != states[loop]):
+        if not isinstance(claim, Refinement) and len(binding) != len(claim.parameters):
+            return ClaimStatus.UNDECIDED  # The trace was saved when it had other parameters.
+        if loop is not None and states[-1] != states[loop]:
             return ClaimStatus.HOLDS
         evaluator = LassoEvaluator(system, claim, binding)
         if loop is None:
