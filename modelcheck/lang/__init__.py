@@ -42,6 +42,7 @@ from modelcheck.lang.marks import (
     temporal,
     variant,
 )
+from modelcheck.lang.marks import aliases as aliases
 from modelcheck.lang.monotonic import Monotonic
 from modelcheck.lang.processes import Steps, process
 from modelcheck.lang.sorts import Ordered, Symmetric
@@ -91,5 +92,5 @@ __all__ = [
     "variant",
 ]
 
-PUBLIC_NAMES = (*__all__,)
+PUBLIC_NAMES = (*__all__, "aliases")
 """What can be imported by name.  A new name goes here, since `__all__` is frozen."""
