@@ -37,6 +37,7 @@ nav:
       - tutorial/processes.md
   - How-to guides:
       - how-to/cookbook.md
+      - how-to/faults.md
       - how-to/from-tla.md
       - how-to/explore.md
       - how-to/counterexamples.md

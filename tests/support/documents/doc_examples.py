@@ -33,6 +33,7 @@ GUIDES = (
     "reference/language/compiled-subset.md",
     "reference/language/python-tier.md",
     "how-to/cookbook.md",
+    "how-to/faults.md",
     "how-to/from-tla.md",
     "how-to/mutate.md",
     "how-to/sweep.md",
