@@ -15,14 +15,14 @@ F and N > 2 F + M; rounds are synchronous, every message arrives, and the receiv
 The spec goes up to OM(2), where two traitors have too many choices for explicit-state search: `mc
 bmc` shows that six generals fail and seven do not.
 
-The lecture notes say that one commander and two soldiers cannot reach agreement since "2 <= 3". By
-their rule, N <= 3 f, this should read 3 <= 3: the commander is one of the N. `ThreeGenerals` shows
-the failure. The lieutenants still agree, because they retreat on a tie, but they disobey a loyal
-commander.
+The commander counts as one of the N, so a commander and two lieutenants are N = 3 F, one
+general too few. `ThreeGenerals` shows the failure. The lieutenants still agree, because
+they retreat on a tie, but they disobey a loyal commander, which violates IC2 and not
+IC1.
 
-The notes also say of four generals with a traitorous lieutenant P3 that "everyone can verify
-that p3 fails". They cannot: an outvoted lieutenant may be loyal and have received a
-different order from a traitorous commander. The cover `outvoted_though_loyal` gives such a
+A majority masks a traitor, but does not identify one. Even among four generals, an outvoted
+lieutenant may be loyal and have received a different order from a traitorous commander, so
+the others cannot conclude that it lied. The cover `outvoted_though_loyal` gives such a
 trace.
 """
 

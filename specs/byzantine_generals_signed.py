@@ -16,9 +16,9 @@ first seen by a loyal one in the previous round, or signed by r traitors includi
 commander. Only loyal lieutenants are modelled, and signature chains are abstracted to
 their effect.
 
-The lecture notes say that the trouble with oral messages is that "everyone can falsify the
-commander's message". `UnsignedMessages` models this. With signatures, three generals with one
-traitor reach agreement, which is impossible with oral messages.
+Without signatures, a traitorous lieutenant can relay an order that the commander never gave
+(`UnsignedMessages`). With signatures, three generals with one traitor reach agreement, which is
+impossible with oral messages.
 """
 
 from __future__ import annotations

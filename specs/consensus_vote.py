@@ -5,18 +5,18 @@ value as soon as it has received votes for it from more than half of all process
 unanimity rule it waits for all votes, and decides to proceed if all are in favour and to abort
 otherwise.
 
-Source: the lecture notes ("consensus: most processes agree on the result"); for unanimity, J. Gray,
-"Notes on data base operating systems", 1978.
+Source: R. Thomas, "A majority consensus approach to concurrency control for multiple copy
+databases", ACM TODS 4(2), 1979; J. Gray, "Notes on data base operating systems", 1978 (unanimity).
 
 Assumptions: links are perfect and may reorder; messages to oneself also go through the network.
 Up to `F` processes crash before sending their votes, so a vote reaches all processes or none.
 There are no Byzantine faults and votes never change, so a message's source determines its
 content.
 
-The lecture notes say of unanimity that it is "difficult, if some process doesn't respond, not gonna
-get all vote": one crash blocks every process (`UnanimousVote`), whereas the majority rule tolerates
-it. Unanimity is also not a special case of majority: one vote suffices to abort. The need for a
-strict majority shows only with an even number of processes (`HalfIsEnough` has two).
+Unanimity needs every vote, so one crash blocks every process (`UnanimousVote`), whereas the
+majority rule tolerates it. Unanimity is also not a special case of majority: one vote suffices to
+abort. A majority must be strict, or two halves can decide differently. That shows only with an even
+number of processes (`HalfIsEnough` has two).
 """
 
 from __future__ import annotations
@@ -206,7 +206,7 @@ class ConsensusVote(Spec):
 
     @cover
     def outvoted(self, p: Process) -> bool:
-        """A process that voted to abort decides to proceed, like P3 in the lecture notes."""
+        """A process that voted to abort decides to proceed."""
         return self.vote[p] == Ballot.ABORT and self.decision(p) == Ballot.PROCEED
 
     @cover

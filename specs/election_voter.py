@@ -3,17 +3,17 @@
 A replica stores the votes it has seen, each with its voter, in a G-set, and counts them. It merges
 with another replica by set union.
 
-Source: the lecture notes ("a distributed counter impl for voting"); M. Shapiro, N. Preguica, C.
-Baquero and M. Zawirski, "A comprehensive study of convergent and commutative replicated data
-types", INRIA RR-7506, 2011 (the G-set).
+Source: M. Shapiro, N. Preguica, C. Baquero and M. Zawirski, "A comprehensive study of convergent
+and commutative replicated data types", INRIA RR-7506, 2011 (the state-based grow-only set, or
+G-set).
 
 Assumptions: any two replicas can merge at any time, and a merge reads the other replica's state
 atomically. Each voter casts one vote at one replica. This needs external admission control, because
 replicas that have not merged cannot enforce it (`VotingAgain`).
 
-The lecture notes call this a distributed counter. One counter per candidate is not enough: when
-merged by maximum, two votes cast at different replicas count as one (`Counters`). Replicas must
-record who voted.
+A tally looks like a replicated counter, but one integer per candidate is not enough: when merged by
+maximum, two votes cast at different replicas count as one (`Counters`). Replicas must record who
+voted.
 """
 
 from __future__ import annotations

@@ -5,19 +5,19 @@ message and relays it to all but itself and the source of that copy. With n proc
 1)^2 copies are sent: n - 1 by the sender, and n - 2 by each of the n - 1 others.
 
 Source: V. Hadzilacos and S. Toueg, "Fault-tolerant broadcasts and related problems", in S.
-Mullender (ed.), "Distributed Systems", Addison-Wesley 1993; the naive algorithm of the lecture
-notes on reliable multicast.
+Mullender (ed.), "Distributed Systems", second edition, Addison-Wesley 1993 (reliable broadcast by
+message diffusion).
 
 Assumptions: up to `F` crash-stop failures; links between correct processes are perfect and may
 reorder (a single message needs no FIFO order); any message that a process sent before crashing may
 be lost.
 
-The lecture notes say that "we either deliver a multicast to all or to none". This holds among
-correct processes, which is what they require later; a sender may be the only one to deliver and
-then crash (`ExpectingAllOrNone`). They relay "every received message" and count O(n^2) copies,
-elsewhere m^2 for messages. The cost is n^2 per message provided that only the first copy is relayed
-(`RelayEveryCopy`), and exactly (n - 1)^2 if "all other processes except the sender" excludes the
-source of the copy (`RelayToSource`), not just the original sender.
+Delivery is all-or-nothing only among correct processes: a sender may be the only one to deliver and
+then crash (`ExpectingAllOrNone`). The number of copies of one message is quadratic in the number of
+processes, not in the number of messages, and only if a process relays just the first copy that it
+receives (`RelayEveryCopy` relays them all). The bound is exactly (n - 1)^2 if a relay skips the
+process that the copy came from, which need not be the original sender (`RelayToSource` sends the
+copy back as well, and exceeds the bound).
 """
 
 from __future__ import annotations

@@ -8,11 +8,11 @@ Source: A. Demers et al., "Epidemic algorithms for replicated database maintenan
 Assumptions: no process crashes; links are perfect and may reorder. The targets are chosen
 nondeterministically, so the checker explores every choice.
 
-The lecture notes forward "to 3 or X more nodes at random", and say that "eventually it reaches all
-nodes". It does so only with high probability: for every `K` below the number of other processes,
-some failure-free execution misses a process (`FanoutOneLess`, `FanoutOne`). Forwarding to all
-others guarantees coverage, but that is flooding, and even then message loss can leave a process
-uninformed (`LossyLinks`).
+Gossip with randomly chosen targets informs every process with high probability, but not with
+certainty: for every `K` below the number of other processes, some failure-free execution
+misses a process (`FanoutOneLess`, `FanoutOne`). Forwarding to all others guarantees coverage,
+but that is flooding, and even then message loss can leave a process uninformed
+(`LossyLinks`).
 """
 
 from __future__ import annotations

@@ -13,11 +13,11 @@ perfect: every correct process eventually detects a crash (strong completeness),
 suspected before it crashes (strong accuracy). Only detection of the sender is modelled;
 `perfect_failure_detector.py` implements such a detector. Agreement is not uniform.
 
-The lecture notes "only rebroadcast if there is a crash". This must happen at two points: on
-detection, for a message already delivered (`WithoutRelayOnDetection`), and on delivery, if the
-crash was already detected (`WithoutLateRelay`). The detector's two properties serve different ends:
-agreement needs completeness (`IncompleteDetector`), while only laziness needs accuracy
-(`InaccurateDetector`).
+The message and the news of its sender's crash can arrive in either order, so a process must relay
+at two points: on detection, for a message already delivered (`WithoutRelayOnDetection`), and on
+delivery, if the crash was already detected (`WithoutLateRelay`). The detector's two properties
+serve different ends: agreement needs completeness (`IncompleteDetector`), while only laziness needs
+accuracy (`InaccurateDetector`).
 """
 
 from __future__ import annotations

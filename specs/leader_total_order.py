@@ -6,16 +6,16 @@ that arrive early. Because the links to the leader are FIFO, messages from one s
 order, so the total order is also FIFO.
 
 Source: C. Cachin, R. Guerraoui and L. Rodrigues, "Introduction to Reliable and Secure Distributed
-Programming", Springer 2011, chapter 6; the lecture notes ("total order broadcast is hard").
+Programming", Springer 2011, chapter 6.
 
 Assumptions: links are perfect; those to the leader are FIFO, and the others may reorder; no process
 crashes; messages to oneself also go through the network. With `LEADER_MAY_CRASH` the leader may
 crash, losing any of its messages in flight, and no new leader is elected.
 
-The lecture notes have a leader sequence the messages and send them by FIFO broadcast. That
-broadcast, whose sequence numbers are the positions in the total order, is only half of the
-protocol: if the links to the leader reorder, the order is total but not FIFO (`UnorderedLinks`). A
-leader crash blocks every process (`CrashingLeader`).
+The leader's FIFO broadcast, whose sequence numbers are the positions in the total order, is only
+half of the protocol: if the links to the leader reorder, the order is total but not FIFO
+(`UnorderedLinks`). The leader is also a single point of failure, since its crash blocks every
+process (`CrashingLeader`).
 """
 
 from __future__ import annotations

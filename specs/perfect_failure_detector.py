@@ -11,11 +11,11 @@ Distributed Programming", Springer 2011, algorithm 2.5 (fail-stop); T. Chandra a
 Assumptions: the system is synchronous. Messages are not lost and arrive within `D` clock ticks;
 local steps take no time and happen between ticks. The monitor does not crash.
 
-The lecture notes introduce the detector for asynchronous systems, in which "there is no upper
-bound in message latency". No detector is perfect there, because a late reply is
-indistinguishable from a missing one. With a bound `D` the timeout must be a round trip plus one
-tick, `T` >= 2`D` + 1, since at 2`D` ticks the reply races with the timer: `TimeoutTooShort`
-waits for 2`D`.
+The detector needs synchrony. If messages can take arbitrarily long, no detector is perfect,
+because a late reply is indistinguishable from a missing one. With a bound `D` the timeout
+must be a round trip plus one tick, `T` >= 2`D` + 1, since at 2`D` ticks the reply races with
+the timer: `TimeoutTooShort` waits for only 2`D`, and suspects a process that has not
+crashed.
 """
 
 from __future__ import annotations

@@ -11,9 +11,9 @@ Distributed Programming", Springer 2011, chapter 2.4: algorithm 2.1, "Retransmit
 Assumptions: neither process crashes; the link loses copies but neither creates nor corrupts them;
 at most one copy of each message is in flight, since a second would change nothing.
 
-The lecture notes say that with sequence numbers "no specific instance of a message is sent twice".
-In fact it is sent many times, since only retransmission can mask loss. Sequence numbers ensure that
-no message is *delivered* twice; `WithoutDuplicateTest` omits that check.
+Sequence numbers do not stop a message from being *sent* repeatedly. It is sent many times, since
+only retransmission can mask loss. They let the receiver ensure that no message is *delivered*
+twice; `WithoutDuplicateTest` omits that check.
 """
 
 from __future__ import annotations

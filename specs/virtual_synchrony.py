@@ -2,9 +2,9 @@
 
 The members of a view multicast messages to each other. A message is stable once all members have
 received it; until then each receiver retains it. When a member crashes, the leader announces a new
-view without it. Every other member stops multicasting and forwards its unstable messages, followed
-by a flush message. A member installs the new view once it has flush messages from all others. All
-members that install it have received the same messages in the old view.
+view without it. Every other member stops multicasting and forwards its unstable messages, and then
+sends a flush message. A member installs the new view once it has flush messages from all others.
+All members that install it have received the same messages in the old view.
 
 Source: K. Birman and T. Joseph, "Exploiting virtual synchrony in distributed systems", SOSP 1987;
 K. Birman, "Reliable Distributed Systems", Springer 2005.
@@ -16,10 +16,10 @@ change. Acknowledgements are not modelled: a process learns directly that a mess
 first correct member leads the view change; every leader behaves the same, so the state does not
 record which one it is.
 
-The lecture notes have a process multicast "all its stable messages" before the flush message, but
-every member already has those. It is the unstable messages that some member may lack and that must
-be forwarded: `ForwardStable` shows the difference. The notes assume that no process crashes during
-the view change; `CrashDuringViewChange` shows why.
+Forwarding the stable messages achieves nothing, because every member already has those. It is the
+unstable messages that some member may lack and that must be forwarded: `ForwardStable` shows the
+difference. The protocol also depends on no process crashing during the view change, or the others
+wait forever for its flush message (`CrashDuringViewChange`).
 """
 
 from __future__ import annotations
@@ -455,7 +455,7 @@ class VirtualSynchrony(Spec):
 
 @variant(breaks="view_synchrony")
 class ForwardStable(VirtualSynchrony):
-    """Forward the stable messages instead of the unstable ones, as the lecture notes say."""
+    """Forward the stable messages instead of the unstable ones."""
 
     def to_be_forwarded(self, p: Process) -> frozenset[Process]:
         """Return the stable messages, which every member already has."""
