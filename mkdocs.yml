@@ -10,8 +10,9 @@ theme:
 extra_css: [site.css]
 
 hooks: [docs/hooks.py]
+watch: [specs]
 exclude_docs: |
-  /hooks.py
+  /*.py
   __pycache__/
   !.github/
 not_in_nav: |
@@ -28,7 +29,7 @@ validation:
 markdown_extensions:
   - toc: { permalink: "#" }
 
-# docs/hooks.py generates the README.md of a folder, and everything in repository/.
+# docs/hooks.py generates the README.md of a folder, and everything in protocols/ and repository/.
 nav:
   - Contents: index.md
   - Tutorial:
@@ -82,6 +83,7 @@ nav:
   - Explanation:
       - explanation/soundness.md
       - explanation/byzantine.md
+      - explanation/common-mistakes.md
   - Contributing:
       - repository/CONTRIBUTING.md
       - architecture.md

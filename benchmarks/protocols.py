@@ -140,7 +140,7 @@ def format_table(
         states = expected.distinct if expected.orbits is None else expected.orbits
         cells = [
             "" if group == previous_group else group,
-            f"[`{name}`](../docs/protocols/{path.stem}.md)",
+            f"[`{name}`](../specs/{name}.py)",
             first_paragraph(module.doc),
             f"{states:,}",
             f"{_describe_proofs(module, manifest)}{timings[name]}",
@@ -220,7 +220,7 @@ def replace_table(text: str, table: str) -> str:
 
 def manual_table(table: str) -> str:
     """Return the report's `table` as the manual has it: without times, and with its own links."""
-    return re.sub(r", [\d.]+ s \|", " |", table).replace("](../docs/", "](../")
+    return re.sub(r", [\d.]+ s \|", " |", table).replace("](../", "](../../")
 
 
 def main() -> None:

@@ -2,33 +2,46 @@
 
 GitHub shows a page for a link to any file or folder. MkDocs has only the files of `docs/`, so the
 folders and the other files that the manual links to, directly or not, get a generated page.
+A link to a spec of the library leads to its page in `protocols/`, which links to the source.
 """
 
 from __future__ import annotations
 
+import json
 import os
 import re
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
 
 from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files
-from mkdocs.structure.pages import Page
+from protocol_pages import protocol_pages
 
 DOCS: Final = Path(__file__).resolve().parent
 ROOT: Final = DOCS.parent
 
 _OUTSIDE: Final = "repository"
 """The folder of the site for what is not in `docs/`."""
+_PROTOCOLS: Final = "protocols"
+"""The folder of the site for the pages of the specs."""
+_UNSEARCHED: Final = (f"{_PROTOCOLS}/", f"{_OUTSIDE}/specs/")
+"""These pages repeat the same few terms so often that they would bury the manual's."""
 _LINK: Final = re.compile(
-    r"^```.*?^```$|`[^`\n]*`|\]\(([\w./-]+)(?=[)#])", re.MULTILINE | re.DOTALL
+    r"^```.*?^```$|`[^`\n]*`(?!\]\()|(?P<code>`[^`\n]*`)?\]\((?P<target>[\w./-]+)(?=[)#])",
+    re.MULTILINE | re.DOTALL,
 )
-"""Matches code as well, without a group, so that nothing in it is taken for a link."""
+"""Matches code as well, without a `target`, so that nothing in it is taken for a link."""
 
 
 def on_files(files: Files, config: MkDocsConfig) -> Files:
-    """Add a page for each target of a link that is not on the site yet."""
-    pending = [DOCS / file.src_uri for file in files.documentation_pages()]
+    """Add a page for each spec, and for each target of a link that is not on the site yet."""
+    protocols = protocol_pages()
+    pending = [*protocols, *(DOCS / file.src_uri for file in files.documentation_pages())]
+    for path, text in protocols.items():
+        name = f"`{path.relative_to(ROOT).as_posix()}`"
+        linked = text.replace(f"from {name}.", f"from [{name}](../{_site_uri(path)}).")
+        files.append(File.generated(config, _protocol_uri(path), content=linked))
     seen: set[Path] = set()
     while pending:
         path = pending.pop()
@@ -37,19 +50,27 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
         seen.add(path)
         file = files.get_file_from_path(_site_uri(path))
         if file is None or file.is_documentation_page():
-            text, targets = _relink(path)
+            text, targets = _relink(path, protocols)
             pending += targets
             if file is None:
                 files.append(File.generated(config, _site_uri(path), content=text))
+            else:
+                file.content_string = text
     return files
 
 
-def on_page_markdown(markdown: str, page: Page, **_: object) -> str:
-    """Point a page's links to the site, and rewrite the syntax that Python-Markdown lacks."""
-    if not page.file.generated_by:
-        markdown, _targets = _relink(DOCS / page.file.src_uri)
+def on_page_markdown(markdown: str, **_: object) -> str:
+    """Rewrite the syntax that Python-Markdown lacks."""
     markdown = re.sub(r'(?m)^(```\w+) title="(.+)"$', r"`\2`:\n\n\1", markdown)
     return re.sub(r"(?m)^\|.*", lambda row: re.sub(r"`[^`]*`", _unescape_bars, row[0]), markdown)
+
+
+def on_post_build(config: MkDocsConfig) -> None:
+    """Remove the specs from the search index; MkDocs has no setting for that."""
+    path = Path(config.site_dir, "search", "search_index.json")
+    index = json.loads(path.read_bytes())
+    index["docs"] = [each for each in index["docs"] if not each["location"].startswith(_UNSEARCHED)]
+    path.write_text(json.dumps(index), encoding="utf-8")
 
 
 def _unescape_bars(code: re.Match[str]) -> str:
@@ -65,16 +86,23 @@ def _site_uri(path: Path) -> str:
     return uri.as_posix() + ("" if is_inside or path.suffix == ".md" else ".md")
 
 
-def _relink(path: Path) -> tuple[str, list[Path]]:
+def _protocol_uri(spec: Path) -> str:
+    return f"{_PROTOCOLS}/{spec.stem}.md"
+
+
+def _relink(path: Path, protocols: Mapping[Path, str]) -> tuple[str, list[Path]]:
     """Return the Markdown for `path` with links to the site, and the targets of those links."""
     folder, targets = path if path.is_dir() else path.parent, list[Path]()
 
     def replace(match: re.Match[str]) -> str:
-        if match[1] is None or not (target := (folder / match[1]).resolve()).exists():
+        if not match["target"] or not (target := (folder / match["target"]).resolve()).exists():
             return match[0]
         targets.append(target)
-        uri = os.path.relpath(_site_uri(target), Path(_site_uri(path)).parent)
-        return f"]({Path(uri).as_posix()}"
+        code, uri = match["code"] or "", _site_uri(target)
+        if target in protocols:
+            is_variant = f"\n### {code}\n" in protocols[target]
+            uri = _protocol_uri(target) + (f"#{code.strip('`').lower()}" if is_variant else "")
+        return f"{code}]({Path(os.path.relpath(uri, Path(_site_uri(path)).parent)).as_posix()}"
 
     return _LINK.sub(replace, _markdown(path)), targets
 
