@@ -65,6 +65,7 @@ nav:
   - Reference:
       - reference/commands.md
       - reference/verdicts.md
+      - reference/proofs.md
       - reference/exit-codes.md
       - Error codes: errors/README.md
       - reference/guarantees.md

@@ -49,28 +49,38 @@ def matches_with_ellipsis(shown: list[str], printed: list[str]) -> bool:
     return re.fullmatch(pattern, "".join(f"{line}\n" for line in printed)) is not None
 
 
+def session_groups(page: Path) -> list[list[Session]]:
+    """Return a page's sessions, with a `--recheck` after the one that writes its certificate."""
+    groups: list[list[Session]] = []
+    for session in console_sessions(page):
+        if "--recheck" in session.command:
+            groups[-1].append(session)
+        else:
+            groups.append([session])
+    return groups
+
+
 SESSIONS = [
-    pytest.param(page.name, session, id=f"{page.name}-{session.command}")
+    pytest.param(page.name, group, id=f"{page.name}-{group[0].command}")
     for page in PAGES
-    for session in console_sessions(page)
+    for group in session_groups(page)
 ]
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(("page", "session"), SESSIONS)
+@pytest.mark.parametrize(("page", "sessions"), SESSIONS)
 def test_a_session_prints_what_the_page_says(
-    page: str, session: Session, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    page: str, sessions: list[Session], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(mutate, "default_workers", lambda: 1)  # starts no processes
     Path("specs").symlink_to(ROOT / "specs")
-    for name, text in session.files.items():
-        Path(name).write_text(text, encoding="utf-8")
-    output = command_output(session.command)
-    message = f"{page}: mc {session.command} prints\n{output}"
-    assert matches_with_ellipsis(normalised_lines(session.printed), normalised_lines(output)), (
-        message
-    )
+    for session in sessions:
+        for name, text in session.files.items():
+            Path(name).write_text(text, encoding="utf-8")
+        output = command_output(session.command)
+        shown, printed = normalised_lines(session.printed), normalised_lines(output)
+        assert matches_with_ellipsis(shown, printed), f"{page}: mc {session.command}\n{output}"
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)

@@ -36,6 +36,7 @@ GUIDES = (
     "how-to/faults.md",
     "how-to/from-tla.md",
     "how-to/mutate.md",
+    "how-to/proofs.md",
     "how-to/sweep.md",
     "explanation/byzantine.md",
     "reference/layers.md",
