@@ -1,4 +1,4 @@
-"""Best-effort broadcast has agreement only without crashes, as the catalogue says.
+"""Best-effort broadcast has agreement only without crashes.
 
 The claim belongs to a variant, and a manifest cannot list a variant that holds, so it is tested
 here.

@@ -1,4 +1,4 @@
-"""BMC of oral messages through the last round finds the catalogue's wins for the traitors.
+"""BMC of oral messages through the last round finds the known wins for the traitors.
 
 That seven generals tolerate two traitors and six do not is shown by executed documentation
 examples.

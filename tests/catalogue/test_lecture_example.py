@@ -1,6 +1,6 @@
-"""The lecture's worked example, a saved trace of ISIS, is a behaviour of the spec.
+"""The worked example, a saved trace of ISIS, is a behaviour of the spec.
 
-Receiver1 and Receiver2 are the lecture's P3 and P4, which have both proposed 1 before.
+Receiver1 and Receiver2 are the processes numbered 3 and 4, which have both proposed 1 before.
 """
 
 from __future__ import annotations

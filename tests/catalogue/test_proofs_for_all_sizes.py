@@ -1,6 +1,6 @@
 """Proofs for every N: the assumptions that each claim needs, and where thresholds fail.
 
-The expected values are from the literature, as in the catalogue's section "All-N claims".
+The expected values are from Bracha (1987) and from Srikanth and Toueg (1987), cited in the specs.
 Agreement, integrity, unforgeability and correctness need only F <= T; the rest also need N > 3 T.
 """
 

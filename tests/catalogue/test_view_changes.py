@@ -1,4 +1,4 @@
-"""Pin both counts where the virtual synchrony spec differs from the catalogue's encoding."""
+"""Pin both counts where the virtual synchrony spec differs from an independent encoding."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def test_naming_the_leader_costs_the_symmetry_between_senders(
     assert [distinct for distinct, _ in counts] == [6570, 3316]
 
 
-# The catalogue treats a state in which only a skip is enabled as quiescent.
+# That encoding treats a state in which only a skip is enabled as quiescent.
 def test_a_member_that_is_about_to_skip_has_not_installed_yet(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

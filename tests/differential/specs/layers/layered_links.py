@@ -1,6 +1,6 @@
 """Perfect links over links that lose messages, in layers and flat.
 
-Section 1 of the catalogue: 25 states, 71 generated, depth 6; 49 states without memory.
+An independent search counts 25 states, 71 generated, depth 6; 49 states without memory.
 """
 
 from __future__ import annotations
