@@ -10,8 +10,9 @@ theme:
 extra_css: [site.css]
 
 hooks: [docs/hooks.py]
+watch: [specs]
 exclude_docs: |
-  /hooks.py
+  /*.py
   __pycache__/
   !.github/
 not_in_nav: |
@@ -28,7 +29,7 @@ validation:
 markdown_extensions:
   - toc: { permalink: "#" }
 
-# docs/hooks.py generates the README.md of a folder, and everything in repository/.
+# docs/hooks.py generates the README.md of a folder, and everything in protocols/ and repository/.
 nav:
   - Contents: index.md
   - Tutorial:
@@ -37,6 +38,7 @@ nav:
       - tutorial/processes.md
   - How-to guides:
       - how-to/cookbook.md
+      - how-to/faults.md
       - how-to/from-tla.md
       - how-to/explore.md
       - how-to/counterexamples.md
@@ -63,6 +65,7 @@ nav:
   - Reference:
       - reference/commands.md
       - reference/verdicts.md
+      - reference/proofs.md
       - reference/exit-codes.md
       - Error codes: errors/README.md
       - reference/guarantees.md
@@ -81,6 +84,7 @@ nav:
   - Explanation:
       - explanation/soundness.md
       - explanation/byzantine.md
+      - explanation/common-mistakes.md
   - Contributing:
       - repository/CONTRIBUTING.md
       - architecture.md
