@@ -34,8 +34,17 @@ class StepError:
     state: State | None
 
 
-Transition: TypeAlias = tuple[int, tuple[Any, ...], tuple[Any, ...], ModelState]
-"""The action's index, its arguments, its choices, and the next state or a `StepError`."""
+class Transition(NamedTuple):
+    """A step from a state that the caller knows."""
+
+    action: int
+    """An index into `Signature.actions`, or `INIT_ACTION`."""
+    arguments: tuple[Any, ...]
+    choices: tuple[Any, ...]
+    """The options that the step's nondeterministic choices took, in order."""
+    target: ModelState
+    """The next state, or a `StepError`."""
+
 
 INIT_ACTION: Final = -1
 """The action index of a transition into an initial state."""
@@ -43,7 +52,7 @@ INIT_ACTION: Final = -1
 
 def target_states(transitions: Iterable[Transition]) -> list[ModelState]:
     """Return the states that the transitions lead to, leaving out the errors."""
-    return [after for _, _, _, after in transitions if not isinstance(after, StepError)]
+    return [step.target for step in transitions if not isinstance(step.target, StepError)]
 
 
 class ActionInfo(NamedTuple):
@@ -153,14 +162,14 @@ class Model(ABC):
 
     def action_successors(self, action: int, state: ModelState, /) -> Iterator[Transition]:
         """Yield the transitions of one action from a state."""
-        return (successor for successor in self.successors(state) if successor[0] == action)
+        return (successor for successor in self.successors(state) if successor.action == action)
 
     def matching_successors(
         self, action: int, arguments: tuple[object, ...], state: ModelState, /
     ) -> Iterator[Transition]:
         """Yield the transitions of one action whose arguments match these, which may have `ANY`."""
         steps = self.action_successors(action, state)
-        return (step for step in steps if all(map(matches, arguments, step[1])))
+        return (step for step in steps if all(map(matches, arguments, step.arguments)))
 
     def view(self, state: ModelState, /) -> object:
         """Return an object whose attributes are the fields of a state, only to be read."""
@@ -208,4 +217,5 @@ class Model(ABC):
 
     def is_fault(self, transition: Transition, /) -> bool:
         """Return whether a transition is one of a fault action."""
-        return transition[0] != INIT_ACTION and self.signature.actions[transition[0]].is_fault
+        action = transition.action
+        return action != INIT_ACTION and self.signature.actions[action].is_fault

@@ -108,8 +108,8 @@ class PythonStepper:
 
 
 def _to_successor(transition: Transition) -> Successor:
-    action, _, _, after = transition
-    return action, None if isinstance(after, StepError) else after
+    after = transition.target
+    return transition.action, None if isinstance(after, StepError) else after
 
 
 def run_random_walks(
@@ -280,7 +280,7 @@ class _RandomWalker:
     def _retrace(self, walk: _Walk) -> tuple[Transition, ...]:
         model, path = self._model, list[Transition]()
         for index in walk:
-            before = path[-1][3] if path else None
+            before = path[-1].target if path else None
             if isinstance(before, StepError):
                 break
             candidates = model.initial_transitions() if before is None else model.successors(before)
@@ -328,13 +328,13 @@ class Shrinker:
         """Replay `path` without `path[start:end]`; return the result if it still ends in `hit`."""
         kept = [*path[:start]]
         for step in path[end:]:
-            before = kept[-1][3]
+            before = kept[-1].target
             if self._steps_left == 0 or isinstance(before, StepError):
                 return None
             self._steps_left -= 1
             recorded = self._model.to_step(step)
             arguments = tuple(value for _, value in recorded.arguments)
-            replayed = self._model.find_transition(step[0], arguments, recorded.choices, before)
+            replayed = self._model.find_transition(step.action, arguments, recorded.choices, before)
             if replayed is None:
                 return None
             kept.append(replayed)
@@ -346,11 +346,11 @@ class Shrinker:
         return any((end.kind, end.name, end.raiser) == expected for end in self._hits_at_end(path))
 
     def _hits_at_end(self, path: tuple[Transition, ...]) -> Iterator[Hit]:
-        claims, last = self._claims, path[-1][3]
+        claims, last = self._claims, path[-1].target
         if isinstance(last, StepError):
             yield Hit("evaluation", ClaimKind.EVALUATION, (), last.message)
             return
-        yield from claims.arrival_hits(path[-2][3] if len(path) > 1 else None, last)
+        yield from claims.arrival_hits(path[-2].target if len(path) > 1 else None, last)
         if not list(self._model.successors(last)):
             yield from claims.check_deadlock(last)
 
@@ -360,12 +360,12 @@ def _remove_cycles(path: Iterable[Transition]) -> tuple[Transition, ...]:
     kept: list[Transition] = []
     positions: dict[object, int] = {}
     for transition in path:
-        earlier = positions.get(transition[3])
+        earlier = positions.get(transition.target)
         if earlier is not None:
             for removed in kept[earlier + 1 :]:
-                del positions[removed[3]]
+                del positions[removed.target]
             del kept[earlier + 1 :]
         else:
-            positions[transition[3]] = len(kept)
+            positions[transition.target] = len(kept)
             kept.append(transition)
     return tuple(kept)

@@ -171,11 +171,11 @@ def replay_transitions(model: Model, trace: Trace) -> tuple[Transition, ...] | R
             extended: dict[ModelState, _Path] = {}
             reasons: list[RejectionReason] = []
             for path in paths:
-                matches = _match_step(model, path.last[3] if path else None, step)
+                matches = _match_step(model, path.last.target if path else None, step)
                 if isinstance(matches, list):
                     for transition in matches:
                         # Paths that meet have the same futures, so the first stands for all.
-                        extended.setdefault(transition[3], _Path(path, transition))
+                        extended.setdefault(transition.target, _Path(path, transition))
                 else:
                     reasons.append(matches)
             if not extended:
@@ -205,7 +205,9 @@ def _match_step(
         if step.choices not in offered:
             return InvalidChoice(step.choices, offered)
         candidates = [pair for pair in candidates if pair[1].choices == step.choices]
-    failing = [transition for transition, _ in candidates if isinstance(transition[3], StepError)]
+    failing = [
+        transition for transition, _ in candidates if isinstance(transition.target, StepError)
+    ]
     if step.error is not None:
         return failing or MissingError(step.error)
     completed = [
@@ -214,7 +216,7 @@ def _match_step(
         if actual.error is None
     ]
     if not completed:
-        return UnexpectedError(failing[0][3].message)
+        return UnexpectedError(failing[0].target.message)
     if step.state is None:
         return [transition for transition, _ in completed]
     diffs = (state_diff(model.signature.fields, step.state, state) for _, state in completed)
@@ -263,7 +265,7 @@ def _match_action_and_arguments(
     transitions = [
         successor
         for successor in model.action_successors(action, before)
-        if model.to_step(successor).arguments == step.arguments[: len(successor[1])]
+        if model.to_step(successor).arguments == step.arguments[: len(successor.arguments)]
     ]
     if not transitions and given != parameters:
         return WrongArguments(step.action, given, parameters)
@@ -326,12 +328,12 @@ def final_hits(model: Model, trace: Trace) -> list[Hit]:
 def _hits_at_end(
     model: Model, path: tuple[Transition, ...], names: frozenset[str] | None
 ) -> list[Hit]:
-    last = path[-1][3]
+    last = path[-1].target
     if isinstance(last, StepError):
         return [Hit("evaluation", ClaimKind.EVALUATION, (), last.message)]
     claims = model.claims(names)
     with model.activate():
-        hits = [*claims.arrival_hits(path[-2][3] if len(path) > 1 else None, last)]
+        hits = [*claims.arrival_hits(path[-2].target if len(path) > 1 else None, last)]
         checks_deadlock = names is None or "deadlock" in names
         if checks_deadlock and not any(True for _ in model.successors(last)):
             hits += claims.check_deadlock(last)

@@ -149,7 +149,7 @@ class SequentialBFS:
         for count, transition in enumerate(self._model.successors(state), 1):
             if not count % _POLL_INTERVAL:
                 self._poll_limits()
-            action, _, _, after = transition
+            action, after = transition.action, transition.target
             if not isinstance(after, StepError):
                 edges.append((action, after))
                 if not checks_steps and after in ids:  # the commonest case of `_visit`, inlined
@@ -168,7 +168,7 @@ class SequentialBFS:
 
     def _visit(self, parent: int, transition: Transition) -> None:
         """Count a transition and, if its target is new, store and check the target."""
-        action, _, _, state = transition
+        action, state = transition.action, transition.target
         claims, is_initial = self._claims, parent == INIT_ACTION
         if isinstance(state, StepError):
             error = Hit("evaluation", ClaimKind.EVALUATION, (), state.message)
@@ -327,7 +327,7 @@ class SequentialBFS:
         model, before = self._model, None
         for state in (self._states[ancestor] for ancestor in self._path_to(state_id)):
             candidates = model.initial_transitions() if before is None else model.successors(before)
-            transition = next((step for step in candidates if step[3] == state), None)
+            transition = next((step for step in candidates if step.target == state), None)
             if transition is None:
                 message = "a stored state is not a successor of its parent"
                 raise InternalError(message)

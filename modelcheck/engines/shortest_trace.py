@@ -145,7 +145,7 @@ def steps_on_shortest_paths(
     known: dict[ModelState, int | None] = {}
     # `faults_after` may enumerate transitions too, so finish this enumeration first.
     for index, transition in enumerate(list(steps)):
-        after = transition[3]
+        after = transition.target
         if isinstance(after, StepError):
             faults = faults_after(after)
         elif after in known:
@@ -238,7 +238,7 @@ def best_trace_and_hit(
     path = best_trace(model, target.depth, oracle)
     if path is None:
         return None
-    before, after = path[-2][3], path[-1][3]
+    before, after = path[-2].target, path[-1].target
     hit = None if isinstance(before, StepError) else target.hit_on_step(before, after)
     return None if hit is None else (Trace(tuple(map(model.to_step, path))), hit)
 

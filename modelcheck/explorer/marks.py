@@ -154,7 +154,7 @@ class _Analysis:
         path: list[_Prefix] = []
         last: _Prefix | None = None
         for transition in transitions:
-            last = _Prefix(last, transition[3], self.model.is_fault(transition))
+            last = _Prefix(last, transition.target, self.model.is_fault(transition))
             path.append(last)
         if not steps or (last is not None and isinstance(last.outcome, StepError)):
             return path, [None] * len(steps)
@@ -169,7 +169,10 @@ class _Analysis:
             for transition in enabled
         }
         found = (options.get(self._key(step)) for step in steps)
-        return path, [step and _Prefix(last, step[3], self.model.is_fault(step)) for step in found]
+        return path, [
+            None if step is None else _Prefix(last, step.target, self.model.is_fault(step))
+            for step in found
+        ]
 
     def _real_step(self, trace: Trace, step: Step) -> Step:
         if self._shifts is None:

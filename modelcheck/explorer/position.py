@@ -179,7 +179,7 @@ class Position:
     def take(self, step: EnabledStep) -> Position:
         """Return the position after one of `steps`.  Raises: `KeyError` for any other step."""
         own, transition = self._outcomes_of(step.step.action)[step.key]
-        return Position(self.shared, self, own, transition[3])
+        return Position(self.shared, self, own, transition.target)
 
     def random_step(self, rng: Random) -> EnabledStep | None:
         """Return a step of a uniformly chosen action, preferring steps that change the state."""

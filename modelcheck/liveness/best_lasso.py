@@ -82,7 +82,7 @@ class _LassoPathOracle:
             before, after = self._states[number - 1 : number + 1]
             steps = enumerate(list(self._system.successors(before)))
             return [
-                NextStep(index, taken, number, 0) for index, taken in steps if taken[3] == after
+                NextStep(index, taken, number, 0) for index, taken in steps if taken.target == after
             ]
         nodes: dict[InternedState, list[int]] = {}
         for node in self._stems.next_nodes(number, at):
@@ -95,8 +95,8 @@ class _LassoPathOracle:
         return [
             NextStep(index, taken, node, self._stems.remaining_faults(number, node) or 0)
             for index, taken in enumerate(list(islice(transitions, None if number else BEAM_WIDTH)))
-            if not isinstance(taken[3], StepError)
-            for node in nodes.get(taken[3], ())
+            if not isinstance(taken.target, StepError)
+            for node in nodes.get(taken.target, ())
         ]
 
     def _node_state(self, node: int) -> InternedState:

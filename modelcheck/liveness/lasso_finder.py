@@ -212,7 +212,7 @@ class PythonLassoFinder:
         @cache
         def non_fault_successors(before: int) -> frozenset[Outcome]:
             steps = system.successors(state(before))
-            return frozenset(step[3] for step in steps if not system.is_fault(step))
+            return frozenset(step.target for step in steps if not system.is_fault(step))
 
         return self._cached_check[1].stem_dag(
             lasso, lambda one, other: state(other) not in non_fault_successors(one)
@@ -394,7 +394,7 @@ def lasso_counterexample(
 
 def trace_through(system: TransitionSystem, states: Sequence[InternedState]) -> Trace:
     """Return a trace through these states, by replaying them in CPython."""
-    steps = [next(step for step in system.initial_transitions() if step[3] == states[0])]
+    steps = [next(step for step in system.initial_transitions() if step.target == states[0])]
     steps += [_transition_between(system, *pair) for pair in pairwise(states)]
     return Trace(tuple(map(system.to_step, steps)))
 
@@ -423,7 +423,7 @@ def avoided_branch(system: TransitionSystem, lasso: Violated) -> tuple[str, Valu
 def _transition_between(
     system: TransitionSystem, before: InternedState, after: InternedState
 ) -> Transition:
-    transition = next((step for step in system.successors(before) if step[3] == after), None)
+    transition = next((step for step in system.successors(before) if step.target == after), None)
     if transition is None:
         message = "replay did not reach a state from its predecessor"
         raise InternalError(message)

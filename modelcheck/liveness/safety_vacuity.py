@@ -22,8 +22,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
     from collections.abc import Set as AbstractSet
 
+    from modelcheck.engines.model import Transition
     from modelcheck.engines.native.abi.state_layout import Layout
-    from modelcheck.engines.python.transition_system import Transition, TransitionSystem
+    from modelcheck.engines.python.transition_system import TransitionSystem
     from modelcheck.ir.module import Claim, Module
     from modelcheck.passes.coverage_instrumentation import InstrumentedClaims
     from modelcheck.semantics.results.verdict import PropertyResult

@@ -215,7 +215,9 @@ def _open_trace_to_cut(
         return any(automata[n].accepts_stuttering(q, labels[n]) for n, q in now)
 
     initial = frozenset((n, BuchiAutomaton.start) for n in range(len(queries)))
-    outcomes = (transition[3] for transition in islice(system.initial_transitions(), _MAX_NODES))
+    outcomes = (
+        transition.target for transition in islice(system.initial_transitions(), _MAX_NODES)
+    )
     starts = [outcome for outcome in outcomes if not isinstance(outcome, StepError)]
     stack: list[tuple[list[InternedState], _Obligations, _Waits]] = [
         ([first], initial, {}) for first in (*reversed(starts), prefix[0])

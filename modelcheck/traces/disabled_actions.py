@@ -13,10 +13,11 @@ from itertools import islice
 from pathlib import Path
 from typing import Final, TypeAlias, TypeVar
 
+from modelcheck.engines.model import Transition
 from modelcheck.engines.python.choice_enumeration import InternedState, use_context
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.parameter_domains import Arguments
-from modelcheck.engines.python.transition_system import Transition, TransitionSystem
+from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.ir.module import Action, Module
 from modelcheck.ir.processes import Instance

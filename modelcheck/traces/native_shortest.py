@@ -211,7 +211,7 @@ class NativePathOracle:
         indexes = list(candidates.values())
         pairs = zip(indexes, self._initial.transitions_at(indexes), strict=True)
         return [
-            shortest_trace.NextStep(index, transition, transition[3], fewest)
+            shortest_trace.NextStep(index, transition, transition.target, fewest)
             for index, transition in pairs
         ]
 

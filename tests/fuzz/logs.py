@@ -95,7 +95,7 @@ class LogGenerator:
                     patterns.append(self._pattern(state, random.choice(transitions)))
                     random.shuffle(patterns)
                 steps.append(tuple(patterns))
-            state = transition[3]
+            state = transition.target
             self.visited.append(state)
         return steps
 

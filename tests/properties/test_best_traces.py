@@ -17,14 +17,14 @@ from compare_engines import generate_seeded_spec
 from support.engines import explore_native, load_program
 from support.fuzzing import example_count
 
-from modelcheck.engines.model import INIT_ACTION, StepError
+from modelcheck.engines.model import INIT_ACTION, StepError, Transition
 from modelcheck.engines.options import Options
 from modelcheck.engines.python.choice_enumeration import use_context
 from modelcheck.engines.python.claim_evaluator import ClaimEvaluator
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.parameter_domains import all_bindings
 from modelcheck.engines.python.temporal_claims import FairnessEvaluator, TemporalInstance
-from modelcheck.engines.python.transition_system import Transition, TransitionSystem
+from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Typed
 from modelcheck.liveness.lasso_validation import lasso_violates
@@ -54,7 +54,7 @@ def enumerate_traces(
     ][::-1]
     while stack:
         indexes, run = stack.pop()
-        state = run[-1][3]
+        state = run[-1].target
         if len(run) > length:
             yield indexes, run
         elif not isinstance(state, StepError):
@@ -81,11 +81,11 @@ def claims_hit(
     kind: ClaimKind,
 ) -> set[str]:
     """Return the claims of `kind` that the trace's last step or state violates or reaches."""
-    last = run[-1][3]
+    last = run[-1].target
     if isinstance(last, StepError):
         return {"evaluation"} if kind is ClaimKind.EVALUATION else set()
     hits = evaluator.check_state(last) + evaluator.check_state_constraints(last)[1]
-    before = run[-2][3] if len(run) > 1 else None
+    before = run[-2].target if len(run) > 1 else None
     hits += (
         evaluator.check_initial_state(last) if len(run) == 1 else evaluator.check_step(before, last)
     )

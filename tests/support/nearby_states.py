@@ -65,7 +65,7 @@ class LazyStateSpace:
         with use_context(system.context):
             system.context.previous = None
             for taken in system.successors(packed):
-                step, outcome = system.to_step(taken), taken[3]
+                step, outcome = system.to_step(taken), taken.target
                 steps.append(step)
                 if step.state is not None and not isinstance(outcome, StepError):
                     after.setdefault(step.state, outcome)

@@ -28,9 +28,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
     from modelcheck.engines.claim_hits import Hit
+    from modelcheck.engines.model import Transition
     from modelcheck.engines.python.choice_enumeration import InternedState
     from modelcheck.engines.python.spec_model import SpecModel
-    from modelcheck.engines.python.transition_system import Transition
     from modelcheck.engines.symmetry_group import Permutation, SymmetryGroup
     from modelcheck.ir.module import Field
     from modelcheck.ir.types import Type
@@ -155,14 +155,16 @@ class GraphBuilder:
         node, transitions = self._nodes[source], list["Transition"]()
         for successor in self.model.successors(state):
             transitions.append(successor)
-            if not isinstance(successor[3], StepError):
-                self._node_of(successor[3])  # Refuse early: there may be millions of successors.
+            if not isinstance(successor.target, StepError):
+                self._node_of(
+                    successor.target
+                )  # Refuse early: there may be millions of successors.
         if not transitions:
             node.marks.update(map(_to_mark, claims.check_deadlock(state)))
         successors: list[InternedState] = []
         for transition in transitions:
-            if isinstance(after := transition[3], StepError):
-                action = self.model.signature.actions[transition[0]]
+            if isinstance(after := transition.target, StepError):
+                action = self.model.signature.actions[transition.action]
                 node.marks.add(analyses.GraphMark(ClaimKind.EVALUATION, action.name))
                 continue
             successors.append(after)
@@ -170,13 +172,13 @@ class GraphBuilder:
             hits = claims.check_step(state, after) if claims.checks_steps else []
             if hits or target != source or self.projection.is_whole:
                 edge = self._edges.setdefault((source, target), _Facts())
-                edge.labels.add((transition[0], self._label(transition)))
+                edge.labels.add((transition.action, self._label(transition)))
                 edge.marks.update(map(_to_mark, hits))
         node.is_expanded = True
         return successors
 
     def _label(self, transition: Transition) -> str:
-        name = self.model.signature.actions[transition[0]].name
+        name = self.model.signature.actions[transition.action].name
         if not self.projection.is_whole:
             return name
         step = self.model.to_step(transition)

@@ -210,7 +210,7 @@ class _Probe:
             options = list(islice(self._model.action_successors(action, node.state), _MAX_OPTIONS))
             random.shuffle(options)
             for option in options:
-                if not self._is_allowed(node.state, option) or option[3] in visited:
+                if not self._is_allowed(node.state, option) or option.target in visited:
                     continue
                 after = self._to_node(option, node)
                 if any(n > self.limits.get(key, n) for key, n in after.items()):
@@ -222,7 +222,7 @@ class _Probe:
         return shrinking
 
     def _is_allowed(self, before: ModelState | None, transition: Transition) -> bool:
-        after = transition[3]
+        after = transition.target
         return not (
             isinstance(after, StepError) or self._claims.excludes_step_or_state(before, after)
         )
@@ -235,7 +235,7 @@ class _Probe:
             else self._measure(index, value)
             for index, value in enumerate(values)
         )
-        return _Node(transition[3], values, amounts)
+        return _Node(transition.target, values, amounts)
 
     def _measure(self, index: int, value: Value) -> _Amounts:
         if not self._is_open[index]:

@@ -13,7 +13,7 @@ from modelcheck.commands.mutate.lockstep import find_difference
 from modelcheck.commands.mutate.report import Mutant, MutantStatus, Mutation
 from modelcheck.compiler.checks.call_graph import CallGraph
 from modelcheck.compiler.pipeline import lower
-from modelcheck.engines.model import StepError
+from modelcheck.engines.model import StepError, Transition
 from modelcheck.engines.native.abi.bailouts import Unsupported
 from modelcheck.engines.native.abi.packing import pack_state
 from modelcheck.engines.native.abi.state_layout import layout_fields
@@ -22,7 +22,7 @@ from modelcheck.engines.options import EngineOptions, Options
 from modelcheck.engines.python.choice_enumeration import InternedState, use_context
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.spec_model import SpecModel
-from modelcheck.engines.python.transition_system import Transition, TransitionSystem
+from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.engines.random_walk import PythonStepper, Stepper
 from modelcheck.host.cache import Cache
 from modelcheck.host.interrupts import current_latch
@@ -310,7 +310,7 @@ def _trace_from_path(program: Program, path: list[State]) -> Trace:
             transition, last = next(
                 (step, after)
                 for step in transitions
-                if not isinstance(after := step[3], StepError) and key(after) == state
+                if not isinstance(after := step.target, StepError) and key(after) == state
             )
             taken.append(transition)
         return Trace(tuple(map(system.to_step, taken)))

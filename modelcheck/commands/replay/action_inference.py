@@ -64,7 +64,7 @@ class _Path:
     """
 
     outcome: Outcome | None = None
-    transition: Transition = field(default=(INIT_ACTION, (), (), None), compare=False)
+    transition: Transition = field(default=Transition(INIT_ACTION, (), (), None), compare=False)
     parent: _Path | None = field(default=None, compare=False, repr=False)
     length: int = field(default=0, compare=False)
     is_stuttering: bool = field(default=False, compare=False)
@@ -98,7 +98,7 @@ class _AnyStep(Model):
         return models.Signature(self._spec.signature.fields, (models.ActionInfo("next"),), ())
 
     def initial_transitions(self) -> Iterator[Transition]:
-        yield INIT_ACTION, (), (), _Path()
+        yield Transition(INIT_ACTION, (), (), _Path())
 
     def successors(self, state: _Path, /) -> Iterator[Transition]:
         if not self.longest or state.length > self.longest[0].length:
@@ -114,13 +114,13 @@ class _AnyStep(Model):
                 paths.append(
                     replace(state, parent=state, length=state.length + 1, is_stuttering=True)
                 )
-        return ((0, (), (path,), path) for path in paths)
+        return (Transition(0, (), (path,), path) for path in paths)
 
     def claims(self, names: frozenset[str] | None, /) -> models.Claims:
         return self._spec.claims(names)
 
     def to_step(self, transition: Transition, /) -> Step:
-        return self._spec.to_step(transition[3].transition)
+        return self._spec.to_step(transition.target.transition)
 
     def _closed_lasso(self, path: _Path) -> AcceptedTrace | None:
         """Return the lasso, if `path` starts the loop in a state in which it has done so before."""
@@ -188,7 +188,9 @@ def _extend_by_one_step(system: TransitionSystem, path: _Path) -> list[_Path]:
     if isinstance(source, StepError):
         return []
     transitions = system.initial_transitions() if source is None else system.successors(source)
-    return [_Path(transition[3], transition, path, path.length + 1) for transition in transitions]
+    return [
+        _Path(transition.target, transition, path, path.length + 1) for transition in transitions
+    ]
 
 
 def _matches_observation(system: TransitionSystem, state: PartialState, path: _Path) -> bool:
@@ -248,7 +250,7 @@ def _mismatched_fields(
     system: TransitionSystem, transition: Transition, state: PartialState
 ) -> tuple[tuple[str, Value, Value], ...] | None:
     """Return the observed fields that a transition contradicts; `None` if it has no state."""
-    outcome = transition[3]
+    outcome = transition.target
     reached = (
         outcome.state if isinstance(outcome, StepError) else system.instances.to_values(outcome)
     )

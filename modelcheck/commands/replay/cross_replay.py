@@ -7,9 +7,9 @@ from enum import Enum
 from typing import TYPE_CHECKING
 
 from modelcheck.engines import replay as replaying
-from modelcheck.engines.model import StepError
+from modelcheck.engines.model import StepError, Transition
 from modelcheck.engines.python.choice_enumeration import use_context
-from modelcheck.engines.python.transition_system import Outcome, Transition, TransitionSystem
+from modelcheck.engines.python.transition_system import Outcome, TransitionSystem
 from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.engines.replay import RejectedStep
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
@@ -251,7 +251,7 @@ def _replay_attempts(program: Program, attempts: Sequence[ProjectedStep]) -> Cro
             extended: dict[Outcome, tuple[Transition, ...]] = {}
             for (path, transition), fields in zip(extensions, differences, strict=True):
                 if len(fields) == len(nearest):
-                    extended.setdefault(transition[3], (*path, transition))
+                    extended.setdefault(transition.target, (*path, transition))
             paths = list(extended.values())
         return CrossReplayResult(Trace(tuple(map(system.to_step, paths[0]))), divergence, refused)
 
@@ -263,15 +263,17 @@ def _candidate_steps(
     transitions = _match_action_and_arguments(system, path, attempt)
     if not isinstance(transitions, list):
         return transitions
-    chosen = [step for step in transitions if tuple(map(to_value, step[2])) == attempt.choices]
+    chosen = [step for step in transitions if tuple(map(to_value, step.choices)) == attempt.choices]
     candidates = chosen or transitions
-    completed = [candidate for candidate in candidates if not isinstance(candidate[3], StepError)]
+    completed = [
+        candidate for candidate in candidates if not isinstance(candidate.target, StepError)
+    ]
     if completed or attempt.is_error:
         return completed or candidates
     return next(
-        replaying.UnexpectedError(candidate[3].message)
+        replaying.UnexpectedError(candidate.target.message)
         for candidate in candidates
-        if isinstance(candidate[3], StepError)
+        if isinstance(candidate.target, StepError)
     )
 
 
@@ -292,7 +294,7 @@ def _match_action_and_arguments(
     given = tuple(name for name, _ in attempt.arguments)
     if not set(given) <= set(parameters):
         return replaying.WrongArguments(attempt.action, given, parameters)
-    state = path[-1][3]
+    state = path[-1].target
     if isinstance(state, StepError):
         return replaying.MisplacedStep("the previous step is an evaluation error")
     transitions = system.action_successors(action, state)
@@ -309,9 +311,9 @@ def _differing_fields(
     system: TransitionSystem, transition: Transition, attempt: ProjectedStep
 ) -> tuple[tuple[str, Value, Value], ...]:
     """Return the fields that differ from the recorded state, with both values."""
-    if isinstance(transition[3], StepError):
+    if isinstance(transition.target, StepError):
         return ()
     names = (field.name for field in system.program.module.fields)
-    actual = dict(zip(names, system.instances.to_values(transition[3]), strict=True))
+    actual = dict(zip(names, system.instances.to_values(transition.target), strict=True))
     pairs = ((name, given, actual[name]) for name, given in attempt.fields)
     return tuple(pair for pair in pairs if pair[1] != pair[2])

@@ -26,11 +26,11 @@ from modelcheck.conformance.search.problem import (
     SearchStatus,
 )
 from modelcheck.conformance.search.witness import ClaimViolation, TraceClaims, replay_witness
-from modelcheck.engines.model import Model, StepError
+from modelcheck.engines.model import Model, StepError, Transition
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.spec_model import SpecModel
-from modelcheck.engines.python.transition_system import Transition, TransitionSystem
+from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.limits import Deadline
 from modelcheck.report.results.conformance import BrokenClaim, ClaimResults
 from modelcheck.traces.formatter import ObjectFormatter
@@ -61,7 +61,7 @@ class _PrunedModel(SpecModel):
         self, before: InternedState | None, transitions: Iterable[Transition]
     ) -> Iterator[Transition]:
         for transition in tuple(transitions):  # A claim may itself enumerate transitions.
-            after = transition[3]
+            after = transition.target
             hits = () if isinstance(after, StepError) else self._claims.arrival_hits(before, after)
             if not any((hit.raiser or hit.name) in self._names for hit in hits):
                 yield transition

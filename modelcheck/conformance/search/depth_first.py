@@ -24,7 +24,7 @@ from operator import attrgetter, itemgetter
 from typing import Final, NamedTuple, TypeAlias
 
 from modelcheck.conformance.search.cuts import Cut, Lattice, Vertex, VisitedOrbits
-from modelcheck.conformance.search.matching import Match, Matcher, leaves
+from modelcheck.conformance.search.matching import OBSERVED, Match, Matcher, leaves
 from modelcheck.conformance.search.problem import Move, Problem, SearchResult, SearchStatus
 from modelcheck.engines.model import Model, ModelState, Transition
 from modelcheck.logs.events import ANY, LogEvent
@@ -171,7 +171,8 @@ class DepthFirstSearch:
         while node is not None:
             pattern, (action, arguments, choices, _) = node.match
             event = None if node.vertex is None else node.vertex.event
-            moves.append(Move(event, action, arguments, choices, pattern))
+            taken = None if action == OBSERVED else action
+            moves.append(Move(event, taken, arguments, choices, pattern))
             node = node.parent
         events = tuple(vertex.event for vertex in blocked)
         return SearchResult(status, tuple(moves[::-1]), events, self.visited, details.get(status))
@@ -272,7 +273,7 @@ class DepthFirstSearch:
         for vertex in self._overwritten_first(cut, state) if self._guesses_writes else cut.ready:
             steps = matches(vertex.query, state)
             if len(steps) > 1 and self._is_ordered:
-                steps = sorted(steps, key=lambda match: match[1][3] == state)
+                steps = sorted(steps, key=lambda match: match[1].target == state)
             for match in steps:
                 if child := self._visit(node, advance(cut, vertex, is_read=False), vertex, match):
                     yield child
@@ -284,11 +285,12 @@ class DepthFirstSearch:
         urgent = next((call for call in cut.ready if matches(call.query, state)), None)
         if urgent is None:
             return []
-        _, (*_, target) = matches(urgent.query, state)[0]
+        _, erasing = matches(urgent.query, state)[0]
         for write in cut.ready:
             if write.is_unread and write is not urgent:
-                for _, (*_, between) in matches(write.query, state):
-                    if any(step[3] == target for _, step in matches(urgent.query, between)):
+                for _, written in matches(write.query, state):
+                    later = matches(urgent.query, written.target)
+                    if any(step.target == erasing.target for _, step in later):
                         return [write, *(call for call in cut.ready if call is not write)]
         return cut.ready
 
@@ -347,7 +349,7 @@ class DepthFirstSearch:
         self, parent: _Node | None, cut: Cut, vertex: Vertex | None, match: Match
     ) -> _Node | None:
         """Return the node after a step, unless it or one that subsumes it has been visited."""
-        state = match[1][3]
+        state = match[1].target
         used = (0 if parent is None else parent.used) | (0 if vertex is None else vertex.bit)
         earlier = cut.visited.get(state, ())
         for other in earlier:
@@ -429,7 +431,7 @@ class HiddenSteps:
 
     def _relevance(self, transition: Transition, wanted: list[set[Hashable]]) -> float:
         """Return the weight of the values shared with a ready event; rare values weigh more."""
-        values = dict.fromkeys(leaves(transition[1:3]))
+        values = dict.fromkeys(leaves((transition.arguments, transition.choices)))
         return max(
             (sum(1 / self._frequency[v] for v in values if v in logged) for logged in wanted),
             default=0,
@@ -455,7 +457,7 @@ class HiddenSteps:
 
     def _actor(self, action: int, arguments: tuple[object, ...]) -> object:
         try:
-            return self._model.actor((action, arguments, (), None))
+            return self._model.actor(Transition(action, arguments, (), None))
         except (AttributeError, TypeError):  # The actor is part of an argument that is `ANY`.
             return None
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields, is_dataclass
-from typing import Any, NamedTuple, TypeAlias, cast
+from typing import Any, Final, NamedTuple, TypeAlias, cast
 
 from modelcheck.engines.model import Model, ModelState, StepError, Transition
 from modelcheck.logs.events import ANY, LogEvent, Observation, StepPattern, matches
@@ -57,8 +57,11 @@ def exact_key(value: object) -> Hashable:
     return type(value), value
 
 
-Match: TypeAlias = "tuple[int, tuple[int | None, tuple[Any, ...], tuple[Any, ...], ModelState]]"
-"""The index of a pattern and a transition that meets it.  An observation has no action."""
+OBSERVED: Final = -2
+"""The action index of an observation, which takes no step."""
+
+Match: TypeAlias = tuple[int, Transition]
+"""The index of a pattern and a transition that meets it."""
 
 
 @dataclass(slots=True)
@@ -120,13 +123,13 @@ class Matcher:
         for index, (pattern, effect, cache) in enumerate(query.alternatives):
             if pattern.action is None:
                 if self._is_observed(query.event, pattern, state, state):
-                    found.append((index, (None, (), (), state)))
+                    found.append((index, Transition(OBSERVED, (), (), state)))
                 continue
             for transition in self._successors(cache, pattern.action, pattern.arguments, state):
-                after = transition[3]
+                after = transition.target
                 if isinstance(after, StepError):
                     self.error = self.error or after.message
-                elif (pattern.choices is None or matches(pattern.choices, transition[2])) and (
+                elif (pattern.choices is None or matches(pattern.choices, transition.choices)) and (
                     self._is_observed(query.event, pattern, state, after)
                 ):
                     found.append((index, transition))
@@ -152,14 +155,16 @@ class Matcher:
             arguments = (ANY,) * len(self._model.signature.actions[action].parameters)
             cache = self._transitions.setdefault((action, exact_key(arguments)), {})
             found += self._successors(cache, action, arguments, state)
-        return [transition for transition in self.without_errors(found) if transition[3] != state]
+        return [
+            transition for transition in self.without_errors(found) if transition.target != state
+        ]
 
     def without_errors(self, transitions: Iterable[Transition]) -> list[Transition]:
         """Return the transitions that reach a state, and note the first that does not."""
         completed: list[Transition] = []
         for transition in transitions:
-            if isinstance(transition[3], StepError):
-                self.error = self.error or transition[3].message
+            if isinstance(transition.target, StepError):
+                self.error = self.error or transition.target.message
             else:
                 completed.append(transition)
         return completed

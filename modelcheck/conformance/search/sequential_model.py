@@ -71,7 +71,7 @@ class SequentialModel(model.Model):
     def initial_transitions(self) -> Iterator[model.Transition]:
         """Yield the transitions into the states of a new instance."""
         for choices, outcome in self._initial:
-            yield model.INIT_ACTION, (), choices, outcome
+            yield model.Transition(model.INIT_ACTION, (), choices, outcome)
 
     def successors(self, state: int, /) -> Iterator[model.Transition]:
         """Yield the transition of each method without parameters, and an error for each other."""
@@ -85,7 +85,7 @@ class SequentialModel(model.Model):
         name = self._signature.actions[action].name
         if ANY in arguments:
             message = f"an argument of `{name}` is not logged, and cannot be searched for"
-            yield action, arguments, (), model.StepError(message, None)
+            yield model.Transition(action, arguments, (), model.StepError(message, None))
             return
         operation = cast("sequential.Operation[Any]", (name, *arguments))
         try:
@@ -94,19 +94,21 @@ class SequentialModel(model.Model):
             raise
         except Exception as error:  # noqa: BLE001  # any exception is an evaluation error
             message = describe_exception(error, getattr(self.cls, name))
-            yield action, arguments, (), model.StepError(message, None)
+            yield model.Transition(action, arguments, (), model.StepError(message, None))
             return
         if self._generator is not None and self._generator != random.getstate():
             message = f"`{self.cls.__name__}` uses `random`, whose results are not explored"
-            yield action, arguments, (), model.StepError(f"{message}: use `oneof`", None)
+            yield model.Transition(
+                action, arguments, (), model.StepError(f"{message}: use `oneof`", None)
+            )
             return
         if self._shared and (changed := self._restore_shared()):
             message = f"`{name}` changes the class attribute `{changed}`: set it in `__init__`"
-            yield action, arguments, (), model.StepError(message, None)
+            yield model.Transition(action, arguments, (), model.StepError(message, None))
             return
         for after, result in filter(None, dict.fromkeys(outcomes)):
             choices = _branch((result,), after) if len(outcomes) > 1 else (result,)
-            yield action, arguments, choices, self._intern(after)
+            yield model.Transition(action, arguments, choices, self._intern(after))
 
     def _restore_shared(self) -> str | None:
         """Undo any change of class attributes; return the name of one that has changed."""

@@ -9,12 +9,12 @@ from functools import cached_property
 from typing import Final, assert_never, cast
 
 from modelcheck.engines.claim_hits import ClaimInfo
-from modelcheck.engines.model import INIT_ACTION, ActionInfo, Model, Signature
+from modelcheck.engines.model import INIT_ACTION, ActionInfo, Model, Signature, Transition
 from modelcheck.engines.python.choice_enumeration import InternedState, use_context
 from modelcheck.engines.python.claim_evaluator import ClaimEvaluator
 from modelcheck.engines.python.claims import check_assumptions
 from modelcheck.engines.python.loaded_spec import Program
-from modelcheck.engines.python.transition_system import Transition, TransitionSystem
+from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.engines.symmetry_group import SortPartition, permute_state, sorts_in, symmetry_group
 from modelcheck.ir.module import Module
@@ -131,7 +131,7 @@ class SpecModel(Model):
 
     def actor(self, transition: Transition, /) -> object:
         """Return the argument that the action's `by` names, or else its fixed actor."""
-        index, arguments = transition[:2]
+        index, arguments = transition.action, transition.arguments
         if index == INIT_ACTION:
             return None
         action = self.system.program.module.actions[index]

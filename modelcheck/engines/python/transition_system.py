@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from modelcheck.engines.model import INIT_ACTION, StepError
+from modelcheck.engines.model import INIT_ACTION, StepError, Transition
 from modelcheck.engines.python.choice_enumeration import (
     ChoiceEnumerator,
     InstanceFactory,
@@ -43,14 +43,8 @@ if TYPE_CHECKING:
 
 Outcome: TypeAlias = InternedState | StepError
 
-Transition: TypeAlias = tuple[int, Arguments, Arguments, Outcome]
-"""A `model.Transition` over interned states."""
-
-NO_INITIAL_TRANSITION: Final[Transition] = (
-    INIT_ACTION,
-    (),
-    (),
-    StepError(str(NO_INITIAL_STATE.error), None),
+NO_INITIAL_TRANSITION: Final = Transition(
+    INIT_ACTION, (), (), StepError(str(NO_INITIAL_STATE.error), None)
 )
 
 _OPTIONS_PER_RUN: Final = 8
@@ -150,7 +144,7 @@ class TransitionSystem:
             while pending and runs < limit:
                 if isinstance(arguments := pending[-1], DomainError):
                     raised = StepError(describe_exception(arguments.error, arguments.domain), None)
-                    found.append((index, arguments.arguments, (), raised))
+                    found.append(Transition(index, arguments.arguments, (), raised))
                 else:
                     found.append(self._run_once(index, body, arguments, state))
                 runs += 1 + context.option_count // _OPTIONS_PER_RUN
@@ -191,17 +185,17 @@ class TransitionSystem:
                 violation := self.binder.bound_violation(index, arguments)
             ):
                 error = StepError(violation, self.instances.to_values(outcome))
-                yield index, arguments, choices, error
+                yield Transition(index, arguments, choices, error)
             else:
-                yield index, arguments, choices, outcome
+                yield Transition(index, arguments, choices, outcome)
 
     def allows_timeouts(self, state: InternedState) -> bool:
         """Return whether no ordinary action changes the state or raises."""
         return all(
-            not isinstance(outcome, StepError) and self.is_same_state(outcome, state)
+            not isinstance(step.target, StepError) and self.is_same_state(step.target, state)
             for index, action in enumerate(self.program.module.actions)
             if action.is_ordinary
-            for *_, outcome in self.run_matching(index, (), state)
+            for step in self.run_matching(index, (), state)
         )
 
     def is_same_state(self, first: InternedState, second: InternedState) -> bool:
@@ -213,17 +207,19 @@ class TransitionSystem:
         self.context.reset()
         for binding in self.binder.bindings(index, patterns, self.instances.instance_over(state)):
             if isinstance(binding, DomainError):
-                yield index, binding.arguments, (), StepError(format_exception(binding.error), None)
+                yield Transition(
+                    index, binding.arguments, (), StepError(format_exception(binding.error), None)
+                )
             else:
                 yield from self._run_all_choices(index, self._actions[index][1], binding, state)
 
     def _has_ordinary_step(self, state: InternedState) -> bool:
         """Return whether an ordinary action changes the state or raises, disabling timeouts."""
         has_step = any(
-            outcome != state
+            step.target != state
             for index, action in enumerate(self.program.module.actions)
             if action.is_ordinary
-            for *_, outcome in self.action_successors(index, state)
+            for step in self.action_successors(index, state)
         )
         self.context.reset()  # the enumeration was abandoned
         return has_step
@@ -235,7 +231,7 @@ class TransitionSystem:
         for arguments in enumerate_bindings(view):
             if isinstance(arguments, DomainError):
                 raised = StepError(describe_exception(arguments.error, arguments.domain), None)
-                yield index, arguments.arguments, (), raised
+                yield Transition(index, arguments.arguments, (), raised)
             else:
                 yield from self._run_all_choices(index, body, arguments, state)
 
@@ -293,7 +289,7 @@ class TransitionSystem:
         context.rewind()
         if state is None and (start := self.program.start) is not None:
             first = instances.state_from_start(start)
-            return index, arguments, context.choices, first
+            return Transition(index, arguments, context.choices, first)
         instance = instances.blank_instance() if state is None else instances.instance_over(state)
         try:
             body(instance, *arguments)
@@ -308,15 +304,16 @@ class TransitionSystem:
             raise
         except OutOfBounds as error:
             unchecked = instances.unchecked_values(instance)
-            return index, arguments, context.choices, StepError(str(error), unchecked)
+            return Transition(index, arguments, context.choices, StepError(str(error), unchecked))
         except Exception as error:  # noqa: BLE001  # any exception is an evaluation error
             raised = StepError(describe_exception(error, body), None)
-            return index, arguments, context.choices, raised
-        return index, arguments, context.choices, after
+            return Transition(index, arguments, context.choices, raised)
+        return Transition(index, arguments, context.choices, after)
 
     def is_fault(self, transition: Transition) -> bool:
         """Return whether a transition is one of a fault action."""
-        return transition[0] != INIT_ACTION and self.program.module.actions[transition[0]].fault
+        action = transition.action
+        return action != INIT_ACTION and self.program.module.actions[action].fault
 
     def to_step(self, transition: Transition) -> Step:
         """Convert a transition to the values of a trace."""

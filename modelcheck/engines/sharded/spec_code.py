@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from itertools import chain
 from typing import assert_never
 
-from modelcheck.engines.model import StepError
+from modelcheck.engines.model import target_states
 from modelcheck.engines.native.abi import kernel_structs
 from modelcheck.engines.native.abi.claim_bits import abstract_actions
 from modelcheck.engines.native.abi.kernel_structs import DEADLOCK, RAISED, UNMATCHED
@@ -232,10 +232,9 @@ class SlowPath:
         """Yield the canonical targets of the steps from a state, as far as they fit the layout."""
         fallback = self._fallback
         before = fallback.to_interned(state)
-        for *_, after in list(fallback.system.successors(before)):
-            if not isinstance(after, StepError):
-                with suppress(LayoutOverflow):
-                    yield self._code.canonicalise(fallback.pack_successor(before, after))
+        for after in target_states(fallback.system.successors(before)):
+            with suppress(LayoutOverflow):
+                yield self._code.canonicalise(fallback.pack_successor(before, after))
 
     def take_coverage(self) -> int:
         """Return a bit for each probe that the Python engine has hit since the last call."""

@@ -9,13 +9,13 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
-from modelcheck.engines.model import StepError
+from modelcheck.engines.model import StepError, Transition
 from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.engines.python.choice_enumeration import InternedState, use_context
 from modelcheck.engines.python.claims import check_assumptions
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.spec_model import spec_model
-from modelcheck.engines.python.transition_system import Transition, TransitionSystem, successors
+from modelcheck.engines.python.transition_system import TransitionSystem, successors
 from modelcheck.engines.replay import RejectedStep, final_hits, replay_trace
 from modelcheck.limits import Deadline
 from modelcheck.proofs.induction.k_induction import EVALUATION

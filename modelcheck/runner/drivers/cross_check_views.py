@@ -35,9 +35,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
 
     from modelcheck.crosscheck.interface import Hits, Key, Packed, Renaming
+    from modelcheck.engines.model import Transition
     from modelcheck.engines.native.abi.claim_bits import CheckedItem
     from modelcheck.engines.python.choice_enumeration import InternedState
-    from modelcheck.engines.python.transition_system import Transition
     from modelcheck.ir.types import Type
     from modelcheck.ir.values import Value
     from modelcheck.runner.drivers.searched import NativeSample, Searched, Visited

@@ -8,7 +8,7 @@ from operator import itemgetter
 from typing import Final, NamedTuple, TypeAlias
 
 from modelcheck.engines.claim_hits import Hit, HitLog, LocatedHit
-from modelcheck.engines.model import StepError
+from modelcheck.engines.model import StepError, Transition
 from modelcheck.engines.native.abi import claim_bits
 from modelcheck.engines.native.abi.kernel_structs import DEADLOCK, RAISED
 from modelcheck.engines.native.capacities.widening import LayoutOverflow
@@ -28,7 +28,6 @@ from modelcheck.engines.python.claims import check_assumptions
 from modelcheck.engines.python.hidden_deadlock import should_check_hidden_deadlock
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.spec_model import SpecModel, module_signature
-from modelcheck.engines.python.transition_system import Transition
 from modelcheck.engines.replay import validate_trace
 from modelcheck.engines.symmetry_group import SymmetryGroup
 from modelcheck.host.cache import Cache
@@ -204,7 +203,7 @@ class ResultBuilder:
         if deadlock is None:
             return diagnostics
         transitions_so_far, last = self._concretise_path(tuple(search.path(deadlock)))
-        enabled = [action for action, _, _, _ in self._system.successors(last)]
+        enabled = [step.action for step in self._system.successors(last)]
         return *diagnostics, hidden_deadlock_diagnostic(self._system, transitions_so_far, enabled)
 
     def _hits_without_bits(self) -> Iterator[tuple[Hit, HitLocation]]:
@@ -252,7 +251,7 @@ class ResultBuilder:
             yield (*order, 0), self._locate(parent, step_to=after)
         if search.first_step_error is not None:
             order = self._transition_order(
-                search.first_step_error, lambda _, step: isinstance(step[3], StepError)
+                search.first_step_error, lambda _, step: isinstance(step.target, StepError)
             )
             yield (*order, 0), self._locate(search.first_step_error, raises=True)
         for (kind, _), seen in self._initial_hits.items():
@@ -357,14 +356,14 @@ class ResultBuilder:
             transition = next(
                 (step for step in transitions if self._leads_to(last, step, stored)), None
             )
-            if transition is None or isinstance(transition[3], StepError):
+            if transition is None or isinstance(transition.target, StepError):
                 message = "a stored state is not a successor of its parent"
                 raise InternalError(message)
-            cached = self._concrete_steps[last, stored] = transition, transition[3]
+            cached = self._concrete_steps[last, stored] = transition, transition.target
         return cached
 
     def _leads_to(self, before: InternedState | None, transition: Transition, stored: int) -> bool:
-        after = transition[3]
+        after = transition.target
         if isinstance(after, StepError):
             return False
         fallback = self._fallback
@@ -387,7 +386,7 @@ class ResultBuilder:
             return
         for transition in list(self._system.successors(last)):
             if where.raises:
-                if isinstance(transition[3], StepError):
+                if isinstance(transition.target, StepError):
                     yield transition
             elif where.step_to is not None and self._leads_to(last, transition, where.step_to):
                 yield transition
@@ -405,7 +404,7 @@ class ResultBuilder:
         if transition is None:
             hits = claims.check_state_constraints(last)[1] + claims.check_state(last)
             return hits if len(where.path) > 1 else hits + claims.check_initial_state(last)
-        after = transition[3]
+        after = transition.target
         if isinstance(after, StepError):
             return [Hit("evaluation", ClaimKind.EVALUATION, (), after.message)]
         return claims.check_step(last, after)

@@ -261,7 +261,7 @@ class _SpecSearch(SequentialBFS):
         if not deadlocked or not (self._evaluator.has_finals or self._has_unmasked_cycle()):
             return ()
         first = min(self._ids[state] for state in deadlocked)
-        enabled = [action for action, _, _, _ in self.system.successors(self._states[first])]
+        enabled = [step.action for step in self.system.successors(self._states[first])]
         return (hidden_deadlock_diagnostic(self.system, self._transitions_to(first), enabled),)
 
     def _has_unmasked_cycle(self) -> bool:
@@ -301,7 +301,9 @@ class PythonRecoveryGraph:
         ids = {state: state_id for state_id, state in enumerate(expanded)}
         actions = system.program.module.actions
         for source, state in enumerate(expanded):
-            for action, after in dict.fromkeys([(t[0], t[3]) for t in system.successors(state)]):
+            for action, after in dict.fromkeys(
+                [(step.action, step.target) for step in system.successors(state)]
+            ):
                 target = self.size
                 if isinstance(after, StepError):
                     self.cutoff = verdicts.Reason.EVALUATION

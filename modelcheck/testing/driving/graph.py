@@ -132,14 +132,14 @@ class Graph:
         self.refusable += dict.fromkeys(calls)
 
     def _plain_call(self, action: int, arguments: tuple[object, ...], state: ModelState) -> Call:
-        transition = (action, arguments, (), state)
+        transition = Transition(action, arguments, (), state)
         return self._call(transition, self.model.to_step(transition))
 
     def _expand(self, node: Node) -> dict[Call, list[Node]]:
         model = self.model
         found = model.initial_transitions() if node is self.root else model.successors(node.state)
         edges: dict[Call, list[Node]] = {}
-        for transition in [step for step in found if step[0] in self._driven]:
+        for transition in [step for step in found if step.action in self._driven]:
             step = model.to_step(transition)
             call = self._call(transition, step)
             if step.error is not None or step.state is None:
@@ -147,7 +147,7 @@ class Graph:
                 steps = format_calls(taken.text for taken in (*node.path(), call))
                 message = f"{cause}\n\n{steps}\n"
                 raise driver_error(message, "correct the spec; `mc check` shows its states")
-            target = self._node(transition[3], step.state, node, call)
+            target = self._node(transition.target, step.state, node, call)
             targets = edges.setdefault(call, [])
             if target not in targets:
                 self.is_deterministic &= not targets

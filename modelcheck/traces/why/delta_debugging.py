@@ -18,10 +18,10 @@ from functools import cached_property
 from itertools import islice, pairwise
 from typing import Final, Protocol, TypeAlias
 
-from modelcheck.engines.model import INIT_ACTION, StepError, target_states
+from modelcheck.engines.model import INIT_ACTION, StepError, Transition, target_states
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.temporal_claims import FairnessEvaluator, PropositionError
-from modelcheck.engines.python.transition_system import Outcome, Transition, TransitionSystem
+from modelcheck.engines.python.transition_system import Outcome, TransitionSystem
 from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.ir.values import Value
 from modelcheck.semantics.trace import Trace
@@ -124,7 +124,7 @@ class TraceReducer:
 
     def _remove_cycles(self, subtrace: Subtrace, oracle: ReductionTest) -> Subtrace | None:
         """Remove the cycles from the stem; return `None` if there are none or they matter."""
-        ends = [transition[3] for transition in subtrace.transitions[: subtrace.stem + 1]]
+        ends = [transition.target for transition in subtrace.transitions[: subtrace.stem + 1]]
         last = {state: position for position, state in enumerate(ends)}
         kept: list[int] = []
         # Jumping to the last visit of each state skips every cycle through it.
@@ -158,7 +158,7 @@ class TraceReducer:
         kept: list[int] = []
         taken = [self._start]
         for step_number in step_numbers:
-            before = taken[-1][3]
+            before = taken[-1].target
             if isinstance(before, StepError):
                 break
             transition = self.replay_step(before, step_number)
@@ -172,7 +172,7 @@ class TraceReducer:
         numbers = subtrace.step_numbers
         memo: dict[tuple[Outcome, int], int | None] = {}
         for removed in range(len(numbers)):
-            state, dropped = subtrace.transitions[removed][3], None
+            state, dropped = subtrace.transitions[removed].target, None
             visited: list[tuple[Outcome, int]] = []
             for index in range(removed + 1, len(numbers)):
                 if (state, index) in memo:
@@ -187,7 +187,7 @@ class TraceReducer:
                 if transition is None:
                     dropped = numbers[index]
                     break
-                state = transition[3]
+                state = transition.target
             memo.update(dict.fromkeys(visited, dropped))
             yield dropped
 
@@ -203,8 +203,8 @@ class TraceReducer:
             transition = self._system.find_transition(*label, state)
             is_step = (
                 transition is not None
-                and (may_stutter or transition[3] != state)
-                and tuple(map(to_value, transition[2])) == label[2]
+                and (may_stutter or transition.target != state)
+                and tuple(map(to_value, transition.choices)) == label[2]
             )
             self._cache[key] = transition if is_step else None
         return self._cache[key]
@@ -261,10 +261,10 @@ class _CandidateFilter:
         Requires: the oracle rejected every candidate admitted so far.
         """
         subtrace = self._subtrace
-        state, stem = subtrace.transitions[start][3], subtrace.stem
+        state, stem = subtrace.transitions[start].target, subtrace.stem
         if start >= stem:  # the cycle must still close
             _, last = self._replay_suffix(state, end, len(subtrace.step_numbers))
-            return last == subtrace.transitions[stem][3]
+            return last == subtrace.transitions[stem].target
         if end > stem:
             return True
         suffix, last = self._replay_suffix(state, end, stem)
@@ -312,7 +312,7 @@ class _CandidateFilter:
         for index in self._possible_indexes(state, start, stop):
             transition = self._reducer.replay_step(state, self._subtrace.step_numbers[index])
             if transition is not None:
-                return index, transition[3]
+                return index, transition.target
         return None
 
     def _possible_indexes(self, state: InternedState, start: int, stop: int) -> Iterator[int]:
@@ -336,7 +336,9 @@ class _CandidateFilter:
         visited: list[tuple[int, int]] = []
         while length and (length, sequence) not in self._prefixes:
             visited.append((length, sequence))
-            sequence = self._prepend(transitions[length - 1][3], transitions[length][3], sequence)
+            sequence = self._prepend(
+                transitions[length - 1].target, transitions[length].target, sequence
+            )
             length -= 1
         sequence = self._prefixes.get((length, sequence), sequence)
         self._prefixes.update(dict.fromkeys(visited, sequence))
@@ -452,7 +454,9 @@ class _AlternativeSearch:
                     # Reversed, so that the first path with each sequence of actions wins.
                     values = self._system.argument_values
                     by_actions = {
-                        tuple((step[0], values(*step[:2])) for step in path): path
+                        tuple(
+                            (step.action, values(step.action, step.arguments)) for step in path
+                        ): path
                         for path in reversed(harmless)
                     }
                     return list(reversed(by_actions.values()))[:_MAX_ALTERNATIVES]
@@ -463,8 +467,8 @@ class _AlternativeSearch:
     ) -> Iterator[tuple[Transition, InternedState]]:
         """Yield the steps to new viable states, other than faults and the fatal step."""
         for transition in list(self._system.successors(prefix[-1])):
-            after = transition[3]
-            if isinstance(after, StepError) or after in seen or transition[:3] == self._fatal[:3]:
+            after = transition.target
+            if isinstance(after, StepError) or after in seen or self._is_fatal_step(transition):
                 continue
             if self._system.is_fault(transition):
                 continue
@@ -472,9 +476,13 @@ class _AlternativeSearch:
                 seen.add(after)
                 yield transition, after
 
+    def _is_fatal_step(self, transition: Transition) -> bool:
+        """Return whether the transition is the fatal step, from whichever state."""
+        return transition._replace(target=self._fatal.target) == self._fatal
+
     def _is_harmless(self, prefix: tuple[InternedState, ...]) -> bool:
-        steps = list(self._system.action_successors(self._fatal[0], prefix[-1]))
-        ends = [step[3] for step in steps if step[:3] == self._fatal[:3]]
+        steps = list(self._system.action_successors(self._fatal.action, prefix[-1]))
+        ends = [step.target for step in steps if self._is_fatal_step(step)]
         return not ends or any(
             not isinstance(end, StepError) and self._viability.is_viable((*prefix, end))
             for end in ends

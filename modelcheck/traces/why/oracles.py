@@ -7,10 +7,10 @@ from collections.abc import Hashable, Sequence
 from dataclasses import replace
 
 from modelcheck.engines.claim_hits import Hit
-from modelcheck.engines.model import StepError, target_states
+from modelcheck.engines.model import StepError, Transition, target_states
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.parameter_domains import claim_bindings
-from modelcheck.engines.python.transition_system import Outcome, Transition, TransitionSystem
+from modelcheck.engines.python.transition_system import Outcome, TransitionSystem
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Refinement
 from modelcheck.ir.temporal import Temporal
@@ -63,10 +63,10 @@ class SafetyOracle(Oracle):
         return self._monitor.check_step(before, outcome) is not None
 
     def _hit_at(self, subtrace: delta_debugging.Subtrace, position: int) -> Hit | None:
-        before = subtrace.transitions[position - 1][3] if position else None
+        before = subtrace.transitions[position - 1].target if position else None
         if isinstance(before, StepError):
             return None
-        return self._monitor.check_step(before, subtrace.transitions[position][3])
+        return self._monitor.check_step(before, subtrace.transitions[position].target)
 
     def property_result(self, subtrace: delta_debugging.Subtrace, trace: Trace) -> PropertyResult:
         hit = self._hit_at(subtrace, len(subtrace.step_numbers))
@@ -152,9 +152,9 @@ class LivenessOracle(Oracle):
         positions = range(subtrace.stem, max(subtrace.stem + 1, len(subtrace.step_numbers)))
         enabled_at: dict[tuple[str, Binding], set[int]] = {}
         for position in positions:
-            state = subtrace.transitions[position][3]
+            state = subtrace.transitions[position].target
             for taken in [] if isinstance(state, StepError) else list(system.successors(state)):
-                if taken[3] != state and not system.is_fault(taken) and call(taken) not in done:
+                if taken.target != state and not system.is_fault(taken) and call(taken) not in done:
                     enabled_at.setdefault(call(taken), set()).add(numbers[position])
         starved: list[StarvedAction] = []
         for (name, binding), enabled in enabled_at.items():
@@ -198,7 +198,7 @@ class RecoveryOracle(Oracle):
 
     def witness_prefix(self, subtrace: delta_debugging.Subtrace) -> delta_debugging.Subtrace | None:
         """Return the shortest prefix that ends in an unrecoverable state."""
-        states = [transition[3] for transition in subtrace.transitions]
+        states = [transition.target for transition in subtrace.transitions]
         if self._reported is None:
             self._reported = states[-1]
         length = len(states)
@@ -215,7 +215,7 @@ class RecoveryOracle(Oracle):
         return self._is_unrecoverable(outcome)
 
     def property_result(self, subtrace: delta_debugging.Subtrace, trace: Trace) -> PropertyResult:
-        last, future = subtrace.transitions[-1][3], None
+        last, future = subtrace.transitions[-1].target, None
         if self._condition is not None and not isinstance(last, StepError):
             future = future_of(self._condition, last)
         verdict = Violated(trace, self._binding, future=future)

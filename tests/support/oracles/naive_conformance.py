@@ -50,7 +50,7 @@ def decide_naively(graph: StateGraph, problem: Problem, max_nodes: int) -> Answe
         if required <= done:
             return Answer(True, meets_error)
         steps = [
-            (done | {event}, transition[3])
+            (done | {event}, transition.target)
             for event in before
             if event not in done and before[event] <= done
             for pattern in event.patterns

@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-from modelcheck.engines.model import StepError, target_states
+from modelcheck.engines.model import StepError, Transition, target_states
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.tier.bindings import Callee
 from modelcheck.engines.python.tier.system import PythonTierRuntime
-from modelcheck.engines.python.transition_system import Transition
 
 
 def _comparable(transitions: list[Transition]) -> list[object]:
     return [
-        (*step[:3], step[3].message if isinstance(step[3], StepError) else step[3])
+        (*step[:3], step.target.message if isinstance(step.target, StepError) else step.target)
         for step in transitions
     ]
 

@@ -53,7 +53,7 @@ def test_random_walks_have_the_same_matching_steps_and_replay_in_place(
         walk = [random.choice(completed([*model.initial_transitions()]))]
         seen: list[Transition] = []
         for _ in range(example_count(8, 40)):
-            state = walk[-1][3]
+            state = walk[-1].target
             enabled = completed([*model.successors(state)])
             seen += random.sample(enabled, min(2, len(enabled)))
             queries = [(a, (ANY,) * len(model.signature.actions[a].parameters)) for a in actions]

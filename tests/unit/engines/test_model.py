@@ -41,7 +41,7 @@ class Jugs(Model):
         return Signature(("small", "big"), actions, claims)
 
     def initial_transitions(self) -> Iterator[Transition]:
-        yield INIT_ACTION, (), (), (0, 0)
+        yield Transition(INIT_ACTION, (), (), (0, 0))
 
     def successors(self, state: tuple[int, int], /) -> Iterator[Transition]:
         for jug in (SMALL, BIG):
@@ -49,7 +49,7 @@ class Jugs(Model):
             poured = min(own, CAPACITY[1 - jug] - other)
             results = (CAPACITY[jug], other), (0, other), (own - poured, other + poured)
             for action, result in enumerate(results):
-                yield action, (jug,), (), result if jug == SMALL else result[::-1]
+                yield Transition(action, (jug,), (), result if jug == SMALL else result[::-1])
 
     def claims(self, _names: frozenset[str] | None, /) -> Claims:
         return JugClaims()
@@ -68,7 +68,7 @@ def path_of(moves: list[tuple[int, int]]) -> tuple[Transition, ...]:
     model = Jugs()
     path = list(model.initial_transitions())
     for action, jug in moves:
-        path += [each for each in model.successors(path[-1][3]) if each[:2] == (action, (jug,))]
+        path += [each for each in model.successors(path[-1].target) if each[:2] == (action, (jug,))]
     return tuple(path)
 
 
@@ -94,7 +94,7 @@ def test_replay_fills_in_missing_states_and_rejects_a_wrong_one() -> None:
 def test_shrinking_removes_a_cycle_and_a_detour() -> None:
     cycle, detour = [(FILL, SMALL), (EMPTY, SMALL)], [(FILL, SMALL), (POUR, SMALL)]
     shrunk = Shrinker(Jugs()).shrink(path_of(cycle + detour + SOLVING_MOVES), FOUR_GALLONS)
-    assert [transition[3] for transition in shrunk] == SOLUTION
+    assert [transition.target for transition in shrunk] == SOLUTION
 
 
 def test_simulation_finds_the_violation_and_proves_nothing() -> None:

@@ -198,10 +198,10 @@ def walk(spec: PreparedSpec, *actions: str) -> tuple[Trace, list[Step]]:
     with model.activate():
         path = [*model.initial_transitions()]
         for name in actions:
-            options = [*model.successors(path[-1][3])]
+            options = [*model.successors(path[-1].target)]
             path.append([each for each in options if model.to_step(each).action == name][-1])
         trace = Trace(tuple(map(model.to_step, path)))
-        enabled = [] if trace.steps[-1].error else [*model.successors(path[-1][3])]
+        enabled = [] if trace.steps[-1].error else [*model.successors(path[-1].target)]
     return trace, [*map(model.to_step, enabled)]
 
 

@@ -138,7 +138,7 @@ def walk(program: Program, length: int, rng: random.Random) -> Trace:
     system = TransitionSystem(program)
     with use_context(system.context):
         taken = [next(iter(system.initial_transitions()))]
-        while len(taken) <= length and not isinstance(state := taken[-1][3], StepError):
+        while len(taken) <= length and not isinstance(state := taken[-1].target, StepError):
             enabled = [each for each in system.successors(state) if each[3] != state]
             if not enabled:
                 break

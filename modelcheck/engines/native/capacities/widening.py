@@ -10,7 +10,7 @@ from itertools import cycle, islice
 from random import Random
 from typing import Final
 
-from modelcheck.engines.model import StepError
+from modelcheck.engines.model import target_states
 from modelcheck.engines.native.abi.bailouts import Unsupported
 from modelcheck.engines.native.abi.packing import CapacityOverflow, pack_field
 from modelcheck.engines.native.capacities import bounded_module
@@ -214,8 +214,7 @@ def sample_walks(
 
     with use_context(system.context):
         if not starts:
-            initial = islice(system.initial_transitions(), _MAX_OPTIONS)
-            starts = [state for *_, state in initial if not isinstance(state, StepError)]
+            starts = target_states(islice(system.initial_transitions(), _MAX_OPTIONS))
         live = [
             start
             for start in starts
@@ -260,13 +259,10 @@ def _random_successor(
     for action in random.sample(range(count), count):
         limit = 0 if action in failing else _MAX_OPTIONS
         outcomes = [*islice(system.action_successors(action, state), limit)]
-        if outcomes and all(isinstance(target, StepError) for *_, target in outcomes):
+        targets = target_states(outcomes)
+        if outcomes and not targets:
             failing.add(action)
-        options = [
-            target
-            for *_, target in outcomes
-            if target != state and not isinstance(target, StepError)
-        ]
+        options = [target for target in targets if target != state]
         if options:
             return random.choice(options)
     return None

@@ -14,7 +14,7 @@ from itertools import islice
 from typing import Final, Protocol
 
 from modelcheck.engines.claim_hits import Hit
-from modelcheck.engines.model import StepError
+from modelcheck.engines.model import StepError, Transition
 from modelcheck.engines.native.abi import kernel_structs
 from modelcheck.engines.native.abi.bailouts import Unsupported
 from modelcheck.engines.native.abi.state_layout import layout_fields
@@ -26,7 +26,6 @@ from modelcheck.engines.native.search.python_fallback import PythonFallback
 from modelcheck.engines.native.search.state_store import U64Array
 from modelcheck.engines.options import OptLevel
 from modelcheck.engines.python.refinement import RefinementChecker
-from modelcheck.engines.python.transition_system import Transition
 from modelcheck.host.cache import Cache
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.slowdown import Cause
@@ -109,9 +108,9 @@ class _InterpretedInitialStates:
             yield batch
 
     def _pack_target(self, transition: Transition) -> bytes:
-        if isinstance(transition[3], StepError):
+        if isinstance(transition.target, StepError):
             raise Unsupported(INVALID_INITIAL_STATE)
-        return self._fallback.to_packed(transition[3]).to_bytes(
+        return self._fallback.to_packed(transition.target).to_bytes(
             self._fallback.layout.words * 8, "little"
         )
 

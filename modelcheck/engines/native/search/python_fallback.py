@@ -8,7 +8,7 @@ from functools import cached_property
 from typing import Final, TypeVar
 
 from modelcheck.engines.claim_hits import Hit
-from modelcheck.engines.model import StepError
+from modelcheck.engines.model import StepError, target_states
 from modelcheck.engines.native.abi.claim_bits import SHARED_BIT, CheckedItem, ClaimBits
 from modelcheck.engines.native.abi.kernel_structs import DEADLOCK, RAISED
 from modelcheck.engines.native.abi.packing import pack_field, rank, unpack_state
@@ -387,9 +387,8 @@ class WideningFallback(PythonFallback):
         declared = self.system.program.module
         if declared.fields == self.compiled.fields:
             return
-        for *_, after in list(self.system.successors(self.to_interned(state))):
-            if not isinstance(after, StepError):
-                self._check_fields(after)
+        for after in target_states(self.system.successors(self.to_interned(state))):
+            self._check_fields(after)
         require_intermediate_capacity(declared, self.compiled, unpack_state(state, self.layout))
 
     def require_room_for_claims(self, state: int) -> None:

@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import Final, NoReturn, TypeAlias
 
-from modelcheck.engines.model import INIT_ACTION, StepError
+from modelcheck.engines.model import INIT_ACTION, StepError, Transition
 from modelcheck.engines.python.choice_enumeration import InternedState, OutOfBounds
 from modelcheck.engines.python.tier import choices, errors
 from modelcheck.engines.python.tier.bindings import Binding, Callee, Effect
@@ -25,7 +25,6 @@ from modelcheck.engines.python.tier.entries import memoised
 from modelcheck.engines.python.tier.heap import ABSENT
 from modelcheck.engines.python.tier.instances import PythonTierInstances
 from modelcheck.engines.python.tier.views import ViewRecorder
-from modelcheck.engines.python.transition_system import Transition
 from modelcheck.ir.module import Action
 from modelcheck.lang import Disabled
 from modelcheck.lang.intrinsics import current_run
@@ -150,8 +149,8 @@ class StepRunner:
         self.control.is_reversed = True
         backward = self._expand(mirror or state)
         if (differing := _order_dependent(instances, forward, backward)) is not None:
-            callee = self._callee(differing[0])
-            step = callee.describe(differing[1])
+            callee = self._callee(differing.action)
+            step = callee.describe(differing.arguments)
             raise SpecError(errors.SetOrderDependence(step, span=callee.method.span))
         return _with_mirrors(instances, forward, backward)
 
@@ -216,12 +215,12 @@ class StepRunner:
             for binding in self.bindings(callee, state or ()):
                 self._run_choices(callee, binding, state, others)
             heap.reverses_dicts = control.saw_ties = False
-            own = [transition for transition in transitions if transition[0] == callee.index]
+            own = [transition for transition in transitions if transition.action == callee.index]
             end = self.instances.size if heap.has_tied_keys else None
             if differing := _differing(
                 own, others, lambda step, end=end: _comparable(step)[2][:end]
             ):
-                self._reject_dict_order(callee, differing[0][1], state or ())
+                self._reject_dict_order(callee, differing[0].arguments, state or ())
 
     def _check_shadow(self, shadow: InternedState) -> None:
         """Check that a shadow has the transitions of its state; `deepcopy` preserves sharing."""
@@ -247,7 +246,9 @@ class StepRunner:
         is_sampled = count < THOROUGH_RUNS
         if count >= self._next_sample:
             is_sampled, self._next_sample = True, count + SAMPLE_PERIOD + count // _PERIOD_GROWTH
-        for index in remaining and remaining.keys() & {transition[0] for transition in transitions}:
+        for index in remaining and remaining.keys() & {
+            transition.action for transition in transitions
+        }:
             is_sampled = True
             remaining[index] -= 1
             if not remaining[index]:
@@ -271,9 +272,11 @@ class StepRunner:
         yield from self._untimed
         if self._timeouts:
             unchanged = self.instances.split(state)[0]
-            if all(step[3] == unchanged for step in transitions if step[0] in self._ordinary):
+            if all(
+                step.target == unchanged for step in transitions if step.action in self._ordinary
+            ):
                 yield from self._timeouts
-                transitions.sort(key=lambda transition: transition[0])
+                transitions.sort(key=lambda transition: transition.action)
 
     def bindings(self, callee: Callee, state: InternedState) -> list[Binding]:
         if self._selection is None and callee.fixed is not None:
@@ -347,7 +350,9 @@ class StepRunner:
                             after[field] = value
                         for field, edited in edits:
                             after[field] = edited(state[field])
-                        transitions.append((callee.index, binding.labels, chosen, tuple(after)))
+                        step = callee.index, binding.labels, chosen, tuple(after)
+                        # A named tuple's constructor is Python code, and too slow for this loop.
+                        transitions.append(tuple.__new__(Transition, step))
                 except OutOfBounds:  # Running the step describes the error.
                     del transitions[start:]
                 else:
@@ -416,7 +421,7 @@ class StepRunner:
         chooser, labels = self._chooser, binding.labels
         if binding.error is not None:
             message = self.locator.describe(binding.error, callee.method.span.path)
-            out.append((callee.index, labels, (), StepError(message, None)))
+            out.append(Transition(callee.index, labels, (), StepError(message, None)))
             return
         chooser.script.clear()
         while True:
@@ -431,11 +436,11 @@ class StepRunner:
                 )
             if not chooser.script:
                 if outcome is not None:
-                    out.append((callee.index, labels, (), outcome))
+                    out.append(Transition(callee.index, labels, (), outcome))
                 return
             chooser.has_diverged |= chooser.position < len(chooser.script)
             if outcome is not None:
-                out.append((callee.index, labels, chooser.choices, outcome))
+                out.append(Transition(callee.index, labels, chooser.choices, outcome))
             if not chooser.advance():
                 return
 
@@ -628,8 +633,8 @@ def _changes(effects: list[Effect]) -> set[frozenset[object]]:
 
 def _comparable(transition: Transition) -> tuple[PyObject, ...]:
     """Drop the choices, whose order may vary with addresses, and the text of an error."""
-    outcome = transition[3]
-    return transition[0], transition[1], () if type(outcome) is StepError else outcome
+    outcome = transition.target
+    return transition.action, transition.arguments, () if type(outcome) is StepError else outcome
 
 
 def _differing(
@@ -660,9 +665,13 @@ def _order_dependent(
 
     A binding that raises in canonical order is reported as an evaluation error, so it is skipped.
     """
-    failing = [step[:2] for step in forward if isinstance(step[3], StepError)]
+    failing = [(index, labels) for index, labels, _, to in forward if isinstance(to, StepError)]
     first, second = (
-        {_key(instances, step): step for step in run if step[:2] not in failing}
+        {
+            _key(instances, step): step
+            for step in run
+            if (step.action, step.arguments) not in failing
+        }
         for run in (forward, backward)
     )
     different = first.keys() ^ second.keys()
@@ -680,10 +689,10 @@ def _with_mirrors(
     for step in forward:
         index, labels, chosen, after = step
         matches = candidates[_key(instances, step)] or [step]
-        mirror = next((other for other in matches if other[2] == chosen), matches[0])[3]
+        mirror = next((other for other in matches if other.choices == chosen), matches[0]).target
         if not (isinstance(after, StepError) or isinstance(mirror, StepError) or mirror == after):
             after = instances.with_mirror(after, mirror)
-        transitions.append((index, labels, chosen, after))
+        transitions.append(Transition(index, labels, chosen, after))
     return transitions
 
 

@@ -9,7 +9,7 @@ from math import prod
 from operator import attrgetter
 from typing import NoReturn
 
-from modelcheck.engines.model import INIT_ACTION
+from modelcheck.engines.model import INIT_ACTION, Transition
 from modelcheck.engines.python import transition_system
 from modelcheck.engines.python.choice_enumeration import (
     ChoiceEnumerator,
@@ -179,18 +179,16 @@ class PythonTierSystem(transition_system.TransitionSystem):
         self.predicates = ActionPredicates(program, self.instances)
         self.context = _ClaimContext(self.predicates)
 
-    def initial_transitions(self) -> Iterator[transition_system.Transition]:
+    def initial_transitions(self) -> Iterator[Transition]:
         if (start := self.program.start) is not None:
-            return iter([(INIT_ACTION, (), (), self.instances.intern_values(start))])
+            return iter([Transition(INIT_ACTION, (), (), self.instances.intern_values(start))])
         return iter(self._runner.transitions(None) or [transition_system.NO_INITIAL_TRANSITION])
 
-    def successors(self, state: InternedState) -> Iterator[transition_system.Transition]:
+    def successors(self, state: InternedState) -> Iterator[Transition]:
         return iter(self._runner.transitions(state))
 
-    def action_successors(
-        self, index: int, state: InternedState
-    ) -> Iterator[transition_system.Transition]:
-        return (step for step in self._runner.transitions(state) if step[0] == index)
+    def action_successors(self, index: int, state: InternedState) -> Iterator[Transition]:
+        return (step for step in self._runner.transitions(state) if step.action == index)
 
     def is_same_state(self, first: InternedState, second: InternedState) -> bool:
         split = self._runner.instances.split_mirror
@@ -198,7 +196,7 @@ class PythonTierSystem(transition_system.TransitionSystem):
 
     def run_matching(
         self, index: int, patterns: Arguments, state: InternedState
-    ) -> list[transition_system.Transition]:
+    ) -> list[Transition]:
         def select(callee: Callee, instance: PyObject) -> list[Binding]:
             rows = self.binder.bindings(index, patterns, instance)
             bindings = [*map(callee.binding_of, rows)]
@@ -223,15 +221,15 @@ class PythonTierSystem(transition_system.TransitionSystem):
         argument_values: tuple[Value, ...],
         choices: tuple[Value, ...],
         state: InternedState | None,
-    ) -> transition_system.Transition | None:
+    ) -> Transition | None:
         if state is None and self.program.start is not None:
             return next(self.initial_transitions())
         matches = (
             transition
             for transition in self._runner.transitions(state, is_replay=True)
-            if transition[0] == index
-            and _are_same(transition[1], argument_values)
-            and _are_same(transition[2][: len(choices)], choices)
+            if transition.action == index
+            and _are_same(transition.arguments, argument_values)
+            and _are_same(transition.choices[: len(choices)], choices)
         )
         return next(matches, None)
 

@@ -242,7 +242,7 @@ def random_walk(
             steps = model.action_successors(action, state)
             if enabled := [each for each in steps if not isinstance(each[3], StepError)]:
                 walk.append((state, rng.choice(enabled)))
-                state = walk[-1][1][3]
+                state = walk[-1][1].target
                 break
     return walk
 
@@ -303,7 +303,7 @@ def test_a_walk_of_a_library_spec_passes_through_the_states_of_the_python_engine
             "event",
             (
                 StepPattern(
-                    *step[:3], (Observation(fields, deepcopy(fields(model.view(step[3])))),)
+                    *step[:3], (Observation(fields, deepcopy(fields(model.view(step.target)))),)
                 ),
             ),
         )
