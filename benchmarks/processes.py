@@ -16,7 +16,7 @@ from typing import Final
 
 from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.host.resources import tune_runtime
-from modelcheck.runner.engine_selection import explore
+from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
 from modelcheck.semantics.results.verdict import Statistics
 
@@ -36,7 +36,7 @@ def measure(spec: PreparedSpec, engine: Engine) -> tuple[float, Statistics]:
     """Return the processor seconds and the counts of one exhaustive search."""
     options = EngineOptions(engine, uses_symmetry=False, workers=1, cross_check=0)
     start = time.process_time()
-    result = explore(spec, Options(), options)
+    result = search_and_cross_check(spec, Options(), options)
     seconds = time.process_time() - start
     if not result.complete or result.engine != engine.value:
         sys.exit(f"the {engine.value} engine did not finish the search")

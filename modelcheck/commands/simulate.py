@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from functools import partial
 
 from modelcheck.engines.random_walk import SimulationOptions
 from modelcheck.host.supervisor import keep
@@ -37,10 +36,8 @@ def simulate(
     request: SimulateRequest, observer: ProgressObserver | None = None
 ) -> Iterator[spec_runner.SpecResult]:
     """Simulate each requested spec. A false assumption is reported but does not stop it."""
-    work = partial(_simulate_spec, request)
-    return spec_runner.for_each_spec(
-        request, work, observer, isolates=request.limits.bounds_resources
-    )
+    isolates = request.limits.bounds_resources
+    return spec_runner.for_each_spec(request, _simulate_spec, observer, isolates=isolates)
 
 
 def _simulate_spec(request: SimulateRequest, context: SpecContext) -> Iterator[Outcome]:

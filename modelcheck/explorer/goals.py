@@ -15,7 +15,7 @@ from modelcheck.engines.replay import RejectedStep, replay_trace
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.limits import ProgressObserver
 from modelcheck.report.phrases import count_text, steps_text
-from modelcheck.runner.engine_selection import explore
+from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.spec_runner import validate_claim_names
 from modelcheck.semantics.results import verdict as verdicts
@@ -103,11 +103,13 @@ def _search(spec: PreparedSpec, options: Options, observer: ProgressObserver | N
     start, limits = time.monotonic(), options.limits
     if not spec.loaded.reasons and (limits.seconds is None or limits.seconds > _PYTHON_ENGINE_S):
         brief = replace(options, limits=replace(limits, seconds=_PYTHON_ENGINE_S))
-        result = explore(spec, brief, EngineOptions(Engine.PYTHON, cross_check=0))
+        result = search_and_cross_check(spec, brief, EngineOptions(Engine.PYTHON, cross_check=0))
         if verdicts.Reason.TIME not in {result.stopped, _reason_without_path(result)}:
             return result
     remaining = limits.remaining_after(time.monotonic() - start)
-    return explore(spec, replace(options, limits=remaining), EngineOptions(cross_check=0), observer)
+    return search_and_cross_check(
+        spec, replace(options, limits=remaining), EngineOptions(cross_check=0), observer
+    )
 
 
 def _replayed(spec: PreparedSpec, trace: Trace) -> Trace:

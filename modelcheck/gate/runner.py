@@ -42,13 +42,17 @@ from modelcheck.report.notes import cross_check_notes, python_tier_note, result_
 from modelcheck.report.phrases import claim_docstring, first_paragraph, unchecked_axioms_text
 from modelcheck.report.results.gate import GateResult, GateRow
 from modelcheck.report.results.outcome import Outcome, filter_outcome
-from modelcheck.runner.engine_selection import explore, native_unavailable_reason, preload_engines
+from modelcheck.runner.engine_selection import (
+    native_unavailable_reason,
+    preload_engines,
+    search_and_cross_check,
+)
 from modelcheck.runner.exit_status import worst_exit_code
 from modelcheck.runner.progress_log import ProgressLog
 from modelcheck.runner.request import SpecRequest
 from modelcheck.runner.spec_loading import PreparedSpec, RejectedSpec, resolve_single_target
 from modelcheck.runner.spec_runner import SpecContext, SpecRun, run_on_target
-from modelcheck.runner.speculation import with_speculation
+from modelcheck.runner.speculation import Speculation
 from modelcheck.semantics.results.verdict import Limits, Reason, Result, relative_to_constraints
 from modelcheck.source.decoding import TomlValue
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
@@ -130,14 +134,7 @@ def run_job(job: Job, limits: Limits, workers: int | None) -> GateRow:
     start = time.perf_counter()
     limits = replace(limits, memory_bytes=limits.memory_bytes or job.resources.memory_bytes)
     request = SpecRequest(job.spec, job.parameters, limits)
-    search = partial(_search_with_and_without_symmetry, job, workers)
-
-    def work(context: SpecContext) -> Iterator[tuple[PreparedSpec, Outcome, Result | None]]:
-        # A store has one fixed IR, and a proof must use the IR of `mc prove`.
-        is_sharded = job.resources.store is not None or job.resources.cluster is not None
-        is_fixed = is_sharded or bool(job.expected.proved)
-        yield search(context) if is_fixed else with_speculation(search, context)
-
+    work = partial(_search_speculatively, job, workers)
     searched = next(run_on_target(resolve_single_target(job.spec), request, work, None))
     if isinstance(searched, RejectedSpec):
         return _rejected_row(job, searched)
@@ -214,6 +211,18 @@ def _docstring_summaries(outcome: Outcome) -> Iterator[tuple[str, str]]:
             yield result.name, claim_docstring(outcome.module, result.name)
 
 
+def _search_speculatively(
+    job: Job, workers: int | None, _: SpecRequest, context: SpecContext
+) -> Iterator[tuple[PreparedSpec, Outcome, Result | None]]:
+    # A store has one fixed IR, and a proof must use the IR of `mc prove`.
+    speculation = Speculation(is_enabled=not (job.resources.is_sharded or job.expected.proved))
+    while True:
+        with speculation.attempt(context) as presumed:
+            searched = _search_with_and_without_symmetry(job, workers, presumed)
+            break
+    yield searched
+
+
 def _search_with_and_without_symmetry(
     job: Job, workers: int | None, context: SpecContext
 ) -> tuple[PreparedSpec, Outcome, Result | None]:
@@ -228,11 +237,15 @@ def _search_with_and_without_symmetry(
     engine_options = EngineOptions(workers=workers, liveness_memo={}, cross_check=job.cross_check)
     with run.searching():
         without_symmetry = replace(engine_options, uses_symmetry=False)
-        unreduced = explore(spec, options, _with_resources(job, without_symmetry), log)
+        unreduced = search_and_cross_check(
+            spec, options, _with_resources(job, without_symmetry), log
+        )
         is_compiled = not spec.loaded.reasons
         if is_compiled and _has_orbits(job, module) and native_unavailable_reason() is None:
             postpone_deadline(context.limits.seconds or 0)  # Each search has the whole time limit.
-            result = explore(spec, options, _with_resources(job, engine_options), log)
+            result = search_and_cross_check(
+                spec, options, _with_resources(job, engine_options), log
+            )
             orbits = relative_to_constraints(result, module, ())
         _delete_finished_stores([unreduced] if orbits is None else [unreduced, orbits])
     return spec, run.outcome(relative_to_constraints(unreduced, module, ())), orbits

@@ -122,6 +122,11 @@ class Resources(NamedTuple):
     cluster: str | None = None
     memory_bytes: int | None = None
 
+    @property
+    def is_sharded(self) -> bool:
+        """Whether the model asks for the sharded search."""
+        return self.store is not None or self.cluster is not None
+
 
 NO_RESOURCES: Final = Resources()
 

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from modelcheck.engines.native.abi.bailouts import Unsupported
     from modelcheck.engines.python.loaded_spec import Program
     from modelcheck.engines.random_walk import SimulationOptions
-    from modelcheck.ir.module import Typed
+    from modelcheck.ir.module import Module, Typed
     from modelcheck.runner.drivers.searched import Searched
     from modelcheck.runner.spec_loading import PreparedSpec
 
@@ -36,7 +36,7 @@ _LLVM_RESERVE_BYTES: Final = 128 << 20
 """Address space that compiling a spec may need."""
 
 
-def explore(
+def search_and_cross_check(
     spec: PreparedSpec,
     options: Options,
     engine_options: EngineOptions,
@@ -49,49 +49,52 @@ def explore(
     Raises: `ConfigError` (MC303) if the native engine is required but cannot be used; `SpecError`
     if that is because the spec is outside the compiled subset.
     """
-    if engine_options.cross_check == 0:
-        return _explore(spec, options, engine_options, observer)
-    start, searches = time.monotonic(), list["Searched"]()
+    start, budget, searches = time.monotonic(), engine_options.cross_check, list["Searched"]()
+    recording = options if budget == 0 else replace(options, on_searched=searches.append)
     try:
-        recording = replace(options, on_searched=searches.append)
-        result = _explore(spec, recording, engine_options, observer)
+        try:
+            if _has_monotonic_values(spec.loaded.module):
+                result = _search_modulo_shifts(spec, recording, engine_options, observer)
+            else:
+                result = _select_engine_and_search(spec, recording, engine_options, observer)
+        except STOP_EXCEPTIONS as error:
+            from modelcheck.runner.drivers.python import empty_result  # slow to load
+
+            result = empty_result(spec.program, options, stop_reason(error))
+        if budget == 0:
+            return result
         from modelcheck.runner.cross_check import cross_check  # not needed before
 
         limits = options.limits.remaining_after(time.monotonic() - start)
         searched = next(iter(searches), None)  # later ones are about single claims
-        budget = engine_options.cross_check
         return cross_check(spec, result, limits, searched, options.properties, budget, observer)
     finally:
         for search in searches:
             search.close()
 
 
-def _explore(
+def _has_monotonic_values(module: Module) -> bool:
+    parameters = (parameter.type for claim in module.temporal for parameter in claim.parameters)
+    return bool(monotonic_sorts(module) or sorts_in(*parameters))
+
+
+def _search_modulo_shifts(
     spec: PreparedSpec,
     options: Options,
     engine_options: EngineOptions,
     observer: ProgressObserver | None,
 ) -> Result:
-    module = spec.loaded.module
-    parameters = (parameter.type for claim in module.temporal for parameter in claim.parameters)
-    try:
-        if not monotonic_sorts(module) and not sorts_in(*parameters):
-            return _explore_with_fallback(spec, options, engine_options, observer)
-        from modelcheck.runner.shifted_search import explore_modulo_shifts  # slow to load
+    """Search one or more transformed programs, in which monotonic values stay small."""
+    from modelcheck.runner.shifted_search import search_modulo_shifts  # slow to load
 
-        def search(program: Program, own: Options, watcher: ProgressObserver | None) -> Result:
-            return _explore_with_fallback(
-                replace(spec, transformed=program), own, engine_options, watcher
-            )
+    def search(program: Program, own: Options, watcher: ProgressObserver | None) -> Result:
+        transformed = replace(spec, transformed=program)
+        return _select_engine_and_search(transformed, own, engine_options, watcher)
 
-        options = replace(options, on_violation=None)  # its traces are of a transformed program
-        return explore_modulo_shifts(
-            search, spec.program, options, observer, is_sharded=engine_options.is_sharded
-        )
-    except STOP_EXCEPTIONS as error:
-        from modelcheck.runner.drivers.python import empty_result  # slow to load
-
-        return empty_result(spec.program, options, stop_reason(error))
+    options = replace(options, on_violation=None)  # its traces are of a transformed program
+    return search_modulo_shifts(
+        search, spec.program, options, observer, is_sharded=engine_options.is_sharded
+    )
 
 
 def run_simulation(
@@ -184,12 +187,13 @@ def native_unavailable_reason() -> str | None:
     return None
 
 
-def _explore_with_fallback(
+def _select_engine_and_search(
     spec: PreparedSpec,
     options: Options,
     engine_options: EngineOptions,
     observer: ProgressObserver | None,
 ) -> Result:
+    """Search natively if the options and the spec allow it, or else fall back to Python."""
     start = time.monotonic()
 
     def remaining() -> Options:  # loading an engine takes time too
@@ -203,9 +207,9 @@ def _explore_with_fallback(
     if spec.loaded.reasons and engine_options.is_sharded:
         return _not_sharded(spec, options, observer)
     if engine_options.engine is Engine.PYTHON or spec.loaded.reasons:
-        return _explore_in_python(spec, remaining, observer)
+        return _search_in_python(spec, remaining, observer)
     unavailable = native_unavailable_reason()
-    outcome = unavailable or _explore_natively(spec, remaining, engine_options, observer)
+    outcome = unavailable or _try_native_engine(spec, remaining, engine_options, observer)
     if isinstance(outcome, Result):
         return outcome
     if engine_options.engine is Engine.NATIVE:
@@ -216,7 +220,7 @@ def _explore_with_fallback(
     cause = Cause(outcome) if isinstance(outcome, str) else _located_cause(outcome, spec)
     if engine_options.is_sharded:
         return _in_python(_not_sharded(spec, options, observer), cause)
-    result = _explore_in_python(spec, remaining, observer)
+    result = _search_in_python(spec, remaining, observer)
     return _in_python(result, cause, loses_symmetry=_uses_symmetry(spec, engine_options))
 
 
@@ -254,7 +258,7 @@ def _in_python(result: Result, cause: Cause, *, loses_symmetry: bool = False) ->
     return replace(result, slowdowns=(Slowdown(cause, effects),))
 
 
-def _explore_in_python(
+def _search_in_python(
     spec: PreparedSpec, remaining: Callable[[], Options], observer: ProgressObserver | None
 ) -> Result:
     from modelcheck.runner.drivers.python import explore  # slow to load
@@ -262,7 +266,7 @@ def _explore_in_python(
     return explore(spec.program, remaining(), observer)
 
 
-def _explore_natively(
+def _try_native_engine(
     spec: PreparedSpec,
     remaining: Callable[[], Options],
     engine_options: EngineOptions,
@@ -280,5 +284,5 @@ def _explore_natively(
         if unsupported.reason == INVALID_INITIAL_STATE:
             # Both engines compute initial states in Python; let the Python engine report the error.
             cause = replace(_located_cause(unsupported, spec), is_error=True)
-            return _in_python(_explore_in_python(spec, remaining, observer), cause)
+            return _in_python(_search_in_python(spec, remaining, observer), cause)
         return unsupported

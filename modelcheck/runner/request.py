@@ -33,6 +33,11 @@ class SpecRequest:
     model: str | None = None
     on_note: NoteCallback = ignore_note
 
+    @property
+    def runner_limits(self) -> Limits:
+        """The limits that the runner enforces on each spec, from the moment it starts to load."""
+        return self.limits
+
 
 @dataclass(frozen=True, kw_only=True)
 class CheckRequest(SpecRequest):

@@ -35,7 +35,7 @@ Search: TypeAlias = Callable[[Program, Options, ProgressObserver | None], Result
 """An exhaustive search by the selected engine."""
 
 
-def explore_modulo_shifts(
+def search_modulo_shifts(
     search: Search,
     program: Program,
     options: Options,

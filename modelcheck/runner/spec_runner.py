@@ -32,6 +32,7 @@ from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.quoting import did_you_mean, quote_names
 
 _T = TypeVar("_T")
+_Request = TypeVar("_Request", bound=SpecRequest)
 
 SpecResult: TypeAlias = Outcome | RejectedSpec
 
@@ -62,26 +63,26 @@ class SpecContext:
 
 
 def for_each_spec(
-    request: SpecRequest,
-    work: Callable[[SpecContext], Iterator[SpecResult]],
+    request: _Request,
+    work: Callable[[_Request, SpecContext], Iterator[SpecResult]],
     on_progress: ProgressCallback | None = None,
     *,
     isolates: bool = False,
 ) -> Iterator[SpecResult]:
-    """Run `work` on each requested spec, until Ctrl-C.
+    """Yield the results of `work(request, context)` for each requested spec, until Ctrl-C.
 
+    This is the process boundary, and the reason why a command passes its next step as a function.
     Each file of a folder gets a child process, so `request` and `work` must be picklable.  A single
     file runs in this process, which the caller has set aside for it.  With `isolates`, it gets a
     child too if this process may be killed, so that an outcome is left to report.
     """
     isolates = isolates and SUPERVISION.get() is not None and not keeps_outcome()
     for target in spec_loading.resolve_targets(request.spec, request.on_note):
-        run = partial(run_on_target, target, request, work)
-        results = (
-            stream_outcomes(target.name, run, request.properties, on_progress)
-            if target.is_from_folder or isolates
-            else run(on_progress)
-        )
+        if target.is_from_folder or isolates:
+            run = partial(run_on_target, target, request, work)
+            results = stream_outcomes(target.name, run, request.properties, on_progress)
+        else:
+            results = run_on_target(target, request, work, on_progress)
         for result in results:
             yield result
             if isinstance(result, Outcome) and result.result.stopped is verdicts.Reason.INTERRUPTED:
@@ -90,26 +91,25 @@ def for_each_spec(
 
 def run_on_target(
     target: spec_loading.Target,
-    request: SpecRequest,
-    work: Callable[[SpecContext], Iterator[_T]],
+    request: _Request,
+    work: Callable[[_Request, SpecContext], Iterator[_T]],
     on_progress: ProgressCallback | None,
 ) -> Iterator[_T | RejectedSpec]:
     """Run `work` on each spec class of `target`; an error in one does not stop the others."""
-    start = time.perf_counter()
+    start, limits = time.perf_counter(), request.runner_limits
     try:
         parameters = spec_loading.merge_model_parameters(target, request.parameters, request.model)
         load = partial(spec_loading.load_target, target, parameters, request.parameters)
-        file, specs = _load_within_time_limit(request.limits, target.name, load)
+        file, specs = _load_within_time_limit(limits, target.name, load)
     except (SpecError, ConfigError) as error:
         yield RejectedSpec(target.name, error)
         return
     for spec in specs:
         try:
             applicable = spec_loading.applicable_parameters(parameters, spec, request.parameters)
-            limits = request.limits
             context = SpecContext(target, applicable, file, spec, limits, start, on_progress)
             with reporting_deep_nesting(file.source):
-                yield from work(context)
+                yield from work(request, context)
         except (SpecError, ConfigError) as error:
             yield RejectedSpec(f"{target.path}::{spec.name}", error)
         start = time.perf_counter()

@@ -9,29 +9,38 @@ they cannot, the spec runs on the Python tier.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Generator
+from contextlib import contextmanager
 from dataclasses import replace
-from typing import Final, TypeVar
+from typing import Final
 
 from modelcheck.runner.spec_runner import SpecContext
 from modelcheck.semantics.interpreter.environment import IS_SPECULATING, Misspeculation
-
-_T = TypeVar("_T")
 
 _FIRST_INTEGERS: Final = frozenset(range(8))
 _GROWTH: Final = 3
 """A table gains this many times its size on each side of a number that it lacks."""
 
 
-def with_speculation(work: Callable[[SpecContext], _T], context: SpecContext) -> _T:
-    """Return the result of `work`, which lowers and searches the spec and may be repeated."""
-    integers = _FIRST_INTEGERS
-    while True:
+class Speculation:
+    """What is presumed of one spec.  Repeat `attempt` until a block runs to its end."""
+
+    def __init__(self, *, is_enabled: bool) -> None:
+        """Unless it `is_enabled`, nothing is presumed, and the first attempt is the only one."""
+        self._is_enabled = is_enabled
+        self._integers = _FIRST_INTEGERS
+
+    @contextmanager
+    def attempt(self, context: SpecContext) -> Generator[SpecContext]:
+        """Yield the context in which to lower and search; a false presumption ends the block."""
+        if not self._is_enabled:
+            yield context
+            return
         token = IS_SPECULATING.set(True)
         try:
-            return work(replace(context, file=replace(context.file, presumed_integers=integers)))
+            yield replace(context, file=replace(context.file, presumed_integers=self._integers))
         except Misspeculation as error:
-            integers = _grown(integers, error.text)
+            self._integers = _grown(self._integers, error.text)
         finally:
             IS_SPECULATING.reset(token)
 

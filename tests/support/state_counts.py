@@ -17,7 +17,7 @@ from modelcheck.lang.marks import MARK, Mark, Role
 from modelcheck.manifests.manifest import Expectation, TimeClass
 from modelcheck.manifests.parser import read_manifest
 from modelcheck.report.results.outcome import Outcome
-from modelcheck.runner.engine_selection import explore
+from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.request import CheckRequest
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
 from modelcheck.semantics.results.verdict import Holds, Violated
@@ -123,7 +123,7 @@ def engine_counts(spec: str, parameters: str, engine: EngineOptions) -> StateCou
     # Skip temporal claims: they have no trace length and would take most of the time.
     selected = frozenset(_finite_trace_claims(spec))
     options = Options(keep_going=True, properties=selected, picks_best_traces=False)
-    result = explore(_prepare_cached(spec, parameters), options, engine)
+    result = search_and_cross_check(_prepare_cached(spec, parameters), options, engine)
     assert result.complete
     assert result.engine == engine.engine.value
     lemmas = {name for name, mark in _marks_by_method(spec).items() if mark.lemma}

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import nullcontext, suppress
 from dataclasses import replace
-from functools import partial
 from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -13,7 +12,6 @@ from typing import TYPE_CHECKING
 from modelcheck.commands.check.growth import GrowthWatch
 from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.host.interrupts import sigterm_as_interrupt
-from modelcheck.host.supervisor import ProgressCallback
 from modelcheck.ir.module import Typed
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline, Progress, ProgressObserver
 from modelcheck.loader.spec_file import SpecClass
@@ -22,13 +20,13 @@ from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.phrases import cycle_shift_text, steps_text
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.runner import spec_loading, spec_runner
-from modelcheck.runner.engine_selection import explore, preload_engines
+from modelcheck.runner.engine_selection import preload_engines, search_and_cross_check
 from modelcheck.runner.errors import ExclusiveOptions
 from modelcheck.runner.exit_status import compare_violations, variant_status
 from modelcheck.runner.request import CheckRequest
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.spec_runner import SpecContext, SpecResult
-from modelcheck.runner.speculation import with_speculation
+from modelcheck.runner.speculation import Speculation
 from modelcheck.semantics.results.verdict import Limits, Result, Violated, relative_to_constraints
 from modelcheck.semantics.trace import format_binding
 from modelcheck.source.diagnostic import ConfigError, SpecError
@@ -47,11 +45,15 @@ def check(
     """
     _validate_sharding(request.engine_options)
     _validate_graph(request)
+    if request.properties and request.variant is not None:
+        reason = "a variant is checked against all claims"
+        raise ConfigError(ExclusiveOptions("--property", "--variant", reason))
     if request.is_bounded:
         import_module("modelcheck.proofs.bmc.command")  # z3 loads once, and before the clock starts
     elif Path(request.spec).is_dir():
         preload_engines()
-    return _check_specs(request, observer, in_process=in_process)
+    isolates = (request.limits.bounds_resources or request.options.keep_going) and not in_process
+    return spec_runner.for_each_spec(request, _check_spec_and_variants, observer, isolates=isolates)
 
 
 def _validate_graph(request: CheckRequest) -> None:
@@ -67,30 +69,19 @@ def _validate_graph(request: CheckRequest) -> None:
             raise ConfigError(ExclusiveOptions("--graph", other, reason))
 
 
-def _check_specs(
-    request: CheckRequest, observer: ProgressCallback | None, *, in_process: bool
-) -> Iterator[SpecResult]:
-    if request.properties and request.variant is not None:
-        reason = "a variant is checked against all claims"
-        raise ConfigError(ExclusiveOptions("--property", "--variant", reason))
-    isolates = (request.limits.bounds_resources or request.options.keep_going) and not in_process
-    work = partial(_check_spec_and_variants, request)  # It may be sent to a child process.
-    yield from spec_runner.for_each_spec(request, work, observer, isolates=isolates)
-
-
 def _check_spec_and_variants(request: CheckRequest, context: SpecContext) -> Iterator[SpecResult]:
     variants = spec_loading.select_variants(
         context.target.path, context.file, context.spec, request.variant
     )
     if not request.variants_only:
-        outcome, note = _speculate(_check_spec, request, context), None
+        outcome, note = _check_speculatively(request, context, as_variant=False), None
         if request.variant is not None and not (variants or context.target.is_from_folder):
             name = context.spec.name
             note = f"{name} declares no variant: nothing shows that its claims can fail"
         yield _with_model_and_note(outcome, request, note)
     for variant in variants:
         try:
-            outcome = _speculate(_check_variant, request, context.for_variant(variant))
+            outcome = _check_speculatively(request, context.for_variant(variant), as_variant=True)
         except (SpecError, ConfigError) as error:
             yield spec_loading.RejectedSpec(
                 f"{context.target.path}::{variant.name}", error, is_variant=True
@@ -100,20 +91,19 @@ def _check_spec_and_variants(request: CheckRequest, context: SpecContext) -> Ite
         yield _with_model_and_note(outcome, request, note)
 
 
-def _speculate(
-    work: Callable[[CheckRequest, SpecContext], Outcome],
-    request: CheckRequest,
-    context: SpecContext,
+def _check_speculatively(
+    request: CheckRequest, context: SpecContext, *, as_variant: bool
 ) -> Outcome:
-    """Run `work` with speculation, unless its states go to a store, which has one fixed IR."""
-    store, cluster = request.engine_options.store, request.engine_options.cluster
-    if request.model is not None and not request.engine_options.is_sharded:
-        from modelcheck.manifests.parser import get_model, read_manifest  # seldom needed
-
-        store, cluster, _ = get_model(read_manifest(context.target.path), request.model).resources
-    if store is None and cluster is None:
-        return with_speculation(partial(work, request), context)
-    return work(request, context)
+    """Check a spec or a variant, and start again whenever a presumption of the compiler fails."""
+    # A store has one fixed IR, so its search presumes nothing.
+    is_sharded = request.engine_options.is_sharded
+    is_sharded = is_sharded or _model_resources(request, context.target.path).is_sharded
+    speculation = Speculation(is_enabled=not is_sharded)
+    while True:
+        with speculation.attempt(context) as presumed:
+            if as_variant:
+                return _check_variant(request, presumed)
+            return _check_spec(request, presumed)
 
 
 def _check_spec(request: CheckRequest, context: SpecContext) -> Outcome:
@@ -202,7 +192,7 @@ def _search(
     watch = GrowthWatch(spec, options.limits, observer)
     with sigterm_as_interrupt() if engine_options.is_sharded else nullcontext():
         observe = _with_lasso_notes(spec.loaded.module, watch.observe)
-        result = watch.add_growth(explore(spec, options, engine_options, observe))
+        result = watch.add_growth(search_and_cross_check(spec, options, engine_options, observe))
     # The analysis uses the engine, which may be unable to follow a trace of the cross-check.
     if not request.has_diagrams or result.is_refuted:
         return result
@@ -295,14 +285,19 @@ def _validate_sharding(options: EngineOptions) -> None:
         raise ConfigError(ExclusiveOptions("--engine python", flag, reason))
 
 
+def _model_resources(request: CheckRequest, path: Path) -> Resources:
+    if request.model is None:
+        return Resources()
+    from modelcheck.manifests.parser import get_model, read_manifest  # seldom needed
+
+    return get_model(read_manifest(path), request.model).resources
+
+
 def select_resources(request: CheckRequest, spec: PreparedSpec) -> Resources:
     """Return the resources for the search of `spec`: the request's, or else its model's."""
     file, _, name = spec.spec.rpartition("::")
-    path, options, model = Path(file), request.engine_options, Resources()
-    if request.model is not None:
-        from modelcheck.manifests.parser import get_model, read_manifest  # seldom needed
-
-        model = get_model(read_manifest(path), request.model).resources
+    path, options = Path(file), request.engine_options
+    model = _model_resources(request, path)
     if options.engine is Engine.PYTHON:
         model = Resources(memory_bytes=model.memory_bytes)
     store = options.store or model.store

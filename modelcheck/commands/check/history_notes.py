@@ -21,7 +21,7 @@ from modelcheck.limits import STOP_EXCEPTIONS, Deadline
 from modelcheck.passes.effects import read_set
 from modelcheck.report.results.outcome import HistoryNote
 from modelcheck.runner import history_covers, spec_loading
-from modelcheck.runner.engine_selection import explore
+from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.history_covers import RECOVERY, HistoryField
 from modelcheck.semantics.results.verdict import Holds, Limits, Result, relative_to_constraints
 from modelcheck.source.diagnostic import ConfigError, SpecError
@@ -109,7 +109,7 @@ class _CoverSearch:
         if pending and states <= limit:
             limits = Limits(limit, None, self.deadline.remaining_s, self.deadline.max_bytes)
             options = Options(limits, properties=pending, picks_best_traces=False)
-            result = explore(spec, options, engine)
+            result = search_and_cross_check(spec, options, engine)
             self.depths |= history_covers.witness_depths(result)
             result = relative_to_constraints(result, module, self.request.within)
             self.is_exhaustive = result.is_exhaustive_within_constraints and not result.violations

@@ -28,7 +28,7 @@ from modelcheck.report.results.classification import (
     Unclassified,
 )
 from modelcheck.runner import spec_loading, spec_runner
-from modelcheck.runner.engine_selection import explore, preload_engines
+from modelcheck.runner.engine_selection import preload_engines, search_and_cross_check
 from modelcheck.runner.exit_status import worst_exit_code
 from modelcheck.runner.history_covers import find_histories, with_promises
 from modelcheck.runner.isolation import stream_isolated
@@ -178,7 +178,7 @@ def _classify_isolated(
     within = tuple(dict.fromkeys((*model.within, *request.within)))
     request = replace(request, parameters=parameters, within=within)
     adds_variants = target.is_from_folder and request.variant is None
-    work = partial(_classify_with_variants, request, point, model.name, adds_variants=adds_variants)
+    work = partial(_classify_with_variants, point, model.name, adds_variants=adds_variants)
     target = replace(target, is_from_folder=True, defaults=tuple(defaults.items()))
     run = partial(spec_runner.run_on_target, target, request, work)
     with closing(stream_isolated(str(target.path), run, observer)) as results:
@@ -205,9 +205,9 @@ class _SpecRows:
 
 
 def _classify_with_variants(
-    request: CheckRequest,
     point: Point,
     model_name: str | None,
+    request: CheckRequest,
     context: SpecContext,
     *,
     adds_variants: bool,
@@ -340,7 +340,9 @@ def _search(
         limits = context.remaining(request.limits)
         options = Options(limits, only is None, names, hides_covers=True, suggests_fairness=True)
         watch = GrowthWatch(spec, limits, context.on_progress)
-        result = watch.add_growth(explore(spec, options, request.engine_options, watch.observe))
+        result = watch.add_growth(
+            search_and_cross_check(spec, options, request.engine_options, watch.observe)
+        )
     outcome = run.outcome(
         verdicts.relative_to_constraints(result, spec.loaded.module, request.within)
     )

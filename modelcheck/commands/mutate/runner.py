@@ -38,7 +38,7 @@ from modelcheck.lang.processes import processes_of
 from modelcheck.limits import Deadline, MemoryLimitExceeded, TimeLimitExceeded
 from modelcheck.loader.errors.loading import ImportTimeout
 from modelcheck.loader.spec_file import load_spec_file
-from modelcheck.runner.engine_selection import explore, native_unavailable_reason
+from modelcheck.runner.engine_selection import native_unavailable_reason, search_and_cross_check
 from modelcheck.runner.exit_status import BaselineError, spec_status
 from modelcheck.runner.spec_loading import PreparedSpec, build_program
 from modelcheck.runtime.structure import PyObject
@@ -89,7 +89,9 @@ def check_baseline(
 def _check_interruptibly(spec: PreparedSpec, limits: verdicts.Limits) -> Result:
     """Check a spec. Ctrl-C aborts the whole command, not only this check."""
     with enforced(limits.seconds, limits.memory_bytes):
-        result = explore(spec, Options(limits, picks_best_traces=False), _ENGINE_OPTIONS)
+        result = search_and_cross_check(
+            spec, Options(limits, picks_best_traces=False), _ENGINE_OPTIONS
+        )
     current_latch().raise_if_interrupted()
     return verdicts.relative_to_constraints(result, spec.loaded.module, ())
 

@@ -20,7 +20,7 @@ from modelcheck.report.errors import InvalidTraceValue, NotAReport
 from modelcheck.report.explanations.guards import explain_false_guard
 from modelcheck.report.saved_traces import SavedTrace
 from modelcheck.runner import errors, spec_loading
-from modelcheck.runner.engine_selection import explore
+from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.histories import explain_trace
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.spec_runner import validate_claim_names
@@ -198,7 +198,7 @@ def find_trace(
 
     def search(options: Options) -> Result:
         with enforced(limits.seconds, limits.memory_bytes):
-            return explore(prepared, options, engine_options)
+            return search_and_cross_check(prepared, options, engine_options)
 
     result = search(options)
     is_missing = name is not None and name not in _traces_by_name(result)

@@ -51,7 +51,7 @@ from modelcheck.proofs.smt.cancellation import memory_watchdog, translate_z3_err
 from modelcheck.proofs.smt.integers import BitVectorEncoding, TooWideError
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.values.algebra import EncodingError
-from modelcheck.runner.engine_selection import explore
+from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.iteration_limits import explain_iteration_limits, table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.vacuity import VacuousPass
@@ -141,7 +141,9 @@ def _search_without_solver(
     spec: PreparedSpec, options: Options, seconds: float | None, cross_check: int | None, why: str
 ) -> Result:
     limits = replace(options.limits, depth=_max_depth(options), seconds=seconds)
-    result = explore(spec, replace(options, limits=limits), EngineOptions(cross_check=cross_check))
+    result = search_and_cross_check(
+        spec, replace(options, limits=limits), EngineOptions(cross_check=cross_check)
+    )
     return replace(result, note=f"{why}, so the states were searched without z3")
 
 

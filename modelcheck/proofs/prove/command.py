@@ -107,10 +107,8 @@ def prove_all(
 
     Raises: `ConfigError` if the request is invalid, before any spec is loaded.
     """
-    # The limits start with the proof, after the spec has been loaded.
-    unlimited = replace(request, limits=verdicts.NO_LIMITS)
-    work = partial(_prove_if_assumed, request)
-    return for_each_spec(unlimited, work, on_progress, isolates=request.limits.bounds_resources)
+    isolates = request.limits.bounds_resources
+    return for_each_spec(request, _prove_if_assumed, on_progress, isolates=isolates)
 
 
 def _prove_if_assumed(

@@ -19,7 +19,7 @@ from modelcheck.engines.python.transition_system import TransitionSystem, succes
 from modelcheck.engines.replay import RejectedStep, final_hits, replay_trace
 from modelcheck.limits import Deadline
 from modelcheck.proofs.induction.k_induction import EVALUATION
-from modelcheck.runner.engine_selection import explore
+from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.iteration_limits import explain_iteration_limits, table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec, Target, load_target, prepare_spec
 from modelcheck.semantics.results.verdict import Limits, PropertyResult, Reason, Violated
@@ -152,7 +152,7 @@ def find_counterexamples(
             break
         limits = Limits(states=states, seconds=min(timeout_s, deadline.remaining_s))
         options = Options(limits, keep_going=True, properties=frozenset(pending))
-        result = explore(spec, options, engine_options)
+        result = search_and_cross_check(spec, options, engine_options)
         if result.stopped is Reason.INTERRUPTED:
             raise KeyboardInterrupt
         violations |= {claim.name: claim for claim, _ in result.violations if claim.name in pending}

@@ -48,7 +48,7 @@ from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.smt.terms import conj, disj_all, neg
 from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.proofs.values.flattening import fits_undeclared_counts
-from modelcheck.runner.engine_selection import explore
+from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.iteration_limits import limited_loops, table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.proof import InductionProof
@@ -169,7 +169,7 @@ class EncodingLimits:
         names = {x.name for x in claims if x.kind.is_safety or x.kind is ClaimKind.COVER}
         limits = Limits(states=_MAX_SEARCHED_STATES, seconds=seconds)
         options = Options(limits, keep_going=True, properties=frozenset({EVALUATION, *names}))
-        result = explore(self.spec, options, EngineOptions(cross_check=0))
+        result = search_and_cross_check(self.spec, options, EngineOptions(cross_check=0))
         if result.stopped is Reason.INTERRUPTED:
             raise CancelledError(Reason.INTERRUPTED)
         has_error = any(claim.kind is ClaimKind.EVALUATION for claim in result.properties)

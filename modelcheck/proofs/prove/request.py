@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from modelcheck.runner.request import SpecRequest
-from modelcheck.semantics.results.verdict import Method
+from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Method
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -23,6 +23,11 @@ class ProveRequest(SpecRequest):
     find: bool = False
     cross_check: int | None = None
     """The number of steps to compare with a live instance; `None` is the default, and 0 is off."""
+
+    @property
+    def runner_limits(self) -> Limits:
+        """None: the limits start with the proof, after the spec has been loaded."""
+        return NO_LIMITS
 
     @property
     def method(self) -> Method:

@@ -116,7 +116,7 @@ def test_a_gate_without_a_result_fails_in_every_format(form: str) -> None:
 @pytest.mark.parametrize(
     ("call", "inside"),
     [
-        ("check room.py", "modelcheck.commands.check.command.explore"),
+        ("check room.py", "modelcheck.commands.check.command.search_and_cross_check"),
         ("simulate room.py", "modelcheck.commands.simulate.run_simulation"),
         ("bmc room.py", "modelcheck.proofs.bmc.command.run_bmc"),
         ("prove room.py", "modelcheck.proofs.prove.command.for_each_spec"),

@@ -23,7 +23,7 @@ from modelcheck.host.cache import CACHE_DIR_ENV, Cache
 from modelcheck.runner.drivers.native import explore
 from modelcheck.runner.drivers.python import Options
 from modelcheck.runner.drivers.python import explore as explore_in_python
-from modelcheck.runner.engine_selection import explore as explore_with_engine
+from modelcheck.runner.engine_selection import search_and_cross_check as explore_with_engine
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import Limits, Violated

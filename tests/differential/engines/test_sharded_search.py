@@ -26,7 +26,7 @@ from modelcheck.engines.options import EngineOptions, Options, OptLevel
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.limits import Deadline, Progress
 from modelcheck.runner.drivers.native import explore
-from modelcheck.runner.engine_selection import explore as explore_with_engine
+from modelcheck.runner.engine_selection import search_and_cross_check as explore_with_engine
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Limits, Reason, Violated

@@ -11,7 +11,7 @@ from modelcheck.engines.options import DEFAULT_ENGINE_OPTIONS
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.proofs.bmc.command import run_bmc
 from modelcheck.runner.drivers.python import Options
-from modelcheck.runner.engine_selection import explore
+from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec, Target, applicable_parameters, prepare_spec
 from modelcheck.semantics.results.verdict import Inconclusive, Limits, Reason, Result, Violated
 
@@ -98,7 +98,7 @@ def test_bmc_and_explicit_search_find_traces_of_equal_length(path: Path, name: s
     spec = prepare_small_spec(path, name)
     limits = Limits(depth=DEPTHS.get(path.stem, DEPTH))
     bounded = run_bmc(spec, Options(limits, keep_going=True))
-    explored = explore(spec, Options(keep_going=True), DEFAULT_ENGINE_OPTIONS)
+    explored = search_and_cross_check(spec, Options(keep_going=True), DEFAULT_ENGINE_OPTIONS)
     depth = bounded.statistics.depth
     assert trace_lengths(bounded, depth) == trace_lengths(explored, depth)
     if bounded.complete:

@@ -14,7 +14,7 @@ from support.oracles.sharded_comparison import simulated_cluster
 from modelcheck.engines.options import EngineOptions, Options, OptLevel
 from modelcheck.engines.sharded.store import checkpoint
 from modelcheck.liveness.acyclic import topological_sort
-from modelcheck.runner.engine_selection import explore
+from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.results.verdict import (
     Holds,
@@ -32,7 +32,9 @@ thorough = pytest.mark.thorough
 
 
 def check(name: str, options: Options = CLAIM, native: EngineOptions = NATIVE) -> Result:
-    return explore(prepare_single_spec(f"{SPECS}::{name}", ()), options, native, None)
+    return search_and_cross_check(
+        prepare_single_spec(f"{SPECS}::{name}", ()), options, native, None
+    )
 
 
 def verdict(result: Result) -> Holds | Violated | Inconclusive:

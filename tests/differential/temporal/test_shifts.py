@@ -20,8 +20,8 @@ from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.report.phrases import cycle_shift_text
 from modelcheck.runner.drivers import python
-from modelcheck.runner.engine_selection import explore
-from modelcheck.runner.shifted_search import explore_modulo_shifts
+from modelcheck.runner.engine_selection import search_and_cross_check
+from modelcheck.runner.shifted_search import search_modulo_shifts
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
 from modelcheck.semantics.results.analyses import TraceAnalysis
 from modelcheck.semantics.results.verdict import (
@@ -59,7 +59,7 @@ def compare_with_oracle(seed: int, folder: Path, *engines: EngineOptions) -> Non
     protocol, path = random_round_protocol(seed), folder / f"generated_{seed}.py"
     path.write_text(protocol.source())
     spec, oracle = prepare_single_spec(str(path), ()), ShiftedGraph(protocol)
-    results = [explore(spec, ALL, each) for each in engines]
+    results = [search_and_cross_check(spec, ALL, each) for each in engines]
     for result in results:
         assert result.stopped in {None, Reason.CONSTRAINT}
         assert not result.slowdowns
@@ -86,7 +86,7 @@ def test_generated_protocols_have_the_verdicts_of_the_oracle(seed: int, tmp_path
 @pytest.mark.parametrize("engine", [PYTHON, NATIVE], ids=["python", "native"])
 def test_fairness_and_parameters_follow_the_concrete_round(engine: EngineOptions) -> None:
     spec = prepare_single_spec(f"{ROUNDS}::Livelock", ())
-    found = verdicts(explore(spec, ALL, engine))
+    found = verdicts(search_and_cross_check(spec, ALL, engine))
     assert isinstance(found["passes"], Holds)
     assert found["passes_both"] == Inconclusive(Reason.UNTRACKED)
     decides, visits = found["decides"], found["visits"]
@@ -114,7 +114,7 @@ def test_an_interrupt_before_a_tracked_search_keeps_every_claim(*, raises: bool)
 
     program = prepare_single_spec(f"{ROUNDS}::Livelock", ()).program
     try:
-        result = explore_modulo_shifts(search, program, ALL, None, is_sharded=False)
+        result = search_modulo_shifts(search, program, ALL, None, is_sharded=False)
     except KeyboardInterrupt:
         pytest.fail("the result of the main search is lost")
     found = verdicts(result)
@@ -126,7 +126,7 @@ def test_an_interrupt_before_a_tracked_search_keeps_every_claim(*, raises: bool)
 def test_rounds_are_shifted_in_every_container_and_in_shards(tmp_path: Path) -> None:
     spec = prepare_single_spec(f"{ROUNDS}::Containers", ())
     engines = PYTHON, NATIVE, replace(NATIVE, store=tmp_path / "store")
-    results = [explore(spec, ALL, each) for each in engines]
+    results = [search_and_cross_check(spec, ALL, each) for each in engines]
     assert len({each.statistics for each in results}) == 1
     for result in results:
         assert all(isinstance(each, Holds) for each in verdicts(result).values())
@@ -140,7 +140,7 @@ def test_rounds_are_shifted_in_every_container_and_in_shards(tmp_path: Path) -> 
 @pytest.mark.parametrize("engine", [PYTHON, NATIVE], ids=["python", "native"])
 def test_a_refinement_compares_real_rounds(engine: EngineOptions) -> None:
     spec = prepare_single_spec(f"{ROUNDS}::Refining", ())
-    result = explore(spec, ALL, engine)
+    result = search_and_cross_check(spec, ALL, engine)
     assert not result.slowdowns
     found = verdicts(result)
     assert isinstance(found["by_round"], Holds)
@@ -166,7 +166,7 @@ def test_the_constraint_that_is_suggested_for_a_growing_spread_ends_the_search(
     tmp_path: Path,
 ) -> None:
     spec, limits = prepare_single_spec(f"{ROUNDS}::Locking", ()), Limits(states=50)
-    result = explore(spec, Options(limits), PYTHON)
+    result = search_and_cross_check(spec, Options(limits), PYTHON)
     growth = GrowthWatch(spec, limits, None).add_growth(result).growth
     assert growth is not None
     import_line, _, *method = growth.constraint.lines()
@@ -174,5 +174,5 @@ def test_the_constraint_that_is_suggested_for_a_growing_spread_ends_the_search(
     path.write_text(
         "\n".join([ROUNDS.read_text(), import_line, "class Bounded(Locking):", *method])
     )
-    bounded = explore(prepare_single_spec(f"{path}::Bounded", ()), ALL, PYTHON)
+    bounded = search_and_cross_check(prepare_single_spec(f"{path}::Bounded", ()), ALL, PYTHON)
     assert bounded.stopped is Reason.CONSTRAINT

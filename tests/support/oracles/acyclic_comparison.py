@@ -22,7 +22,7 @@ from modelcheck.liveness.checker import unchecked_liveness_result
 from modelcheck.liveness.native.compilation import LivenessCode
 from modelcheck.liveness.result import LivenessResult
 from modelcheck.runner.drivers import native, native_search
-from modelcheck.runner.engine_selection import explore
+from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
 from modelcheck.semantics.results.verdict import (
     Holds,
@@ -64,15 +64,19 @@ def compare_generated(seed: int, folder: Path, *, is_end_to_end: bool = False) -
     results = {"": _explore_by_rules_alone(spec)}
     proved = frozenset(_verdicts(results[""], _is_proof))
     if is_end_to_end and proved:
-        results[" end to end"] = explore(spec, replace(_OPTIONS, properties=proved), _NATIVE)
+        results[" end to end"] = search_and_cross_check(
+            spec, replace(_OPTIONS, properties=proved), _NATIVE
+        )
         assert results[" end to end"].is_liveness_reduced
     if is_end_to_end:
         store = folder / f"store_{seed}"
-        results[" with a store"] = explore(spec, _OPTIONS, replace(_NATIVE, store=store))
+        results[" with a store"] = search_and_cross_check(
+            spec, _OPTIONS, replace(_NATIVE, store=store)
+        )
     tally = Counter(specs=1, claims=_CLAIMS)
     names = frozenset(name for each in results.values() for name in _verdicts(each, _is_decided))
     if names:
-        expected = explore(spec, replace(_OPTIONS, properties=names), _PYTHON)
+        expected = search_and_cross_check(spec, replace(_OPTIONS, properties=names), _PYTHON)
         for mode, actual in results.items():
             tally.update(f"claims {outcome}{mode}" for outcome in _compare(actual, expected))
     if proved:
@@ -140,4 +144,4 @@ def _explore_by_rules_alone(spec: PreparedSpec) -> Result:
         patch.object(native._NativeCheck, "_reduce_liveness", by_rules),  # noqa: SLF001  # as above
         patch.object(LivenessCode, "generate", return_value=iter(())),  # for the lasso search
     ):
-        return explore(spec, _OPTIONS, _NATIVE)
+        return search_and_cross_check(spec, _OPTIONS, _NATIVE)

@@ -20,7 +20,7 @@ from modelcheck.compiler.python_tier.declare import declare
 from modelcheck.engines.options import ALL_TRANSITIONS, Engine, EngineOptions, Options
 from modelcheck.gate.job import Job
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.runner.engine_selection import explore
+from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.results.verdict import Limits, Result
 from modelcheck.source.diagnostic import SpecError
@@ -62,7 +62,7 @@ def cross_check_generated(seed: int, number: int, folder: Path) -> Counter[str]:
         if number % 3 == 0 and not spec.loaded.reasons and "Monotonic" not in text:
             spec = replace(spec, loaded=declare(spec.loaded.file, spec.loaded.module.name))
         engine = Engine.AUTO if spec.loaded.module.has_bodies else Engine.PYTHON
-        result = explore(spec, OPTIONS, EngineOptions(engine, workers=1))
+        result = search_and_cross_check(spec, OPTIONS, EngineOptions(engine, workers=1))
     except SpecError:
         return Counter(["rejected"])
     return _tally(
@@ -77,7 +77,9 @@ def cross_check_completely(job: Job) -> Counter[str]:
     """
     spec = prepare_single_spec(job.spec, job.parameters)
     options = replace(OPTIONS, limits=Limits())
-    result = explore(spec, options, EngineOptions(workers=1, cross_check=ALL_TRANSITIONS))
+    result = search_and_cross_check(
+        spec, options, EngineOptions(workers=1, cross_check=ALL_TRANSITIONS)
+    )
     tally = _tally(result, job.command, "completely")
     if result.is_search_finished and "evaluation" not in result.violated:
         assert result.cross_check.tour.is_complete, f"{job.command}: {result.cross_check.tour}"

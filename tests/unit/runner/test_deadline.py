@@ -59,7 +59,7 @@ def test_loading_llvm_counts_against_the_limit(
     monkeypatch.setattr(engine_selection, "time", SimpleNamespace(monotonic=lambda: now[-1]))
     monkeypatch.setattr(engine_selection, "native_unavailable_reason", lambda: now.append(3.0))
     monkeypatch.setattr("modelcheck.runner.drivers.native.explore", explore)
-    engine_selection.explore(spec, Options(Limits(seconds=10)), EngineOptions())
+    engine_selection.search_and_cross_check(spec, Options(Limits(seconds=10)), EngineOptions())
     assert limits == [7]
 
 

@@ -10,7 +10,11 @@ import pytest
 from modelcheck.engines.options import Engine, EngineOptions
 from modelcheck.runner import engine_selection
 from modelcheck.runner.drivers.python import Options
-from modelcheck.runner.engine_selection import explore, llvm_text, native_unavailable_reason
+from modelcheck.runner.engine_selection import (
+    llvm_text,
+    native_unavailable_reason,
+    search_and_cross_check,
+)
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
 from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
 from modelcheck.semantics.results.verdict import Inconclusive, Reason
@@ -52,7 +56,7 @@ def prepare_clock(folder: Path, start: int = 0, claim: int = 4) -> PreparedSpec:
 
 def test_the_native_engine_is_selected_without_a_note(tmp_path: Path) -> None:
     assert native_unavailable_reason() is None
-    result = explore(prepare_clock(tmp_path), Options(), EngineOptions())
+    result = search_and_cross_check(prepare_clock(tmp_path), Options(), EngineOptions())
     assert (result.engine, result.note, result.slowdowns) == ("native", None, ())
 
 
@@ -73,11 +77,11 @@ def test_a_machine_that_cannot_compile_falls_back_to_the_python_engine(
 ) -> None:
     spec = prepare_clock(tmp_path)
     monkeypatch.setattr(target, value)
-    result = explore(spec, Options(), EngineOptions())
+    result = search_and_cross_check(spec, Options(), EngineOptions())
     assert (result.engine, result.statistics.distinct) == ("python", 4)
     assert result.slowdowns == (Slowdown(Cause(why), (Effect.PYTHON_ENGINE,)),)
     for call in (
-        lambda: explore(spec, Options(), EngineOptions(Engine.NATIVE)),
+        lambda: search_and_cross_check(spec, Options(), EngineOptions(Engine.NATIVE)),
         lambda: llvm_text(spec),
     ):
         with pytest.raises(ConfigError) as caught:
@@ -96,7 +100,9 @@ def test_an_initial_state_that_raises_is_reported_without_a_note(
     engine: Engine, tmp_path: Path
 ) -> None:
     # A note would only repeat the report.
-    result = explore(prepare_clock(tmp_path, start=7), Options(), EngineOptions(engine))
+    result = search_and_cross_check(
+        prepare_clock(tmp_path, start=7), Options(), EngineOptions(engine)
+    )
     assert result.note is None
     assert [each.cause.is_error for each in result.slowdowns] == [True]
     assert [each.name for each in result.properties] == ["early", "evaluation"]
@@ -117,8 +123,8 @@ def test_an_interruption_before_the_search_is_a_result(
     def failing_explore(*_: object) -> None:
         raise error
 
-    monkeypatch.setattr(engine_selection, "_explore_natively", failing_explore)
-    result = explore(spec, Options(), EngineOptions())
+    monkeypatch.setattr(engine_selection, "_try_native_engine", failing_explore)
+    result = search_and_cross_check(spec, Options(), EngineOptions())
     assert (result.stopped, result.complete, result.statistics.distinct) == (reason, False, 0)
 
 
@@ -141,7 +147,7 @@ def test_an_interruption_during_replay_keeps_the_statistics(
     monkeypatch.setattr(
         "modelcheck.runner.drivers.native_counterexamples.validate_trace", failing_replay
     )
-    result = explore(spec, Options(), EngineOptions(Engine.NATIVE))
+    result = search_and_cross_check(spec, Options(), EngineOptions(Engine.NATIVE))
     assert (result.stopped, result.complete) == (reason, False)
     assert result.statistics.distinct == 4
     assert [(each.name, each.verdict) for each in result.properties] == [

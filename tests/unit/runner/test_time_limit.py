@@ -15,7 +15,7 @@ from modelcheck.engines.options import Engine, EngineOptions
 from modelcheck.engines.random_walk import SimulationOptions
 from modelcheck.runner.drivers.python import Options
 from modelcheck.runner.drivers.simulation import simulate
-from modelcheck.runner.engine_selection import explore
+from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
 from modelcheck.semantics.results.verdict import Inconclusive, Limits, Reason, Result
 
@@ -80,11 +80,11 @@ SHORT_LIMIT = Limits(seconds=0.1)
 
 
 def run_native(spec: PreparedSpec) -> Result:
-    return explore(spec, Options(SHORT_LIMIT), EngineOptions(Engine.NATIVE))
+    return search_and_cross_check(spec, Options(SHORT_LIMIT), EngineOptions(Engine.NATIVE))
 
 
 def run_python(spec: PreparedSpec) -> Result:
-    return explore(spec, Options(SHORT_LIMIT), EngineOptions(Engine.PYTHON))
+    return search_and_cross_check(spec, Options(SHORT_LIMIT), EngineOptions(Engine.PYTHON))
 
 
 def run_simulation(spec: PreparedSpec) -> Result:
