@@ -32,7 +32,7 @@ from tabulate import tabulate
 
 from modelcheck.commands.check.command import check
 from modelcheck.compiler.pipeline import lower
-from modelcheck.engines.options import Engine, EngineOptions, Options
+from modelcheck.engines.options import Engine, EngineOptions, SearchFlags
 from modelcheck.ir.bit_width import bit_width
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.loader.spec_file import load_spec_file
@@ -258,7 +258,7 @@ def _explore_in_python(spec: str, size: RawParameters) -> Result | None:
     engine = EngineOptions(Engine.PYTHON)  # faster than compiling, for so few states
     limits = Limits(states=MAX_STATES)
     (outcome,) = check(
-        CheckRequest(spec, size, limits, options=Options(keep_going=True), engine_options=engine)
+        CheckRequest(spec, size, limits, flags=SearchFlags(keep_going=True), engine_options=engine)
     )
     if not isinstance(outcome, Outcome):
         assert [each.code for each in outcome.error.diagnostics] == ["MC409"], outcome.error

@@ -101,7 +101,7 @@ def check(
         Limits(max_states, max_depth, time, memory),
         claims,
         model,
-        options=options.Options(keep_going=keep_going, needs_fairness=needs_fairness),
+        flags=options.SearchFlags(keep_going=keep_going, needs_fairness=needs_fairness),
         engine_options=options.EngineOptions(
             options.Engine(engine),
             symmetry,

@@ -20,7 +20,13 @@ import click
 from modelcheck.cli.output import is_stdout, print_note
 from modelcheck.cli.param_types import DurationType, NonEmptyStringType, ParameterType, SizeType
 from modelcheck.conformance.request import LogKeys, LogOptions
-from modelcheck.engines.options import ALL_TRANSITIONS, MAX_WORKERS, Engine, EngineOptions, Options
+from modelcheck.engines.options import (
+    ALL_TRANSITIONS,
+    MAX_WORKERS,
+    Engine,
+    EngineOptions,
+    SearchFlags,
+)
 from modelcheck.formats import OUTCOME
 from modelcheck.runner.errors import SymmetryUnsupported
 from modelcheck.runner.request import CheckRequest
@@ -45,12 +51,12 @@ _SKEW: Final = re.compile(r"((?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?) ?([a-z]*)")
 
 
 def parse_check_request(flags: dict[str, Flag]) -> CheckRequest:
-    """Put each flag in the field of its name: of the request, its `EngineOptions` or `Options`.
+    """Put each flag in the field of its name: of the request, `EngineOptions` or `SearchFlags`.
 
     Raises: `ConfigError` as `pop_engine_options` does; `TypeError` for a flag without a field.
     """
     request, engine = _pop_fields(CheckRequest, flags), pop_engine_options(flags)
-    return replace(request, engine_options=engine, options=Options(**flags))
+    return replace(request, engine_options=engine, flags=SearchFlags(**flags))
 
 
 def pop_engine_options(flags: dict[str, Flag]) -> EngineOptions:

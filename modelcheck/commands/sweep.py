@@ -123,8 +123,8 @@ def _check_cell(
 ) -> SweepCell:
     parameters = (*((name, str(value)) for name, value in point), *fixed)
     # A cell lists all of its violated claims, not only the first.
-    options = replace(request.options, keep_going=True)
-    work = partial(check, replace(request, parameters=parameters, options=options, regardless=True))
+    flags = replace(request.flags, keep_going=True)
+    work = partial(check, replace(request, parameters=parameters, flags=flags, regardless=True))
     with closing(stream_outcomes(request.spec, work, (), observer)) as results:
         outcome = next(results)
     if isinstance(outcome, RejectedSpec):

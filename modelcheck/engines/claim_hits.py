@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from typing import Generic, NamedTuple, TypeVar
 
-from modelcheck.engines.options import Options
+from modelcheck.engines.options import Options, ShownCovers
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.trace import Binding, Trace
@@ -77,9 +77,9 @@ class HitLog(Generic[_Location]):
     def displayed_keys(self, options: Options) -> list[tuple[ClaimKind, str]]:
         """Return the hits whose traces are displayed: violations, and the selected covers."""
         covers = frozenset(name for kind, name in self.by_name if kind is ClaimKind.COVER)
-        if options.hides_covers:
+        if options.shown_covers is ShownCovers.NONE:
             covers = frozenset[str]()
-        elif not options.shows_covers:
+        elif options.shown_covers is ShownCovers.SELECTED:
             covers &= options.properties or frozenset()
         return [key for key in self.by_name if key[0].has_counterexamples or key[1] in covers]
 

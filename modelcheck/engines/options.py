@@ -23,37 +23,49 @@ ALL_TRANSITIONS: Final = (1 << 63) - 2
 """The budget of `--cross-check all`.  Where there is no state graph, it means the default."""
 
 
-@dataclass(frozen=True, slots=True)
-class Options:
-    """Which claims a search checks, and within which limits.
+class ShownCovers(Enum):
+    """The covers whose witnesses are shown, so that it pays to pick the best of the shortest."""
 
-    `properties` selects claims, covers and `deadlock`; `None` selects all.  Without `keep_going`
-    the search stops after the level of the first violation.  `needs_fairness` computes the fairness
-    that each liveness claim needs.  `shows_covers` picks the best witness of every cover, not only
-    of those named in `properties`, and `hides_covers` of none.  Without `picks_best_traces`, as in
-    the gate, any shortest trace will do.  `suggests_fairness` computes, for violated liveness
-    claims only, the fairness of actions other than faults under which they would hold.  With
-    `finds_lassos_early`, liveness is also checked during the search, and when time, memory or
-    Ctrl-C ends it.  A search in memory stops after the level in which the cover or safety claim
-    `goal` has a hit.  Without `reduces_liveness`, safety checks never replace the liveness search.
-    `on_searched` receives a `runner.drivers.searched.Searched` for each search, to cross-check it.
-    `on_violation` receives the result so far, whenever a search in memory goes on after finding a
-    violation of a safety claim.
-    """
+    NONE = "none"
+    SELECTED = "selected"
+    """Those that `Options.properties` names."""
+    ALL = "all"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SearchFlags:
+    """The options that a request passes to both engines as they are."""
+
+    keep_going: bool = False
+    """Whether to go on after the level of the first violation."""
+    needs_fairness: bool = False
+    """Whether to compute the fairness that each liveness claim needs."""
+
+
+@dataclass(frozen=True, slots=True)
+class Options(SearchFlags):
+    """Which claims one search checks, and within which limits."""
 
     limits: Limits = NO_LIMITS
-    keep_going: bool = False
     properties: frozenset[str] | None = None
-    needs_fairness: bool = False
-    shows_covers: bool = False
-    hides_covers: bool = False
+    """The claims and covers to check, among which `deadlock` counts; `None` selects all."""
+    shown_covers: ShownCovers = ShownCovers.SELECTED
     picks_best_traces: bool = True
+    """Without it, as in the gate, any shortest trace will do."""
     suggests_fairness: bool = False
+    """Whether to compute, for each violated liveness claim, the fairness of actions other than
+    faults under which it would hold."""
     finds_lassos_early: bool = True
+    """Whether to check liveness also during the search, and when time, memory or Ctrl-C ends it."""
     reduces_liveness: bool = True
+    """Whether safety checks may replace the liveness search."""
     goal: str | None = None
+    """A cover or safety claim.  A search in memory stops after the level in which it has a hit."""
     on_searched: Callable[[Any], None] | None = field(default=None, compare=False)
+    """Receives a `runner.drivers.searched.Searched` for each search, to cross-check it."""
     on_violation: Callable[[Result], None] | None = field(default=None, compare=False)
+    """Receives the result so far, whenever a search in memory goes on after it has found a
+    violation of a safety claim."""
 
 
 class Engine(Enum):
@@ -66,25 +78,26 @@ class Engine(Enum):
 
 @dataclass(frozen=True)
 class EngineOptions:
-    """Which engine searches, and with which resources.
-
-    `workers` is the native engine's thread count per node; with `None`, each chooses its own.
-    Searches that share a `liveness_memo` check the liveness of a model only once.  `store` is a
-    folder, which an engine uses for one search, and `cluster` an address as the user typed it.
-    `cross_check` is the number of steps to compare with a live instance: `None` is automatic, 0
-    compares nothing, not even traces, and `ALL_TRANSITIONS` everything.  `opt_level=None` selects
-    tiered compilation; see `compile_spec`.
-    """
+    """Which engine searches, and with which resources."""
 
     engine: Engine = Engine.AUTO
     uses_symmetry: bool = True
+    """Whether the native engine may store one state for each orbit."""
     workers: int | None = None
+    """The native engine's thread count per node; with `None`, each node chooses its own."""
     liveness_memo: dict[Any, Any] | None = None  # a `LivenessMemo`, whose module imports this one
+    """Searches that share it check the liveness of a model only once."""
     store: Path | None = None
+    """The folder of a sharded search.  An engine uses it for one search."""
     cluster: str | None = None
+    """An address, as the user typed it."""
     cross_check: int | None = None
+    """The number of steps to compare with a live instance: `None` is automatic, 0 compares
+    nothing, not even traces, and `ALL_TRANSITIONS` everything."""
     opt_level: OptLevel | None = None
+    """`None` selects tiered compilation; see `compile_spec`."""
     custom_cache: Cache | None = None
+    """The cache of compiled code to use in place of the user's."""
 
     @property
     def is_sharded(self) -> bool:

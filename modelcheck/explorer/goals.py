@@ -94,7 +94,9 @@ def find_path(
         options = Options(limits, properties=names)
     else:
         is_liveness = target.kind.spans_states
-        options = Options(limits, not is_liveness, frozenset({target.name}), goal=target.name)
+        options = Options(
+            limits, frozenset({target.name}), keep_going=not is_liveness, goal=target.name
+        )
     result = _search(replace(spec, transformed=program), options, observer)
     return _found(spec, trace, target, result) or _not_found(trace, target, result, limits)
 

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from typing import TypeAlias
 
-from modelcheck.engines.options import DEFAULT_ENGINE_OPTIONS, EngineOptions, Options
+from modelcheck.engines.options import DEFAULT_ENGINE_OPTIONS, EngineOptions, Options, SearchFlags
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.semantics.results.verdict import NO_LIMITS, Limits
 
@@ -20,17 +20,17 @@ def ignore_note(note: str) -> None:
 
 @dataclass(frozen=True)
 class SpecRequest:
-    """What every command that runs specs is given.  `spec` is a file, `file::Class` or folder.
-
-    `properties` selects claims and covers; empty means all.  The manifest's `model` supplies the
-    values that are not in `parameters`.
-    """
+    """What every command that runs specs is given."""
 
     spec: str
+    """A file, `file::Class` or a folder."""
     parameters: RawParameters = ()
     limits: Limits = NO_LIMITS
+    """The limits for each spec.  A search gets what is left of them."""
     properties: tuple[str, ...] = ()
+    """The claims and covers to check; empty means all."""
     model: str | None = None
+    """The manifest's model that supplies the values that are not in `parameters`."""
     on_note: NoteCallback = ignore_note
 
     @property
@@ -40,35 +40,44 @@ class SpecRequest:
 
 
 @dataclass(frozen=True, kw_only=True)
-class CheckRequest(SpecRequest):
-    """The arguments of `mc check` and `check()`; with `is_bounded`, of `mc bmc`.
+class Presentation:
+    """What the reports of a check will show.  Analyses that none of them shows are skipped."""
 
-    `options` and `engine_options` go to the engine.  Each search replaces the `limits` in `options`
-    with what remains of the request's, and the `properties` with the request's.
-
-    `variant` names a variant, or `all`, to check against its `breaks` in addition to the spec, or
-    instead of it with `variants_only`.  `within` names the constraints that are accepted as bounds.
-    `regardless` checks the spec even if an assumption is false, as is always done for variants.
-    `has_diagrams` enables the extra trace analysis that diagrams need.  With `lists_lemmas`, the
-    lemmas that a variant's search skips are checked in a second search.
-    """
-
-    options: Options = field(default_factory=Options)
-    engine_options: EngineOptions = DEFAULT_ENGINE_OPTIONS
-    is_bounded: bool = False
-    variant: str | None = None
-    variants_only: bool = False
-    within: tuple[str, ...] = ()
-    regardless: bool = False
     has_diagrams: bool = False
+    """Whether to run the extra trace analysis that diagrams need."""
     lists_lemmas: bool = True
-    is_text_report: bool = False
+    """Whether a second search checks the lemmas that a variant's search skips."""
+    is_text: bool = False
     """Whether every report is text, which shows only the witnesses of selected covers."""
     has_graph: bool = False
-    """Whether to build the state graph, projected onto `show` if that is given."""
+    """Whether to build the state graph."""
     show: str | None = None
+    """The fields onto which that graph is projected."""
     has_dot_report: bool = False
     """Whether to build a small state graph in place of a missing trace."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class CheckRequest(SpecRequest):
+    """The arguments of `mc check`, `check()` and `mc bmc`."""
+
+    flags: SearchFlags = field(default_factory=SearchFlags)
+    engine_options: EngineOptions = DEFAULT_ENGINE_OPTIONS
+    presentation: Presentation = field(default_factory=Presentation)
+    is_bounded: bool = False
+    """Whether this is `mc bmc`."""
+    variant: str | None = None
+    """A variant, or `all`, to check against its `breaks` in addition to the spec."""
+    variants_only: bool = False
+    """Whether to check the variants instead of the spec."""
+    within: tuple[str, ...] = ()
+    """The constraints that are accepted as bounds."""
+    regardless: bool = False
+    """Whether to check the spec even if an assumption is false, as is always done for variants."""
+
+    def search_options(self) -> Options:
+        """Return the options of a search that has all of the request's limits."""
+        return Options(self.limits, frozenset(self.properties) or None, **asdict(self.flags))
 
     @property
     def may_have_store(self) -> bool:

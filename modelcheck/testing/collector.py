@@ -16,7 +16,7 @@ import pytest
 
 from modelcheck.api.child_process import run_in_child
 from modelcheck.api.errors import CheckError, Finding
-from modelcheck.engines.options import Options
+from modelcheck.engines.options import SearchFlags
 from modelcheck.loader.parameter_overrides import format_override
 from modelcheck.loader.syntax.base_classes import BaseClassResolver, Classification
 from modelcheck.loader.syntax.outline import spec_outlines
@@ -323,7 +323,7 @@ class SharedCheck:
                 parameters=self._parameters,
                 variant=variant,
                 variants_only=variant is not None,
-                options=Options(keep_going=True),
+                flags=SearchFlags(keep_going=True),
             )
             self._responses[spec, variant] = run_in_child(request)
         response = self._responses[spec, variant]

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from modelcheck.commands.check.command import check
-from modelcheck.engines.options import Options
+from modelcheck.engines.options import SearchFlags
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.runner.request import CheckRequest
 from modelcheck.semantics.results.verdict import Holds, Violated
@@ -39,7 +39,7 @@ def test_traitors_win_where_there_are_too_few_generals_or_rounds(
 ) -> None:
     given = (("N", str(generals)), ("F", str(traitors)), ("M", str(rounds)))
     request = CheckRequest(
-        SPEC, given, properties=CLAIMS, options=Options(keep_going=True), regardless=True
+        SPEC, given, properties=CLAIMS, flags=SearchFlags(keep_going=True), regardless=True
     )
     (outcome,) = check(replace(request, is_bounded=True))
     assert isinstance(outcome, Outcome)

@@ -9,7 +9,7 @@ import pytest
 from modelcheck.cli.main import run
 from modelcheck.commands.check.command import check
 from modelcheck.engines.options import Engine, EngineOptions
-from modelcheck.runner.request import CheckRequest
+from modelcheck.runner.request import CheckRequest, Presentation
 
 SPEC = """
 from modelcheck.guarantees import ConsensusHistory
@@ -42,7 +42,9 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_a_text_report_of_all_claims_needs_no_events_of_covers() -> None:
-    request = CheckRequest("s.py", engine_options=EngineOptions(Engine.PYTHON), is_text_report=True)
+    request = CheckRequest(
+        "s.py", engine_options=EngineOptions(Engine.PYTHON), presentation=Presentation(is_text=True)
+    )
     (outcome,) = check(request)
     assert not any(step.events for step in outcome.result.covers[0].witness.steps)
 

@@ -18,7 +18,7 @@ from support.engines import explore_native, load_program
 from support.fuzzing import example_count
 
 from modelcheck.engines.model import INIT_ACTION, StepError, Transition
-from modelcheck.engines.options import Options
+from modelcheck.engines.options import Options, ShownCovers
 from modelcheck.engines.python.choice_enumeration import use_context
 from modelcheck.engines.python.claim_evaluator import ClaimEvaluator
 from modelcheck.engines.python.loaded_spec import Program
@@ -158,7 +158,7 @@ def test_the_reported_trace_is_the_best_of_all_shortest_ones(seed: int, tmp_path
             program = with_alternate_faults(load_program(path, generated.name))
         except SpecError:
             continue
-        options = Options(Limits(states=100), keep_going=True, shows_covers=True)
+        options = Options(Limits(states=100), keep_going=True, shown_covers=ShownCovers.ALL)
         tally += assert_best_traces(program, explore(program, options))
     assert tally.total() > tally[ClaimKind.COVER]
 
@@ -401,7 +401,7 @@ def test_both_engines_report_the_best_trace_for_refinements_errors_and_covers(
     path = tmp_path / "lamps.py"
     path.write_text(LAMPS, encoding="utf-8")
     program = load_program(path, "Lamps")
-    options = Options(keep_going=True, shows_covers=True)
+    options = Options(keep_going=True, shown_covers=ShownCovers.ALL)
     result = explore(program, options)
     assert assert_best_traces(program, result).keys() == {
         *(ClaimKind.REFINEMENT, ClaimKind.EVALUATION, ClaimKind.COVER)

@@ -11,7 +11,7 @@ from functools import lru_cache
 from pathlib import Path
 
 from modelcheck.commands.check.command import check
-from modelcheck.engines.options import Engine, EngineOptions, Options
+from modelcheck.engines.options import Engine, EngineOptions, Options, SearchFlags
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.lang.marks import MARK, Mark, Role
 from modelcheck.manifests.manifest import Expectation, TimeClass
@@ -60,7 +60,7 @@ def check_outcomes(
     request = CheckRequest(
         str(ROOT / spec),
         pairs,
-        options=Options(keep_going=True),
+        flags=SearchFlags(keep_going=True),
         properties=selected,
         variant=variant,
     )

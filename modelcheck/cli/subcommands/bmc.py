@@ -11,6 +11,7 @@ from modelcheck.cli import options
 from modelcheck.cli.output import print_note
 from modelcheck.cli.report_on_failure import ReportCommand
 from modelcheck.cli.report_writer import ReportWriter
+from modelcheck.runner.request import Presentation
 
 _EPILOG = """\b
 Examples:
@@ -58,7 +59,8 @@ def command(*, writer: ReportWriter, **flags: options.Flag) -> int:
     from modelcheck.commands.check.command import check
 
     request = options.parse_check_request(flags)
-    request = replace(request, is_bounded=True, on_note=print_note, lists_lemmas=writer.has_json)
+    presentation = Presentation(lists_lemmas=writer.has_json)
+    request = replace(request, is_bounded=True, on_note=print_note, presentation=presentation)
     is_folder = Path(request.spec).is_dir()
     reporter = Reporter(writer, brief=is_folder, titled=is_folder or request.variant is not None)
     return reporter.report_results(check(request, reporter.show_bmc_progress))

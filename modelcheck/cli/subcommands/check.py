@@ -15,6 +15,7 @@ from modelcheck.cli.report_writer import ReportWriter
 from modelcheck.host.interrupts import sigterm_as_interrupt
 from modelcheck.host.supervisor import can_fork
 from modelcheck.runner.errors import ExclusiveOptions
+from modelcheck.runner.request import Presentation
 from modelcheck.source.diagnostic import ConfigError
 
 _EPILOG = """\b
@@ -91,16 +92,16 @@ def command(
     if show and graph is None:
         message = "`--show` needs `--graph FILE`"
         raise click.UsageError(message)
-    request = replace(
-        options.parse_check_request(flags),
-        on_note=print_note,
+    presentation = Presentation(
         has_diagrams=writer.has_diagrams,
         lists_lemmas=writer.has_json,
-        is_text_report=writer.is_text,
+        is_text=writer.is_text,
         has_graph=graph is not None,
         show=",".join(show) if show else None,
         has_dot_report="dot" in {writer.stdout_format, writer.file_format},
     )
+    request = options.parse_check_request(flags)
+    request = replace(request, on_note=print_note, presentation=presentation)
     spec, engine = request.spec, request.engine_options
     if watch and not (invocation := click.get_current_context().obj).is_watched:
         from modelcheck.cli.watch_mode import watch_spec

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from modelcheck.commands.check.growth import GrowthWatch
-from modelcheck.engines.options import Engine, EngineOptions, Options
+from modelcheck.engines.options import Engine, EngineOptions, Options, ShownCovers
 from modelcheck.host.interrupts import sigterm_as_interrupt
 from modelcheck.ir.module import Typed
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline, Progress, ProgressObserver
@@ -52,7 +52,7 @@ def check(
         import_module("modelcheck.proofs.bmc.command")  # z3 loads once, and before the clock starts
     elif Path(request.spec).is_dir():
         preload_engines()
-    isolates = (request.limits.bounds_resources or request.options.keep_going) and not in_process
+    isolates = (request.limits.bounds_resources or request.flags.keep_going) and not in_process
     return spec_runner.for_each_spec(request, _check_spec_and_variants, observer, isolates=isolates)
 
 
@@ -65,7 +65,7 @@ def _validate_graph(request: CheckRequest) -> None:
         (engine.cluster is not None, "--cluster", "a graph is built in memory"),
     )
     for is_present, other, reason in conflicts:
-        if request.has_graph and is_present:
+        if request.presentation.has_graph and is_present:
             raise ConfigError(ExclusiveOptions("--graph", other, reason))
 
 
@@ -107,7 +107,7 @@ def _check_speculatively(
 
 
 def _check_spec(request: CheckRequest, context: SpecContext) -> Outcome:
-    ends_early = not (request.options.keep_going or request.properties)
+    ends_early = not (request.flags.keep_going or request.properties)
     run = spec_runner.SpecRun(
         context, spec_loading.relevant_lemmas(context.spec) if ends_early else None
     )
@@ -115,19 +115,15 @@ def _check_spec(request: CheckRequest, context: SpecContext) -> Outcome:
         return run.skipped_outcome()
     spec, graph, second = run.spec, None, None
     request = replace(request, properties=spec_runner.resolve_claim_names(spec, request.properties))
-    options = replace(
-        request.options,
-        limits=request.limits,
-        properties=frozenset(request.properties) or None,
-        shows_covers=request.has_diagrams,
-    )
+    shown = ShownCovers.ALL if request.presentation.has_diagrams else ShownCovers.SELECTED
+    options = replace(request.search_options(), shown_covers=shown)
     with run.searching():
         spec_runner.validate_constraint_names(spec, request.within)
-        if request.has_graph or request.has_dot_report:
+        if request.presentation.has_graph or request.presentation.has_dot_report:
             result, graph = _search_with_graph(request, context, spec, options)
         else:
             result = _search(request, context, spec, options)
-    if spec.omits_lemmas and request.lists_lemmas:
+    if spec.omits_lemmas and request.presentation.lists_lemmas:
         with run.searching():
             second = _search(request, context, run.with_all_lemmas, options)
         second = relative_to_constraints(second, run.with_all_lemmas.loaded.module, request.within)
@@ -137,7 +133,7 @@ def _check_spec(request: CheckRequest, context: SpecContext) -> Outcome:
         from modelcheck.commands.check.history_notes import history_notes  # seldom needed
 
         notes = history_notes(context, spec, result, request)
-    hides_witnesses = request.is_text_report and not request.properties
+    hides_witnesses = request.presentation.is_text and not request.properties
     outcome = run.outcome(result, second, hides_witnesses=hides_witnesses)
     return replace(outcome, graph=graph, history_notes=notes)
 
@@ -145,7 +141,7 @@ def _check_spec(request: CheckRequest, context: SpecContext) -> Outcome:
 def _check_variant(request: CheckRequest, context: SpecContext) -> Outcome:
     """Search without stopping at a violation, and compare the violations with those declared."""
     run = spec_runner.SpecRun(context)
-    options = replace(request.options, limits=request.limits, keep_going=True, needs_fairness=False)
+    options = replace(request.search_options(), keep_going=True, needs_fairness=False)
     with run.searching():
         result = _search(request, context, run.spec, options)
     outcome = run.outcome(relative_to_constraints(result, run.spec.loaded.module, request.within))
@@ -158,19 +154,17 @@ def _search_with_graph(
     """Return the result of the search, and the graph that `--graph` or `--report dot` needs."""
     from modelcheck.commands.check import state_graph  # slow to load
 
-    engine = request.engine_options
-    if not request.has_graph:
+    engine, show = request.engine_options, request.presentation.show
+    if not request.presentation.has_graph:
         result = _search(request, context, spec, options)
         rest = replace(options, limits=context.remaining(options.limits))
         return result, state_graph.graph_in_place_of_trace(spec, result, rest, engine)
     # The graph comes first, so that a refusal is quick, and has half of the time.
     limits = context.remaining(options.limits)
     half = replace(options, limits=limits.remaining_after((limits.seconds or 0) / 2))
-    graph = state_graph.build_state_graph(spec, request.show, half, engine, context.on_progress)
+    graph = state_graph.build_state_graph(spec, show, half, engine, context.on_progress)
     result = _search(request, context, spec, options)
-    return result, state_graph.mark_liveness_violations(
-        graph, spec.loaded.module, request.show, result
-    )
+    return result, state_graph.mark_liveness_violations(graph, spec.loaded.module, show, result)
 
 
 def _search(
@@ -194,7 +188,7 @@ def _search(
         observe = _with_lasso_notes(spec.loaded.module, watch.observe)
         result = watch.add_growth(search_and_cross_check(spec, options, engine_options, observe))
     # The analysis uses the engine, which may be unable to follow a trace of the cross-check.
-    if not request.has_diagrams or result.is_refuted:
+    if not request.presentation.has_diagrams or result.is_refuted:
         return result
     limits = replace(context.remaining(request.limits), memory_bytes=memory_bytes)
     return _add_points_of_no_return(spec, result, limits)

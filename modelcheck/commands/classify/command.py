@@ -14,7 +14,7 @@ from modelcheck.commands.check.growth import GrowthWatch
 from modelcheck.commands.classify.rows import history_row
 from modelcheck.commands.sweep import split_ranges
 from modelcheck.engines.native.search.memory import MemoryBudget
-from modelcheck.engines.options import Options, default_workers
+from modelcheck.engines.options import Options, ShownCovers, default_workers
 from modelcheck.host.supervisor import run_in_parallel
 from modelcheck.ir.types import SortType
 from modelcheck.manifests.manifest import ClassifyModel
@@ -338,7 +338,9 @@ def _search(
             for name in (*history.guarantees, *history.covers)
         )
         limits = context.remaining(request.limits)
-        options = Options(limits, only is None, names, hides_covers=True, suggests_fairness=True)
+        options = Options(
+            limits, names, ShownCovers.NONE, keep_going=only is None, suggests_fairness=True
+        )
         watch = GrowthWatch(spec, limits, context.on_progress)
         result = watch.add_growth(
             search_and_cross_check(spec, options, request.engine_options, watch.observe)

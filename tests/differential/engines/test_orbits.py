@@ -15,7 +15,7 @@ from support.oracles.brute_force_orbits import count_orbits
 from support.spec_library import SPECS, lower_cached_spec, main_spec_name, spec_names
 
 from modelcheck.compiler.pipeline import lower
-from modelcheck.engines.options import OptLevel
+from modelcheck.engines.options import OptLevel, ShownCovers
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.symmetry_group import symmetry_group
 from modelcheck.liveness.result import LivenessMemo
@@ -103,14 +103,15 @@ def comparable_summary(result: Result, options: Options) -> tuple[object, ...]:
     Unless covers are shown, only their depths are kept, since any shortest witness is valid.
     """
     lengths = [(each.name, each.witness and each.witness.depth) for each in result.covers]
-    covers = result.covers if options.shows_covers else lengths
+    covers = result.covers if options.shown_covers is ShownCovers.ALL else lengths
     return result.complete, result.statistics.depth, result.properties, covers
 
 
 @pytest.mark.parametrize(("stem", "name"), CLASSES)
 def test_results_are_equal_with_and_without_symmetry(stem: str, name: str) -> None:
     program = load_by_stem(stem, SYMMETRIC_PARAMETERS.get(stem, {}), name)
-    options = Options(keep_going=True, shows_covers=len(stem + name) % 3 == 0)
+    shown = ShownCovers.ALL if len(stem + name) % 3 == 0 else ShownCovers.SELECTED
+    options = Options(keep_going=True, shown_covers=shown)
     # Mix both optimisation levels; the full one takes three times as long.
     opt_level = OptLevel.NONE if len(stem + name) % 4 else OptLevel.FULL
     on = explore(program, options, native_options(opt_level=opt_level))

@@ -13,7 +13,7 @@ from support.fuzzing import IS_FUZZING, fuzz_spec_count
 from support.oracles.first_order_comparison import load_finite_instance
 
 from modelcheck.commands.check.command import check
-from modelcheck.engines.options import Engine, EngineOptions, Options
+from modelcheck.engines.options import Engine, EngineOptions, SearchFlags
 from modelcheck.proofs.prove.manifest_proofs import reprove_claims
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.runner.request import CheckRequest
@@ -175,7 +175,7 @@ def violated_claims(path: Path) -> set[str]:
     means = EngineOptions(Engine.PYTHON)
     (outcome,) = check(
         CheckRequest(
-            str(path), (), Limits(), options=Options(keep_going=True), engine_options=means
+            str(path), (), Limits(), flags=SearchFlags(keep_going=True), engine_options=means
         )
     )
     assert isinstance(outcome, Outcome), outcome

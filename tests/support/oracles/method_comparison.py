@@ -17,7 +17,7 @@ from fuzz.source.specs import GeneratedSpec
 
 from modelcheck.commands.check.command import check
 from modelcheck.compiler.pipeline import lower
-from modelcheck.engines.options import Engine, EngineOptions, Options
+from modelcheck.engines.options import Engine, EngineOptions, SearchFlags
 from modelcheck.ir.bit_width import bit_width
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.loader.spec_file import load_spec_file
@@ -121,7 +121,7 @@ def compare_methods(spec: str, states: int) -> Counter[str]:
     explored = only_result(
         check(
             CheckRequest(
-                spec, limits=limits, options=Options(keep_going=True), engine_options=engine
+                spec, limits=limits, flags=SearchFlags(keep_going=True), engine_options=engine
             )
         )
     )
@@ -151,7 +151,7 @@ def _covers_depth(explored: Result, length: int) -> bool:
 
 
 def _compare_with_bmc(spec: str, explored: Result) -> Counter[str]:
-    request = CheckRequest(spec, limits=Limits(depth=DEPTH), options=Options(keep_going=True))
+    request = CheckRequest(spec, limits=Limits(depth=DEPTH), flags=SearchFlags(keep_going=True))
     bounded = only_result(check(replace(request, is_bounded=True)))
     if bounded is None:
         return Counter(["not encodable"])

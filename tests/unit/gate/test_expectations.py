@@ -9,7 +9,7 @@ import pytest
 from support.sample_specs import write_room_spec
 
 from modelcheck.commands.check.command import check
-from modelcheck.engines.options import EngineOptions, Options
+from modelcheck.engines.options import EngineOptions, SearchFlags
 from modelcheck.gate.comparison import ActualResult, find_mismatches, result_kind
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.manifests.manifest import LOOP, ResultKind, TraceLength
@@ -35,7 +35,7 @@ def actual_result(path: Path, name: str) -> ActualResult:
         means = EngineOptions(uses_symmetry=is_symmetric, workers=1)
         request = CheckRequest(
             f"{path}::{name}",
-            options=Options(keep_going=True),
+            flags=SearchFlags(keep_going=True),
             engine_options=means,
             regardless=True,
         )

@@ -12,7 +12,7 @@ from modelcheck.commands.check.command import check
 from modelcheck.commands.doc import SpecPage, generate_pages
 from modelcheck.commands.replay.command import find_trace
 from modelcheck.compiler.pipeline import lower
-from modelcheck.engines.options import Options
+from modelcheck.engines.options import SearchFlags
 from modelcheck.ir.printer.modules import show_normal, show_typed
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.passes.normal_form import normalise
@@ -79,7 +79,7 @@ def write_lamp(folder: Path, limit: int = 3) -> Path:
 
 
 def check_outcomes(spec: str, variant: str | None = None) -> list[Outcome]:
-    results = list(check(CheckRequest(spec, variant=variant, options=Options(keep_going=True))))
+    results = list(check(CheckRequest(spec, variant=variant, flags=SearchFlags(keep_going=True))))
     return [each for each in results if isinstance(each, Outcome)]
 
 

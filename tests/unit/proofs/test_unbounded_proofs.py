@@ -3,7 +3,7 @@
 import pytest
 
 from modelcheck.commands.check.command import check
-from modelcheck.engines.options import Options
+from modelcheck.engines.options import SearchFlags
 from modelcheck.proofs.prove.command import prove_all
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.runner.request import CheckRequest
@@ -105,7 +105,10 @@ def bmc(path, depth):
     return verdicts(
         check(
             CheckRequest(
-                path, is_bounded=True, limits=Limits(depth=depth), options=Options(keep_going=True)
+                path,
+                is_bounded=True,
+                limits=Limits(depth=depth),
+                flags=SearchFlags(keep_going=True),
             )
         )
     )

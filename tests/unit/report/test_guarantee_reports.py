@@ -20,7 +20,7 @@ from modelcheck.commands.replay.command import (
 )
 from modelcheck.commands.replay.cross_replay import CrossReplay
 from modelcheck.commands.why import explain_counterexample
-from modelcheck.engines.options import EngineOptions, Options
+from modelcheck.engines.options import EngineOptions, SearchFlags
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.report.why import why_json
 from modelcheck.runner.histories import with_events
@@ -175,7 +175,7 @@ def path(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def outcome_of(path: Path, name: str) -> Outcome:
     request = CheckRequest(f"{path}::{name}", engine_options=EngineOptions("python"))
-    (outcome,) = check(replace(request, options=Options(keep_going=name == "Vote")))
+    (outcome,) = check(replace(request, flags=SearchFlags(keep_going=name == "Vote")))
     assert isinstance(outcome, Outcome), outcome
     return outcome
 

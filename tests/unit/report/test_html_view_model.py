@@ -26,7 +26,7 @@ from modelcheck.report.html.view_model import (
 from modelcheck.report.processes.lanes import Lane
 from modelcheck.report.processes.messages import Message
 from modelcheck.report.results.outcome import Outcome
-from modelcheck.runner.request import CheckRequest
+from modelcheck.runner.request import CheckRequest, Presentation
 
 HEAD = '''"""A spec for the page."""
 
@@ -492,7 +492,11 @@ def test_a_finished_trace_shows_the_guard_that_a_process_waits_on() -> None:
 def test_the_point_of_no_return_is_marked() -> None:
     spec = Path(__file__).parents[3] / "specs" / "isis.py"
     for has_pictures, lost in ((True, 6), (False, None)):
-        (outcome,) = check(CheckRequest(f"{spec}::WithoutTieBreak", has_diagrams=has_pictures))
+        (outcome,) = check(
+            CheckRequest(
+                f"{spec}::WithoutTieBreak", presentation=Presentation(has_diagrams=has_pictures)
+            )
+        )
         assert isinstance(outcome, Outcome)
         (finding,) = build_spec_view(outcome, "the text").findings
         assert finding.trace is not None
@@ -509,7 +513,9 @@ def test_a_limit_drops_the_point_of_no_return_but_not_the_violation(
 
     monkeypatch.setattr("modelcheck.traces.why.explainer.first_doomed_step", endless)
     spec = Path(__file__).parents[3] / "specs" / "isis.py"
-    (outcome,) = check(CheckRequest(f"{spec}::WithoutTieBreak", has_diagrams=True))
+    (outcome,) = check(
+        CheckRequest(f"{spec}::WithoutTieBreak", presentation=Presentation(has_diagrams=True))
+    )
     assert isinstance(outcome, Outcome)
     (finding,) = build_spec_view(outcome, "the text").findings
     assert finding.trace is not None

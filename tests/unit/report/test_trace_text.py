@@ -8,7 +8,7 @@ import pytest
 from support.special_text import HOSTILE, VISIBLE
 
 from modelcheck.commands.check.command import check
-from modelcheck.engines.options import Engine, EngineOptions, Options
+from modelcheck.engines.options import Engine, EngineOptions, SearchFlags
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.report.terminal import RenderOptions
 from modelcheck.report.text.check import text_report
@@ -65,7 +65,9 @@ def check_lamp(tmp_path_factory: pytest.TempPathFactory) -> Outcome:
     path.write_text(SPEC, encoding="utf-8")
     (outcome,) = check(
         CheckRequest(
-            str(path), options=Options(keep_going=True), engine_options=EngineOptions(Engine.PYTHON)
+            str(path),
+            flags=SearchFlags(keep_going=True),
+            engine_options=EngineOptions(Engine.PYTHON),
         )
     )
     assert isinstance(outcome, Outcome)
