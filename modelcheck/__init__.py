@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 __version__ = "0.1.0"
 
-FOR_PROGRAMS = {
+API_MODULES = {
     "check": "check",
     "CheckError": "errors",
     "CheckResult": "result",
@@ -23,7 +23,7 @@ FOR_PROGRAMS = {
     "State": "state",
     "StepError": "state",
 }
-"""What programs ask for, beside the words of the language, and the module of `api` that has it."""
+"""The public names of the Python API, each with the module of `api` that defines it."""
 
 if TYPE_CHECKING:
     from modelcheck.api.check import check as check
@@ -46,8 +46,8 @@ else:
         """Import a public name on first access."""
         from importlib import import_module
 
-        if name in FOR_PROGRAMS:
-            return getattr(import_module(f"modelcheck.api.{FOR_PROGRAMS[name]}"), name)
+        if name in API_MODULES:
+            return getattr(import_module(f"modelcheck.api.{API_MODULES[name]}"), name)
         lang = import_module("modelcheck.lang")
         if name == "__all__" or name in lang.PUBLIC_NAMES:
             return getattr(lang, name)

@@ -17,7 +17,7 @@ from modelcheck.engines.model import StepError
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.parameter_domains import claim_bindings
 from modelcheck.engines.python.spec_model import spec_model
-from modelcheck.engines.python.transition_system import Outcome
+from modelcheck.engines.python.transition_system import StepTarget
 from modelcheck.engines.replay import RejectedStep, replay_transitions
 from modelcheck.explorer.goals import list_goals
 from modelcheck.ir.claims import ClaimKind
@@ -92,14 +92,14 @@ class _Prefix:
     """A step with the one before it.  Its mark stays valid if a limit ends the analysis."""
 
     parent: _Prefix | None
-    outcome: Outcome
+    outcome: StepTarget
     is_fault: bool
     mark: Mark = _UNKNOWN
     is_safe: bool = False
     """Whether some extension satisfies all safety claims."""
 
     def states(self) -> list[InternedState]:
-        outcomes: list[Outcome] = []
+        outcomes: list[StepTarget] = []
         prefix: _Prefix | None = self
         while prefix is not None:
             outcomes.append(prefix.outcome)

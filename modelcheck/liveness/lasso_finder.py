@@ -19,7 +19,7 @@ from modelcheck.engines.python.temporal_claims import (
 )
 from modelcheck.engines.python.transition_system import (
     ActionPredicates,
-    Outcome,
+    StepTarget,
     Transition,
     TransitionSystem,
 )
@@ -210,7 +210,7 @@ class PythonLassoFinder:
         system, state = self._system, self._reached.state
 
         @cache
-        def non_fault_successors(before: int) -> frozenset[Outcome]:
+        def non_fault_successors(before: int) -> frozenset[StepTarget]:
             steps = system.successors(state(before))
             return frozenset(step.target for step in steps if not system.is_fault(step))
 

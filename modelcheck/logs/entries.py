@@ -53,7 +53,7 @@ class Text(str):
             return str(self)
 
 
-class Outcome(Enum):
+class CallStatus(Enum):
     """How a call ended."""
 
     RETURNED = "returned"
@@ -67,7 +67,7 @@ class Outcome(Enum):
 class Call:
     """The completion of a call."""
 
-    outcome: Outcome = Outcome.OPEN
+    outcome: CallStatus = CallStatus.OPEN
     result: object = NO_RESULT
     returned: Origin | None = None
     return_time: object = None

@@ -44,7 +44,7 @@ from modelcheck.engines.native.search.python_fallback import PythonFallback
 from modelcheck.engines.native.search.state_store import U64Array
 from modelcheck.engines.options import OptLevel
 from modelcheck.engines.python.choice_enumeration import InternedState
-from modelcheck.engines.python.transition_system import Outcome
+from modelcheck.engines.python.transition_system import StepTarget
 from modelcheck.host.cache import Cache
 from modelcheck.runtime.structure import PyObject
 
@@ -177,7 +177,7 @@ class NativePathOracle:
                     ctypes.memset(self._context[_SweepField.FILTER], 0xFF, _FILTER_WORDS * 8)
                 state_id += 1
 
-    def _faults_if_hit(self, before: InternedState | None, after: Outcome) -> int | None:
+    def _faults_if_hit(self, before: InternedState | None, after: StepTarget) -> int | None:
         return None if self._target.hit_on_step(before, after) is None else 0
 
     def _fewest_faults_from(self, depth: int, state: InternedState) -> int | None:
@@ -215,7 +215,9 @@ class NativePathOracle:
             for index, transition in pairs
         ]
 
-    def _faults_after_step(self, depth: int, before: InternedState, state: Outcome) -> int | None:
+    def _faults_after_step(
+        self, depth: int, before: InternedState, state: StepTarget
+    ) -> int | None:
         """Return the fewest faults ahead of a step's target, if it is on a shortest path."""
         if isinstance(state, StepError):
             return None

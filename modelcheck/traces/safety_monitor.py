@@ -8,7 +8,7 @@ from modelcheck.engines.claim_hits import Hit
 from modelcheck.engines.model import StepError
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.claim_evaluator import ClaimEvaluator
-from modelcheck.engines.python.transition_system import Outcome, TransitionSystem
+from modelcheck.engines.python.transition_system import StepTarget, TransitionSystem
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.semantics.trace import Trace
 
@@ -32,7 +32,7 @@ class SafetyMonitor:
         self.excludes_step_or_state = self._claims.excludes_step_or_state
         self._cache: dict[tuple[InternedState | None, InternedState], Hit | None] = {}
 
-    def check_step(self, before: InternedState | None, outcome: Outcome) -> Hit | None:
+    def check_step(self, before: InternedState | None, outcome: StepTarget) -> Hit | None:
         """Return the claim's hit on a step, if any; `before` is `None` for an initial state."""
         if isinstance(outcome, StepError):
             kind = ClaimKind.EVALUATION

@@ -13,7 +13,7 @@ from support.oracles.naive_conformance import StateGraph
 from modelcheck.conformance.logs.ordering import order_events
 from modelcheck.conformance.search.problem import Problem
 from modelcheck.engines.model import ModelState, StepError, Transition
-from modelcheck.logs.entries import Call, Entry, Outcome
+from modelcheck.logs.entries import Call, CallStatus, Entry
 from modelcheck.logs.events import ANY, Observation, Origin, StepPattern
 
 ORDERS = ("lines", "lines", "clocks", "skew", "calls", "calls")
@@ -177,7 +177,7 @@ class LogGenerator:
                 entry.fields.update(event=entry.name, call=start)
                 returned = Origin(entry.path, 109 + 10 * end + now)
                 is_open = random.random() < 0.3
-                entry.call = Call() if is_open else Call(Outcome.RETURNED, None, returned, end)
+                entry.call = Call() if is_open else Call(CallStatus.RETURNED, None, returned, end)
             else:
                 entry.time = now + random.randrange(3 if self.order == "skew" else 20)
             entries.append(entry)

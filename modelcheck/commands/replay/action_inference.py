@@ -19,7 +19,7 @@ from modelcheck.engines import model as models
 from modelcheck.engines.model import INIT_ACTION, Model, StepError, Transition
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.spec_model import SpecModel, spec_model
-from modelcheck.engines.python.transition_system import Outcome, TransitionSystem
+from modelcheck.engines.python.transition_system import StepTarget, TransitionSystem
 from modelcheck.engines.replay import AcceptedTrace
 from modelcheck.ir.values import Value
 from modelcheck.logs.events import LogEvent, Observation, Origin, StepPattern
@@ -63,7 +63,7 @@ class _Path:
     A link that stutters repeats the step of its parent.  The empty path has no outcome.
     """
 
-    outcome: Outcome | None = None
+    outcome: StepTarget | None = None
     transition: Transition = field(default=Transition(INIT_ACTION, (), (), None), compare=False)
     parent: _Path | None = field(default=None, compare=False, repr=False)
     length: int = field(default=0, compare=False)
@@ -88,7 +88,7 @@ class _AnyStep(Model):
 
     def __init__(self, spec: SpecModel, entries: range) -> None:
         self._spec, self._entries = spec, entries
-        self._entered: set[Outcome | None] = set()
+        self._entered: set[StepTarget | None] = set()
         self.longest: list[_Path] = []
         """The longest paths that the search has tried to extend."""
         self.lasso: AcceptedTrace | None = None

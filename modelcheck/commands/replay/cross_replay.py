@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from modelcheck.engines import replay as replaying
 from modelcheck.engines.model import StepError, Transition
 from modelcheck.engines.python.choice_enumeration import use_context
-from modelcheck.engines.python.transition_system import Outcome, TransitionSystem
+from modelcheck.engines.python.transition_system import StepTarget, TransitionSystem
 from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.engines.replay import RejectedStep
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
@@ -248,7 +248,7 @@ def _replay_attempts(program: Program, attempts: Sequence[ProjectedStep]) -> Cro
             nearest = min(differences, key=len)
             if nearest and divergence is None:
                 divergence = Divergence(index, nearest)
-            extended: dict[Outcome, tuple[Transition, ...]] = {}
+            extended: dict[StepTarget, tuple[Transition, ...]] = {}
             for (path, transition), fields in zip(extensions, differences, strict=True):
                 if len(fields) == len(nearest):
                     extended.setdefault(transition.target, (*path, transition))

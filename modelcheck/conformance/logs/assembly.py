@@ -12,9 +12,9 @@ from modelcheck.logs.entries import (
     NO_RESULT,
     RESERVED_KEYS,
     Call,
+    CallStatus,
     Entry,
     LogFile,
-    Outcome,
     Skip,
     Text,
 )
@@ -137,8 +137,8 @@ class _Assembler:
         if outcome is None:
             self.aborted.add(entry)
             self.file.skip(Skip.ABORTED, entry.line)
-        elif outcome is not Outcome.OPEN:
-            result = fields.get("value") if outcome is Outcome.RETURNED else NO_RESULT
+        elif outcome is not CallStatus.OPEN:
+            result = fields.get("value") if outcome is CallStatus.RETURNED else NO_RESULT
             returned = Origin(self.path, self.line)
             entry.call = Call(outcome, result, returned, None, self.position, is_jepsen=True)
 
@@ -168,7 +168,7 @@ class _Assembler:
                 return Call()  # A write that timed out may still happen.
             self.file.infer(f"a return with `{key}` and a result other than zero took effect")
         origin = Origin(self.path, self.line)
-        return Call(Outcome.RETURNED, result, origin, time, self.position)
+        return Call(CallStatus.RETURNED, result, origin, time, self.position)
 
     def _take_pending(self, fields: dict[str, Any], key: str) -> Entry:
         name = self._name(fields, key)
@@ -260,17 +260,17 @@ def _may_continue(operation: dict[str, Any], line: str) -> bool:
     return operation["type"] == "fail" or (operation["type"] == "ok" and line[-1] not in ']})" \t')
 
 
-def _completion_outcome(invocation: Entry, completion: dict[str, Any]) -> Outcome | None:
+def _completion_outcome(invocation: Entry, completion: dict[str, Any]) -> CallStatus | None:
     """Return how a call ended, or `None` if an error prevented it, so that it shows nothing."""
     if completion["type"] != "fail":
-        return Outcome.RETURNED if completion["type"] == "ok" else Outcome.OPEN
+        return CallStatus.RETURNED if completion["type"] == "ok" else CallStatus.OPEN
     has_error = (
         completion.get("error") is not None
         or completion.get("exception") is not None
         # Early versions put the error in place of the value.
         or completion.get("value") != invocation.fields["value"]
     )
-    return None if has_error else Outcome.FAILED
+    return None if has_error else CallStatus.FAILED
 
 
 def _unpack_independent_keys(entries: list[Entry]) -> None:
@@ -289,7 +289,9 @@ def _unpack_independent_keys(entries: list[Entry]) -> None:
         if entry.call is None or "key" in entry.fields:
             return
         result = entry.call.result
-        if entry.call.outcome is Outcome.RETURNED and not (_is_pair(result) and result[0] == key):
+        if entry.call.outcome is CallStatus.RETURNED and not (
+            _is_pair(result) and result[0] == key
+        ):
             return
     for entry, (key, value) in zip(entries, pairs, strict=True):
         entry.fields.update(key=key, value=value)

@@ -16,7 +16,7 @@ from modelcheck.conformance.logs.times import (
     find_unit,
     to_nanoseconds,
 )
-from modelcheck.logs.entries import Entry, Outcome
+from modelcheck.logs.entries import CallStatus, Entry
 from modelcheck.logs.errors import BadClock, BadTime, entry_span, excerpt, value_excerpt
 from modelcheck.logs.events import Chains, LogEvent, Origin, StepPattern
 from modelcheck.source.diagnostic import ConfigError
@@ -150,7 +150,7 @@ def _build_chains(mapped: Sequence[MappedEntry], placement: Placement) -> Chains
         for index in chain:
             entry, steps = mapped[index]
             origin, call = Origin(entry.path, entry.line), entry.call
-            is_open = call is not None and call.outcome is Outcome.OPEN
+            is_open = call is not None and call.outcome is CallStatus.OPEN
             returned = call.returned if call else None
             edges, rank = after.get(index, ()), ranks[index]
             for patterns in steps:
@@ -271,7 +271,7 @@ def _call_intervals(
         raise ConfigError(BadTime(reason, "omit `--skew`", span=entry_span(entries[0])))
     starts: list[float] = list(points[: len(entries)])
     ends = [
-        math.inf if entry.call and entry.call.outcome is Outcome.OPEN else start
+        math.inf if entry.call and entry.call.outcome is CallStatus.OPEN else start
         for entry, start in zip(entries, starts, strict=True)
     ]
     for (index, _, origin), end in zip(returns, points[len(entries) :], strict=True):

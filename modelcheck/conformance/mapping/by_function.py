@@ -18,7 +18,7 @@ from modelcheck.lang.sequential import make_result
 from modelcheck.lang.sorts import Sort
 from modelcheck.loader.declarations import annotations as type_annotations
 from modelcheck.logs import errors
-from modelcheck.logs.entries import Entry, Outcome
+from modelcheck.logs.entries import CallStatus, Entry
 from modelcheck.logs.events import ANY, Observation, StepPattern
 from modelcheck.logs.mapping import Alternative, Step
 from modelcheck.runtime.description import TypeHint
@@ -80,7 +80,7 @@ class RuleByFunction:
             problem = "returns several steps for a call, which takes effect at one point"
             raise self._invalid(entry, InvalidStepError(problem, "return one step, or `a | b`"))
         patterns = tuple(pattern for steps in outcomes for step in steps for pattern in step)
-        if call.outcome is Outcome.OPEN:
+        if call.outcome is CallStatus.OPEN:
             patterns = tuple(pattern for pattern in patterns if pattern.action is not None)
         elif not all(outcomes) and patterns:
             # One of the possible results needs no step.

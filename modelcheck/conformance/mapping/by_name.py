@@ -12,7 +12,7 @@ from typing import Final
 from modelcheck.conformance.mapping import conversion
 from modelcheck.conformance.mapping.interface import REQUIRED, Interface, Operation
 from modelcheck.lang.sequential import make_result
-from modelcheck.logs.entries import NO_RESULT, RESERVED_KEYS, Call, Entry, Outcome
+from modelcheck.logs.entries import NO_RESULT, RESERVED_KEYS, Call, CallStatus, Entry
 from modelcheck.logs.errors import MissingKey, UncheckedValue, WrongValue, entry_span
 from modelcheck.logs.events import ANY, Observation, StepPattern
 from modelcheck.runtime.description import TypeHint
@@ -169,11 +169,11 @@ class RuleByName:
             is_read = call.is_jepsen and entry.fields.get("value") is None and not self._names
             result = conversion.decoded(call.result)
             is_empty = result is NO_RESULT or (result is None and not is_read)
-            if call.outcome is not Outcome.RETURNED or is_echo or is_empty:
+            if call.outcome is not CallStatus.RETURNED or is_echo or is_empty:
                 return
             problem = f"it returned {conversion.show(call.result)}, but an action has no result"
             advice = f"give `{name}` a parameter `result`, or map the call with `@log.call`"
-        elif (is_echo or call.outcome is Outcome.FAILED) and conversion.is_untyped(hint):
+        elif (is_echo or call.outcome is CallStatus.FAILED) and conversion.is_untyped(hint):
             problem = f"its outcome has no meaning without the result type of `{name}`"
             advice = "annotate it: `-> None`, or `-> bool` if it can fail like compare-and-set"
         else:
@@ -266,7 +266,7 @@ def named_values(
 def is_dropped(call: Call | None, result: TypeHint | None) -> bool:
     """Return whether a call failed without effect and without a result to check."""
     is_boolean = result is not None and result.cls is bool
-    return call is not None and call.outcome is Outcome.FAILED and not is_boolean
+    return call is not None and call.outcome is CallStatus.FAILED and not is_boolean
 
 
 def logged_result(entry: Entry, hint: TypeHint) -> object:
@@ -277,9 +277,9 @@ def logged_result(entry: Entry, hint: TypeHint) -> object:
     call = entry.call
     if call is None:
         return entry.fields.get(RESULT, NO_RESULT)
-    if call.outcome is Outcome.OPEN or (call.is_jepsen and hint.cls is NoneType):
+    if call.outcome is CallStatus.OPEN or (call.is_jepsen and hint.cls is NoneType):
         return NO_RESULT
-    if call.outcome is Outcome.FAILED:
+    if call.outcome is CallStatus.FAILED:
         return False
     if call.is_jepsen and hint.cls is bool and type(call.result) is not bool:
         return True
@@ -296,7 +296,7 @@ def with_result(values: dict[str, PyObject], entry: Entry, hint: TypeHint) -> di
 def require_result(entry: Entry, hint: TypeHint) -> None:
     """Reject a return that lacks the declared result, since any result would then conform."""
     call = entry.call
-    if call is None or call.returned is None or call.outcome is not Outcome.RETURNED:
+    if call is None or call.returned is None or call.outcome is not CallStatus.RETURNED:
         return
     if hint.cls is not NoneType and logged_result(entry, hint) is NO_RESULT:
         problem = "its return has no key `result`"

@@ -21,7 +21,7 @@ from modelcheck.lang import Ordered
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.lang.sorts import Sort
 from modelcheck.logs import errors
-from modelcheck.logs.entries import Entry, LogFile, Outcome
+from modelcheck.logs.entries import CallStatus, Entry, LogFile
 from modelcheck.logs.events import ANY, StepPattern
 from modelcheck.logs.mapping import Log, Order
 from modelcheck.runtime.description import TypeHint
@@ -310,8 +310,8 @@ class Mapper:
                 key = None if self.split is None else _split_key(entry, self.split)
                 result.entries.setdefault(key, []).append((entry, steps))
             else:
-                outcome = Outcome.RETURNED if entry.call is None else entry.call.outcome
-                is_plain = rule is None or outcome is Outcome.RETURNED
+                outcome = CallStatus.RETURNED if entry.call is None else entry.call.outcome
+                is_plain = rule is None or outcome is CallStatus.RETURNED
                 result.ignored[entry.name if is_plain else f"{entry.name} ({outcome.value})"] += 1
         return result
 

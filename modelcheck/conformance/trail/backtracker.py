@@ -15,7 +15,7 @@ from typing import NamedTuple, TypeAlias
 from modelcheck.conformance.search.matching import ObservationError
 from modelcheck.conformance.search.problem import Move
 from modelcheck.conformance.trail.journal import Journal, Location, Scan, Write, undo
-from modelcheck.conformance.trail.stepper import Outcome, Stepper
+from modelcheck.conformance.trail.stepper import Stepper, TrailStep
 from modelcheck.logs.events import Chains, LogEvent, matches
 from modelcheck.runtime.structure import PyObject
 
@@ -108,7 +108,7 @@ class Backtracker:
             return True
         return False
 
-    def _outcomes(self, event: LogEvent) -> list[Outcome]:
+    def _outcomes(self, event: LogEvent) -> list[TrailStep]:
         outcomes = self._stepper.outcomes(event)
         for move, is_taken in self._choices.get(event, ()):
             outcomes = [outcome for outcome in outcomes if (outcome[0] == move) == is_taken]

@@ -16,7 +16,7 @@ from modelcheck.conformance.search.problem import Move, Problem, SearchResult, S
 from modelcheck.conformance.trail.backtracker import Backtracker, Schedule
 from modelcheck.conformance.trail.containers import TrackedList, TrackedSet
 from modelcheck.conformance.trail.journal import ABSENT, Tracked, Write, undo
-from modelcheck.conformance.trail.stepper import Outcome, Stepper
+from modelcheck.conformance.trail.stepper import Stepper, TrailStep
 from modelcheck.engines.python.choice_enumeration import use_context
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.ir.types import SortType
@@ -283,7 +283,7 @@ class HiddenStepFinder:
                 return found
         return None
 
-    def _distance(self, step: Outcome) -> int:
+    def _distance(self, step: TrailStep) -> int:
         return sum(leaf not in self._named for leaf in leaves(step[0].arguments))
 
     def _minimise(self, path: list[Move], event: LogEvent) -> list[Move]:

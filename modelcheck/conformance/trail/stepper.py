@@ -40,7 +40,7 @@ from modelcheck.logs.events import LogEvent, StepPattern, matches
 from modelcheck.runtime.description import ActionGuards, ArgumentSource
 from modelcheck.runtime.structure import PyObject
 
-Outcome: TypeAlias = tuple[Move, list[Write]]
+TrailStep: TypeAlias = tuple[Move, list[Write]]
 """A step, with the writes for `undo`: to take it back if it is applied, or else to apply it."""
 
 
@@ -91,7 +91,7 @@ class Stepper:
         """Move on to the next outcome of `@init`; return whether there is one."""
         return self._init_context.advance()
 
-    def take(self, event: LogEvent) -> Outcome | None:
+    def take(self, event: LogEvent) -> TrailStep | None:
         """Apply the first step that explains `event`.  The journal has all that was read."""
         self.forget_reads()
         for index, pattern in enumerate(event.patterns):
@@ -99,23 +99,23 @@ class Stepper:
                 return outcome
         return None
 
-    def repeat(self, move: Move) -> Outcome | None:
+    def repeat(self, move: Move) -> TrailStep | None:
         """Apply the step of a move again, without its observations, if it is enabled."""
         self.forget_reads()
         pattern = StepPattern(move.action, move.arguments, move.choices)
         return self._search(pattern, move.event, move.pattern)
 
-    def outcomes(self, event: LogEvent) -> list[Outcome]:
+    def outcomes(self, event: LogEvent) -> list[TrailStep]:
         """Return every step that explains `event`, unapplied.  The journal has all their reads."""
         self.forget_reads()
-        found: list[Outcome] = []
+        found: list[TrailStep] = []
         for index, pattern in enumerate(event.patterns):
             self._search(pattern, event, index, found)
         return found
 
-    def matching(self, pattern: StepPattern) -> list[Outcome]:
+    def matching(self, pattern: StepPattern) -> list[TrailStep]:
         """Return every step that matches a pattern, unapplied."""
-        found: list[Outcome] = []
+        found: list[TrailStep] = []
         self._search(pattern, None, 0, found)
         return found
 
@@ -128,8 +128,8 @@ class Stepper:
         pattern: StepPattern,
         event: LogEvent | None,
         index: int,
-        found: list[Outcome] | None = None,
-    ) -> Outcome | None:
+        found: list[TrailStep] | None = None,
+    ) -> TrailStep | None:
         """Apply and return the first matching step, or else add them all to `found`, unapplied."""
         action, arguments, choices, observations = pattern
         context = self.context

@@ -7,7 +7,7 @@ from collections.abc import Container
 from modelcheck.engines.claim_hits import Hit
 from modelcheck.engines.model import Claims
 from modelcheck.engines.python.choice_enumeration import InternedState
-from modelcheck.engines.python.claims import BoundClaim, ClaimOutcome, bound_claims
+from modelcheck.engines.python.claims import BoundClaim, ClaimWitness, bound_claims
 from modelcheck.engines.python.refinement import RefinementChecker
 from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.ir.claims import INVARIANT_KINDS, ClaimKind
@@ -151,7 +151,7 @@ class ClaimEvaluator(Claims):
                 hits += [self._to_hit(cover, outcome) for outcome in outcomes]
         return hits
 
-    def _to_hit(self, claim: BoundClaim, outcome: ClaimOutcome) -> Hit:
+    def _to_hit(self, claim: BoundClaim, outcome: ClaimWitness) -> Hit:
         binding = self._system.to_binding(claim.claim.function.parameters, outcome.arguments)
         if outcome.raised is not None:
             return Hit("evaluation", ClaimKind.EVALUATION, binding, outcome.raised, claim.name)

@@ -16,7 +16,7 @@ from modelcheck.semantics.results.verdict import AssumptionResult
 from modelcheck.source.diagnostic import SpecError
 
 
-class ClaimOutcome(NamedTuple):
+class ClaimWitness(NamedTuple):
     """A binding for which a claim has the sought truth value, or raises the error `raised`."""
 
     arguments: Arguments
@@ -32,14 +32,14 @@ class BoundClaim:
         self._method: PyObject = program.method(claim.name)
         self._bindings = all_bindings(claim.function, program.classes)
 
-    def find_bindings(self, view: PyObject, *, truth: bool) -> list[ClaimOutcome]:
+    def find_bindings(self, view: PyObject, *, truth: bool) -> list[ClaimWitness]:
         """Return the first binding with this truth value, after the first that raises before it.
 
         Requires: `view` is an instance over the state.  For a step it is over the target, and the
         context's `previous` is over the source.
         """
         method = self._method
-        outcomes: list[ClaimOutcome] = []
+        outcomes: list[ClaimWitness] = []
         arguments: Arguments = ()
         # One iterator outside the `try`, so that the loop goes on after a binding that raises.
         remaining = iter(self._bindings)
@@ -47,14 +47,14 @@ class BoundClaim:
             try:
                 for arguments in remaining:
                     if bool(method(view, *arguments)) is truth:
-                        outcomes.append(ClaimOutcome(arguments))
+                        outcomes.append(ClaimWitness(arguments))
                         break
             except (MemoryError, SpecError):
                 raise
             except Exception as error:  # noqa: BLE001  # any exception is an evaluation error
                 if not outcomes:
                     message = f"{self.name} raises {describe_exception(error, method)}"
-                    outcomes.append(ClaimOutcome(arguments, message))
+                    outcomes.append(ClaimWitness(arguments, message))
             else:
                 return outcomes
 

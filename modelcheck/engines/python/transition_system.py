@@ -41,7 +41,8 @@ if TYPE_CHECKING:
 
     from modelcheck.engines.python.parameter_values import ArgumentBinder
 
-Outcome: TypeAlias = InternedState | StepError
+StepTarget: TypeAlias = InternedState | StepError
+"""The `target` of a `Transition` of this system."""
 
 NO_INITIAL_TRANSITION: Final = Transition(
     INIT_ACTION, (), (), StepError(str(NO_INITIAL_STATE.error), None)

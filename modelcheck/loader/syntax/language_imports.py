@@ -8,7 +8,7 @@ from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Final, NamedTuple
 
-from modelcheck import FOR_PROGRAMS, lang
+from modelcheck import API_MODULES, lang
 from modelcheck.loader.errors.loading import UnknownApiName
 from modelcheck.loader.syntax.traversal import bound_names, scope_statements, walk
 from modelcheck.source.diagnostic import Diagnostic
@@ -180,7 +180,7 @@ def check_api_names(tree: ast.Module, source: SourceFile) -> list[Diagnostic]:
     return [
         UnknownApiName(api_name, _unknown_name_hint(api_name), span=span)
         for api_name, span in _api_references(tree, source, find_api_imports(tree))
-        if api_name not in lang.PUBLIC_NAMES and api_name not in FOR_PROGRAMS
+        if api_name not in lang.PUBLIC_NAMES and api_name not in API_MODULES
     ]
 
 

@@ -12,9 +12,9 @@ from dataclasses import dataclass, field, replace
 
 from modelcheck.limits import Deadline
 from modelcheck.proofs.first_order.induction import (
+    ForAllResult,
     InductionProver,
     NotInductive,
-    Outcome,
     ProvedForAllSizes,
 )
 from modelcheck.proofs.first_order.verification_conditions import VerificationConditions
@@ -33,7 +33,7 @@ class Trial:
     claims: tuple[str, ...]
     lemmas: tuple[InferredLemma, ...]
     """The candidates that could be compiled and encoded."""
-    outcomes: Mapping[str, Outcome]
+    outcomes: Mapping[str, ForAllResult]
     """By name, for those candidates and for all claims and lemmas of the spec."""
 
     @property

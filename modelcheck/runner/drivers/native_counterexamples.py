@@ -78,7 +78,7 @@ class ResultBuilder:
         code: CompiledSpec,
         fallback: PythonFallback,
         initial_states: InitialStates,
-        search: interface.SearchOutcome,
+        search: interface.AnySearchResult,
         initial_refinement: InitialRefinementCheck | None,
         names: frozenset[str] | None,
     ) -> None:
@@ -410,7 +410,7 @@ class ResultBuilder:
         return claims.check_step(last, after)
 
 
-def _uncovered_probes(result: interface.SearchOutcome, probe_count: int) -> frozenset[int]:
+def _uncovered_probes(result: interface.AnySearchResult, probe_count: int) -> frozenset[int]:
     """Return the probes that no kernel of the search hit."""
     if isinstance(result, interface.ShardedResult):
         return frozenset(n for n in range(probe_count) if not result.covered >> n & 1)

@@ -21,7 +21,7 @@ from typing import Final, Protocol, TypeAlias
 from modelcheck.engines.model import INIT_ACTION, StepError, Transition, target_states
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.temporal_claims import FairnessEvaluator, PropositionError
-from modelcheck.engines.python.transition_system import Outcome, TransitionSystem
+from modelcheck.engines.python.transition_system import StepTarget, TransitionSystem
 from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.ir.values import Value
 from modelcheck.semantics.trace import Trace
@@ -64,7 +64,7 @@ class ReductionTest(ABC):
         """Return the prefix that violates the claim or reaches the cover, or `None`."""
 
     @abstractmethod
-    def observe(self, before: InternedState, outcome: Outcome, /) -> Hashable:
+    def observe(self, before: InternedState, outcome: StepTarget, /) -> Hashable:
         """Return all that `witness_prefix` depends on in a step, apart from fairness.
 
         Repeating an observation outside a cycle must not change whether there is a witness.
@@ -170,10 +170,10 @@ class TraceReducer:
     def first_dependent_steps(self, subtrace: Subtrace) -> Iterator[int | None]:
         """Yield for each step of a subtrace the first step that drops out if it is removed."""
         numbers = subtrace.step_numbers
-        memo: dict[tuple[Outcome, int], int | None] = {}
+        memo: dict[tuple[StepTarget, int], int | None] = {}
         for removed in range(len(numbers)):
             state, dropped = subtrace.transitions[removed].target, None
-            visited: list[tuple[Outcome, int]] = []
+            visited: list[tuple[StepTarget, int]] = []
             for index in range(removed + 1, len(numbers)):
                 if (state, index) in memo:
                     dropped = memo[state, index]
@@ -247,10 +247,10 @@ class _CandidateFilter:
         self._oracle = oracle
         self._sequences: dict[tuple[Hashable, int], int] = {}
         self._heads: list[Hashable] = [object()]
-        self._suffixes: dict[tuple[Outcome, int, int], tuple[int, Outcome]] = {}
+        self._suffixes: dict[tuple[StepTarget, int, int], tuple[int, StepTarget]] = {}
         self._prefixes: dict[tuple[int, int], int] = {}
         self._admitted: set[tuple[int, Hashable]] = set()
-        self._cycles: dict[Outcome, Hashable] = {}
+        self._cycles: dict[StepTarget, Hashable] = {}
         self._indexes: dict[_Label, list[int]] = {}
         for index, number in enumerate(subtrace.step_numbers):
             self._indexes.setdefault(reducer.labels[number], []).append(index)
@@ -275,7 +275,7 @@ class _CandidateFilter:
         self._admitted.add(summary)
         return is_new
 
-    def _observe_cycle(self, first: Outcome) -> Hashable:
+    def _observe_cycle(self, first: StepTarget) -> Hashable:
         """Return the observations of the cycle's steps from `first`; `None` unless a fair cycle."""
         index, stop = self._subtrace.stem, len(self._subtrace.step_numbers)
         if isinstance(first, StepError) or self._replay_suffix(first, index, stop)[1] != first:
@@ -291,9 +291,9 @@ class _CandidateFilter:
             return None
         return tuple(self._oracle.observe(*step) for step in pairwise((*cycle, first)))
 
-    def _replay_suffix(self, state: Outcome, index: int, stop: int) -> tuple[int, Outcome]:
+    def _replay_suffix(self, state: StepTarget, index: int, stop: int) -> tuple[int, StepTarget]:
         """Replay the steps `index:stop`; return their observations and the last outcome."""
-        path: list[tuple[InternedState, int, Outcome]] = []
+        path: list[tuple[InternedState, int, StepTarget]] = []
         while (state, index, stop) not in self._suffixes:
             step = None if isinstance(state, StepError) else self._next_step(state, index, stop)
             if step is None or isinstance(state, StepError):
@@ -307,7 +307,9 @@ class _CandidateFilter:
             self._suffixes[before, first, stop] = sequence, last
         return sequence, last
 
-    def _next_step(self, state: InternedState, start: int, stop: int) -> tuple[int, Outcome] | None:
+    def _next_step(
+        self, state: InternedState, start: int, stop: int
+    ) -> tuple[int, StepTarget] | None:
         """Return the index and outcome of the first of the steps `start:stop` that is enabled."""
         for index in self._possible_indexes(state, start, stop):
             transition = self._reducer.replay_step(state, self._subtrace.step_numbers[index])
@@ -344,7 +346,7 @@ class _CandidateFilter:
         self._prefixes.update(dict.fromkeys(visited, sequence))
         return sequence
 
-    def _prepend(self, before: Outcome, outcome: Outcome, sequence: int) -> int:
+    def _prepend(self, before: StepTarget, outcome: StepTarget, sequence: int) -> int:
         head = None if isinstance(before, StepError) else self._oracle.observe(before, outcome)
         if head == self._heads[sequence]:
             return sequence

@@ -10,7 +10,7 @@ from modelcheck.engines.claim_hits import Hit
 from modelcheck.engines.model import StepError, Transition, target_states
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.parameter_domains import claim_bindings
-from modelcheck.engines.python.transition_system import Outcome, TransitionSystem
+from modelcheck.engines.python.transition_system import StepTarget, TransitionSystem
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Refinement
 from modelcheck.ir.temporal import Temporal
@@ -59,7 +59,7 @@ class SafetyOracle(Oracle):
                 return subtrace.prefix(position)
         return None
 
-    def observe(self, before: InternedState, outcome: Outcome) -> Hashable:
+    def observe(self, before: InternedState, outcome: StepTarget) -> Hashable:
         return self._monitor.check_step(before, outcome) is not None
 
     def _hit_at(self, subtrace: delta_debugging.Subtrace, position: int) -> Hit | None:
@@ -91,7 +91,7 @@ class BadPrefixOracle(Oracle):
         length = self._evaluator.bad_prefix_length(states) if states else None
         return None if length is None else subtrace.prefix(length)
 
-    def observe(self, before: InternedState, outcome: Outcome) -> Hashable:
+    def observe(self, before: InternedState, outcome: StepTarget) -> Hashable:
         """Return the propositions that are true after the step."""
         return None if isinstance(outcome, StepError) else self._evaluator.label(before, outcome)
 
@@ -122,7 +122,7 @@ class LivenessOracle(Oracle):
         """Return the subtrace if it is a fair lasso that violates the claim."""
         return None if self._violation(subtrace) is None else subtrace
 
-    def observe(self, before: InternedState, outcome: Outcome) -> Hashable:
+    def observe(self, before: InternedState, outcome: StepTarget) -> Hashable:
         """Return the propositions that are true after the step."""
         return None if isinstance(outcome, StepError) else self._evaluator.label(before, outcome)
 
@@ -180,10 +180,10 @@ class RecoveryOracle(Oracle):
         condition = next((bound for bound in conditions if bound.binding == binding), None)
         self._condition = condition
         self._search = None if condition is None else ForwardSearch(condition, max_states)
-        self._reported: Outcome | None = None
+        self._reported: StepTarget | None = None
         self.viability = self
 
-    def can_recover(self, state: Outcome) -> bool | None:
+    def can_recover(self, state: StepTarget) -> bool | None:
         """Return whether the condition is reachable from the state, or `None` if undecided."""
         if self._search is None or isinstance(state, StepError):
             return True
@@ -207,11 +207,11 @@ class RecoveryOracle(Oracle):
             length -= 1
         return None if length == len(states) else subtrace.prefix(length)
 
-    def _is_unrecoverable(self, state: Outcome) -> bool:
+    def _is_unrecoverable(self, state: StepTarget) -> bool:
         answer = self.can_recover(state)
         return state == self._reported if answer is None else not answer
 
-    def observe(self, before: InternedState, outcome: Outcome) -> Hashable:
+    def observe(self, before: InternedState, outcome: StepTarget) -> Hashable:
         return self._is_unrecoverable(outcome)
 
     def property_result(self, subtrace: delta_debugging.Subtrace, trace: Trace) -> PropertyResult:

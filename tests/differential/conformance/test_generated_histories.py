@@ -25,7 +25,7 @@ from modelcheck.conformance.search.witness import replay_calls
 from modelcheck.guarantees import CallHistory
 from modelcheck.lang import Disabled, require
 from modelcheck.lang.sequential import make_result, public_methods
-from modelcheck.logs.entries import LogFile, Outcome
+from modelcheck.logs.entries import CallStatus, LogFile
 from modelcheck.logs.events import StepPattern
 from modelcheck.semantics.results.state_analysis import Cause
 
@@ -150,7 +150,9 @@ def read_history(cls: type, events: list[Event]) -> Problem:
     names = list(public_methods(cls))
     mapped = []
     for entry in file.entries:
-        choices = None if entry.call.outcome is Outcome.OPEN else (make_result(entry.call.result),)
+        choices = (
+            None if entry.call.outcome is CallStatus.OPEN else (make_result(entry.call.result),)
+        )
         pattern = StepPattern(names.index(entry.name), tuple(entry.fields["arguments"]), choices)
         mapped.append((entry, [(pattern,)]))
     return Problem(order_events(mapped).chains)

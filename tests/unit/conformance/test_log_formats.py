@@ -11,7 +11,7 @@ import pytest
 from modelcheck.conformance.logs.files import find_logs, read_logs
 from modelcheck.conformance.logs.times import find_unit, to_nanoseconds
 from modelcheck.conformance.request import LogKeys
-from modelcheck.logs.entries import LogFile, Outcome, Skip
+from modelcheck.logs.entries import CallStatus, LogFile, Skip
 from modelcheck.source.diagnostic import ConfigError
 
 TIME = "2024-05-01T12:00:00Z"
@@ -272,11 +272,14 @@ def test_a_last_line_that_cannot_show_whether_it_is_cut_is_reported():
 @pytest.mark.parametrize(
     ("keys", "outcome"),
     [
-        *(({"error": "timeout", "result": zero}, Outcome.OPEN) for zero in (0, "", False, [])),
-        ({"err": {"code": 4}, "result": {"value": 0}}, Outcome.OPEN),
-        ({"exception": "TimeoutError"}, Outcome.OPEN),
-        ({"error": "mismatch", "result": 5}, Outcome.RETURNED),
-        *(({"err": none, "result": 0}, Outcome.RETURNED) for none in (None, "", "<nil>", 0, "OK")),
+        *(({"error": "timeout", "result": zero}, CallStatus.OPEN) for zero in (0, "", False, [])),
+        ({"err": {"code": 4}, "result": {"value": 0}}, CallStatus.OPEN),
+        ({"exception": "TimeoutError"}, CallStatus.OPEN),
+        ({"error": "mismatch", "result": 5}, CallStatus.RETURNED),
+        *(
+            ({"err": none, "result": 0}, CallStatus.RETURNED)
+            for none in (None, "", "<nil>", 0, "OK")
+        ),
     ],
 )
 def test_a_return_with_an_error_and_a_zero_result_is_no_return(keys, outcome):

@@ -11,7 +11,7 @@ import pytest
 
 from modelcheck.conformance.logs.files import find_logs, read_logs
 from modelcheck.conformance.logs.scanner import decode_edn
-from modelcheck.logs.entries import NO_RESULT, LogFile, Outcome, Skip
+from modelcheck.logs.entries import NO_RESULT, CallStatus, LogFile, Skip
 from modelcheck.source.diagnostic import ConfigError
 
 EVENTS = [{"event": "send", "id": "é\u2028{"}, {"event": "learn", "ids": [{"n": 1}], "n": None}]
@@ -213,10 +213,10 @@ def test_returns_are_paired_by_process_and_call_id():
     ]
     calls = [each.call for each in read("\n".join(map(json.dumps, lines))).entries]
     assert [(each.outcome, each.result, each.returned) for each in calls] == [
-        (Outcome.OPEN, NO_RESULT, None),
-        (Outcome.RETURNED, None, ("a.jsonl", 4)),
-        (Outcome.OPEN, NO_RESULT, None),
-        (Outcome.RETURNED, NO_RESULT, ("a.jsonl", 6)),
+        (CallStatus.OPEN, NO_RESULT, None),
+        (CallStatus.RETURNED, None, ("a.jsonl", 4)),
+        (CallStatus.OPEN, NO_RESULT, None),
+        (CallStatus.RETURNED, NO_RESULT, ("a.jsonl", 6)),
     ]
 
 
@@ -251,11 +251,11 @@ def test_all_formats_of_jepsen_give_the_same_calls(content):
     assert file.is_history
     assert file.skipped == {Skip.NEMESIS: 1, Skip.ABORTED: 2}
     assert [(e.name, e.fields["value"], e.call.outcome, e.call.result) for e in file.entries] == [
-        ("write", 1, Outcome.RETURNED, 1),
-        ("cas", [1, 2], Outcome.FAILED, NO_RESULT),
-        ("write", 5, Outcome.OPEN, NO_RESULT),
-        ("read", None, Outcome.RETURNED, 5),
-        ("write", 6, Outcome.OPEN, NO_RESULT),
+        ("write", 1, CallStatus.RETURNED, 1),
+        ("cas", [1, 2], CallStatus.FAILED, NO_RESULT),
+        ("write", 5, CallStatus.OPEN, NO_RESULT),
+        ("read", None, CallStatus.RETURNED, 5),
+        ("write", 6, CallStatus.OPEN, NO_RESULT),
     ]
 
 

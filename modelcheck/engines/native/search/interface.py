@@ -279,4 +279,4 @@ class ShardedResult(_SearchSummary):
         return self.levels
 
 
-SearchOutcome: TypeAlias = SearchResult | ShardedResult
+AnySearchResult: TypeAlias = SearchResult | ShardedResult

@@ -10,7 +10,7 @@ from types import CoroutineType
 from typing import Final, NoReturn
 
 from modelcheck.engines.python.choice_enumeration import InternedState, OutOfBounds
-from modelcheck.engines.python.claims import BoundClaim, ClaimOutcome
+from modelcheck.engines.python.claims import BoundClaim, ClaimWitness
 from modelcheck.engines.python.state_proxies import STATE_ATTRIBUTE
 from modelcheck.engines.python.tier import errors
 from modelcheck.engines.python.tier.bindings import Callee, ReadCache
@@ -239,7 +239,7 @@ class PythonTierClaim(BoundClaim):
         self._runner = runner
         self._callee = Callee(method, 0, runner.options)
         self._guard = ClaimGuard(runner, method)
-        self._caches: list[ReadCache[list[ClaimOutcome]]] = [ReadCache(), ReadCache()]
+        self._caches: list[ReadCache[list[ClaimWitness]]] = [ReadCache(), ReadCache()]
 
     def has_no_bindings(self, state: InternedState, /, *, truth: bool) -> bool:
         return len(state) == self._runner.instances.size and self._caches[truth].get(state) == []
@@ -248,7 +248,7 @@ class PythonTierClaim(BoundClaim):
         outcomes = self.find_bindings(view, truth=True)
         return bool(outcomes) and outcomes[-1].raised is None
 
-    def find_bindings(self, view: PyObject, *, truth: bool) -> list[ClaimOutcome]:
+    def find_bindings(self, view: PyObject, *, truth: bool) -> list[ClaimWitness]:
         instances, state = self._runner.instances, getattr(view, STATE_ATTRIBUTE, None)
         if state is None or self.claim.over_steps or not instances.tracks_reads(state):
             return self._guard.run(view, partial(self._evaluate, view, truth))
@@ -263,10 +263,10 @@ class PythonTierClaim(BoundClaim):
                 self._caches[truth].put(state, instances.reads, outcomes)
         return outcomes
 
-    def _evaluate(self, view: PyObject, truth: bool) -> list[ClaimOutcome]:
+    def _evaluate(self, view: PyObject, truth: bool) -> list[ClaimWitness]:
         callee, control = self._callee, self._runner.control
         owner = view if callee.owner is None else callee.owner(view)
-        outcomes: list[ClaimOutcome] = []
+        outcomes: list[ClaimWitness] = []
         bindings = callee.bindings(view) if callee.fixed is None else callee.fixed
         for binding in bindings:
             control.fuel, labels, arguments = MAX_ITERATIONS, binding.labels, binding.objects
@@ -276,13 +276,13 @@ class PythonTierClaim(BoundClaim):
                 if not binding.is_reusable:
                     arguments = callee.arguments(view, labels)
                 if _truth(callee.function(owner, *arguments)) is truth:
-                    return [*outcomes, ClaimOutcome(labels)]
+                    return [*outcomes, ClaimWitness(labels)]
             except CHECKER_EXCEPTIONS:
                 raise
             except BaseException as error:  # noqa: BLE001  # all are evaluation errors
                 if not outcomes and not (labels and isinstance(error, Disabled)):
                     text = self._runner.locator.describe(error, callee.method.span.path)
-                    outcomes.append(ClaimOutcome(labels, f"{self.name} raises {text}"))
+                    outcomes.append(ClaimWitness(labels, f"{self.name} raises {text}"))
         return outcomes
 
 
