@@ -90,7 +90,7 @@ def explained_prefix(
     }
     actors = tuple(processes.get(_process(row.event)) if row.event else None for row in rows)
     context = TraceContext(
-        (), (), (), (len(steps) - 1,), processes=tuple(processes.values()), actors=actors
+        violating_steps=(len(steps) - 1,), processes=tuple(processes.values()), actors=actors
     )
     module = _outline(case.module, fields, steps, projection.small_sorts)
     view = build_trace_view(module, sources, Trace(tuple(steps)), context)

@@ -229,7 +229,14 @@ def _search_all_states(
         )
     kernel, optimise = code.kernel, code.compile_optimised
     result = parallel_bfs(
-        kernel, masks, initial, fallback, config, deadline, optimise, observer=early
+        kernel,
+        masks,
+        initial,
+        fallback,
+        config,
+        deadline=deadline,
+        optimised_kernel=optimise,
+        observer=early,
     )
     return CompleteSearch(result, fallback)
 

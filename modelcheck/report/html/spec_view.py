@@ -209,17 +209,17 @@ def _violation_view(
         else None
     )
     context = trace_view.TraceContext(
-        functions,
-        violated.binding if explanation is None else (),
-        timelines,
-        tuple(violating_steps)
+        functions=functions,
+        binding=violated.binding if explanation is None else (),
+        timelines=timelines,
+        violating_steps=tuple(violating_steps)
         or ((trace.depth,) if loop is None else tuple(_loop_steps(loop.start, trace))),
-        headline.fields,
-        violated.loop_start,
-        violated.point_of_no_return,
-        () if explanation is None else explanation.events,
-        () if explanation is None else tuple(value for _, value in violated.binding),
-        frozenset() if livelock is None else livelock.fields,
+        fields=headline.fields,
+        loop=violated.loop_start,
+        lost=violated.point_of_no_return,
+        events=() if explanation is None else explanation.events,
+        processes=() if explanation is None else tuple(value for _, value in violated.binding),
+        cycling=frozenset() if livelock is None else livelock.fields,
     )
     notes = [] if loop is None else [*liveness.fairness_lines(module, loop, trace)]
     if loop is not None and (loop.missing or loop.is_unfixable_by_fairness):
@@ -282,7 +282,9 @@ def _witness_view(outcome: Outcome, name: str, binding: Binding, trace: Trace) -
     """Return the view of a trace that is shown for the claim `name`, but does not violate it."""
     module, sources = outcome.module, outcome.sources
     timelines = trace_view.claim_timelines(module, sources, trace, None)
-    context = trace_view.TraceContext(_claim_functions(outcome, name), binding, timelines, ())
+    context = trace_view.TraceContext(
+        functions=_claim_functions(outcome, name), binding=binding, timelines=timelines
+    )
     return trace_view.build_trace_view(module, sources, trace, context)
 
 

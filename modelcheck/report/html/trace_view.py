@@ -42,23 +42,22 @@ from modelcheck.source.span import SourceFile, Span
 
 @dataclass(frozen=True, slots=True)
 class TraceContext:
-    """The claim that a trace is shown for: its `functions`, `binding` and `violating_steps`.
+    """The claim that a trace is shown for."""
 
-    `fields` are the fields that the headline mentions; `lost` is as in `Violated`. For a
-    guarantee, the headline mentions `events` and `processes`. In a livelock, the claim's fields
-    stay constant, so steps are labelled with the changes to the `cycling` fields too.
-    """
-
-    functions: tuple[Function, ...]
-    binding: Binding
-    timelines: tuple[view_model.ClaimTimeline, ...]
-    violating_steps: tuple[int, ...]
+    functions: tuple[Function, ...] = ()
+    binding: Binding = ()
+    timelines: tuple[view_model.ClaimTimeline, ...] = ()
+    violating_steps: tuple[int, ...] = ()
     fields: frozenset[str] = frozenset()
+    """The fields that the headline mentions."""
     loop: int | None = None
     lost: int | None = None
+    """The point of no return, as in `Violated`."""
     events: tuple[Event, ...] = ()
+    """The events that the headline of a guarantee mentions, as it does `processes`."""
     processes: tuple[Value, ...] = ()
     cycling: frozenset[str] = frozenset()
+    """In a livelock the claim's fields stay constant, so steps show the changes to these too."""
     actors: tuple[Atom | None, ...] | None = None
     """The process of each step, if a log says so."""
 
@@ -92,7 +91,9 @@ def plain_trace_view(
     )
     if loop is not None:
         violating_steps = tuple(range(min(loop + 1, trace.depth), trace.depth + 1))
-    context = TraceContext(claims, (), timelines, violating_steps, loop=loop, lost=lost)
+    context = TraceContext(
+        functions=claims, timelines=timelines, violating_steps=violating_steps, loop=loop, lost=lost
+    )
     return build_trace_view(module, sources, trace, context, analyser)
 
 

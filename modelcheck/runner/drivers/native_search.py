@@ -168,12 +168,12 @@ class NativeSearch:
             _record_initial_states(initial, code.layout, refinement, batches),
             fallback,
             replace(config, monitor=monitor),
-            deadline,
-            code.compile_optimised,
-            lambda: refinement is not None and refinement.has_violation,
-            resumption,
-            observer,
-            None if report is None else lambda result: report(with_context(result)),
+            deadline=deadline,
+            optimised_kernel=code.compile_optimised,
+            has_initial_violation=lambda: refinement is not None and refinement.has_violation,
+            resumption=resumption,
+            observer=observer,
+            on_violation=None if report is None else lambda result: report(with_context(result)),
         )
         return with_context(result)
 

@@ -63,6 +63,7 @@ def parallel_bfs(
     initial: Iterable[bytes],
     fallback: interface.Fallback,
     config: interface.SearchConfig,
+    *,
     deadline: limits.Deadline | None = None,
     optimised_kernel: Callable[[], Kernel] | None = None,
     has_initial_violation: Callable[[], bool] = lambda: False,

@@ -294,7 +294,7 @@ def test_ctrl_c_stops_the_search_and_keeps_the_partial_result() -> None:
     config = SearchConfig(7, initial_work=1)
     deadline = Deadline.start(config.limits, interrupt)
     result = parallel_bfs(
-        grid_kernel(7, 1), ClaimMasks(), [bytes(8)], NoFallback(), config, deadline
+        grid_kernel(7, 1), ClaimMasks(), [bytes(8)], NoFallback(), config, deadline=deadline
     )
     assert result.stopped is Reason.INTERRUPTED
     assert 0 < result.distinct < 8**7
