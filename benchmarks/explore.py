@@ -26,7 +26,7 @@ from urllib.parse import parse_qs, urlsplit
 from modelcheck.explorer.server.explorer import serving
 from modelcheck.explorer.server.protocol import ExploreRequest
 from modelcheck.explorer.stepper import load_stepper
-from modelcheck.manifests.discovery import find_specs
+from modelcheck.manifests.discovery import discover
 
 SPECS: Final = Path(__file__).parents[1] / "specs"
 TARGET_MS: Final = 100
@@ -42,7 +42,7 @@ def main(arguments: Sequence[str]) -> int:
     options = parser.parse_args(arguments)
     print("| spec | steps | median | slowest |\n|---|--:|--:|--:|")
     slowest = 0.0
-    for path in options.specs or find_specs(SPECS):
+    for path in options.specs or discover(SPECS).specs:
         keys = longest_walk(path, options.depth)
         turns = [time_steps_ms(path, keys) for _ in range(options.turns)]
         times = [min(each) for each in zip(*turns, strict=True)]

@@ -16,7 +16,7 @@ from typing import Final
 
 from modelcheck.ir.module import Typed
 from modelcheck.limits import CancelledError, Deadline
-from modelcheck.manifests.discovery import find_specs
+from modelcheck.manifests.discovery import discover
 from modelcheck.proofs.induction.k_induction import EVALUATION, Proved
 from modelcheck.proofs.prove.inference import prove_with_inferred_lemmas
 from modelcheck.runner.spec_loading import Target, load_target, prepare_spec
@@ -55,7 +55,7 @@ def main() -> None:
     parser.add_argument("--time", type=float, default=60.0, help="time limit per spec")
     args = parser.parse_args()
     sys.stdout.write("| spec | proved | lemmas | seconds |\n|---|---|---|---|\n")
-    for path in args.specs or [each for each in find_specs(SPECS) if each.parent == SPECS]:
+    for path in args.specs or [each for each in discover(SPECS).specs if each.parent == SPECS]:
         sys.stdout.write(f"{benchmark_inference(path, args.time)}\n")
         sys.stdout.flush()
 

@@ -21,7 +21,7 @@ from typing import Final
 from modelcheck.compiler.pipeline import lower
 from modelcheck.ir.module import Module
 from modelcheck.loader.spec_file import load_spec_file
-from modelcheck.manifests.discovery import find_specs
+from modelcheck.manifests.discovery import discover
 from modelcheck.manifests.manifest import Expectation, Manifest
 from modelcheck.manifests.parser import DEFAULT_MODEL, get_model, manifest_path, read_manifest
 from modelcheck.proofs.prove.command import prove_all
@@ -97,7 +97,7 @@ def specs_by_group() -> Iterator[tuple[str, str]]:
 
     Raises: `KeyError` if a spec is in no group.
     """
-    paths = [path for path in find_specs(SPECS) if manifest_path(path).exists()]
+    paths = [path for path in discover(SPECS).specs if manifest_path(path).exists()]
     remaining = {path.relative_to(SPECS).with_suffix("").as_posix() for path in paths}
     for group, names in GROUPS.items():
         for name in names:

@@ -233,12 +233,6 @@ def identifiers_of(cls: type, layout: ProcessLayout) -> tuple[object, ...] | Non
     return None if layout.parameter is None else tuple(getattr(cls, layout.name))
 
 
-def generated_members(cls: type) -> frozenset[str]:
-    """Return the names of the generated fields and methods of `cls` and of its bases."""
-    names = [name for base in cls.__mro__ for x in own_layouts(base) for name in x.members]
-    return frozenset([*names, ALL_ENDED] if names else ())
-
-
 def replaced_members(cls: type, base: type) -> frozenset[str]:
     """Return the generated members of `base` that its subclass `cls`, or itself, does not have."""
     if not (active := processes_of(cls)):

@@ -45,11 +45,6 @@ class DiscoveryResult:
     """The skipped paths, one note per reason."""
 
 
-def find_specs(folder: Path) -> tuple[Path, ...]:
-    """Return the files under `folder` that define a spec; see `discover`."""
-    return discover(folder).specs
-
-
 def discover(folder: Path) -> DiscoveryResult:
     """Find the files under `folder` that define a subclass of `Spec`.
 

@@ -12,13 +12,13 @@ from hypothesis import strategies as st
 from support.fuzzing import example_count
 from support.ir_builder import module
 from support.ir_verifier import verify_module
+from support.oracles.semantics_comparison import normal_claim_holds
 
 from modelcheck.ir.printer.modules import show_normal, show_typed
 from modelcheck.passes.normal_form import normalise
 from modelcheck.semantics.interpreter.environment import ActionDisabled, EvaluationError
 from modelcheck.semantics.interpreter.transition_system import (
     claim_holds,
-    normal_claim_holds,
     normal_successors,
     successors,
 )

@@ -10,10 +10,10 @@ import pytest
 
 from modelcheck.compiler.pipeline import LoadedSpec, lower
 from modelcheck.loader.spec_file import LoadedFile, load_spec_file
-from modelcheck.manifests.discovery import find_specs
+from modelcheck.manifests.discovery import discover
 from support.nearby_states import LazyStateSpace
 
-SPECS: Final = find_specs(Path(__file__).parents[2] / "specs")
+SPECS: Final = discover(Path(__file__).parents[2] / "specs").specs
 
 EXPORTABLE_SPECS: Final = [
     each for each in SPECS if each.stem not in {"broadcast_layers", "tendermint"}

@@ -19,7 +19,6 @@ from modelcheck.ir.module import (
     Guard,
     GuardedCommand,
     Module,
-    NormalClaim,
     NormalModule,
 )
 from modelcheck.ir.stmt import Function, Parameter
@@ -258,14 +257,3 @@ def _apply_clause(clause: Clause, env: Env) -> Env:
             return env
         case _:
             assert_never(clause)
-
-
-def normal_claim_holds(
-    normal: NormalModule,
-    claim: NormalClaim,
-    binding: Binding,
-    state: State,
-    old: State | None = None,
-) -> bool:
-    """Return whether `claim` holds in `state`, like `claim_holds`."""
-    return evaluation.evaluate_bool(claim.condition, claim_env(normal.module, binding, state, old))

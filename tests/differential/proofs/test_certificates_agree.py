@@ -10,7 +10,7 @@ from support.fuzzing import example_count
 from support.oracles.cvc5_solver import parse_with_cvc5, solve_with_cvc5
 
 from modelcheck.limits import Deadline
-from modelcheck.manifests.discovery import find_specs
+from modelcheck.manifests.discovery import discover
 from modelcheck.manifests.parser import DEFAULT_MODEL, get_model, read_manifest
 from modelcheck.proofs.prove.certificates import serialize_certificate
 from modelcheck.proofs.prove.command import prove_all
@@ -59,7 +59,7 @@ UNKNOWN = "unknown"
 """The prefix of cvc5's answer when it gives up; a reason may follow."""
 DECLARED = [
     path
-    for path in find_specs(SPECS)
+    for path in discover(SPECS).specs
     if get_model(read_manifest(path), DEFAULT_MODEL).expected.proved
 ]
 

@@ -16,16 +16,17 @@ from modelcheck.engines.python.choice_enumeration import InternedState, use_cont
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.parameter_domains import all_bindings
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.module import Claim, Module, NormalModule, Typed
+from modelcheck.ir.module import Claim, Module, NormalClaim, NormalModule, Typed
 from modelcheck.ir.values import format_value
 from modelcheck.passes.guard_hoisting import hoist_guards
 from modelcheck.passes.normal_form import normalise
+from modelcheck.semantics.interpreter import evaluation
 from modelcheck.semantics.interpreter.domains import enumerate_type
 from modelcheck.semantics.interpreter.environment import ActionDisabled, EvaluationError
 from modelcheck.semantics.interpreter.transition_system import (
+    claim_env,
     claim_holds,
     initial_states,
-    normal_claim_holds,
     normal_initial_states,
     normal_successors,
     successors,
@@ -251,3 +252,14 @@ def _format_step(step: Step) -> str:
 
 def _format_binding(binding: Binding) -> str:
     return ", ".join(f"{name}={format_value(value)}" for name, value in binding)
+
+
+def normal_claim_holds(
+    normal: NormalModule,
+    claim: NormalClaim,
+    binding: Binding,
+    state: State,
+    old: State | None = None,
+) -> bool:
+    """Return whether `claim` holds in `state`, like `claim_holds`."""
+    return evaluation.evaluate_bool(claim.condition, claim_env(normal.module, binding, state, old))

@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 from support.fuzzing import example_count
+from support.history_predicates import history_predicates
 
 from modelcheck import check
 from modelcheck.cli.main import run
@@ -22,7 +23,6 @@ from modelcheck.guarantees import (
 )
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.history_vocabulary import history_predicates
 
 PROCESSES, MESSAGES = range(2), range(3)
 ORDERS = ("pairwise_total_order", "total_order", "uniform_total_order")

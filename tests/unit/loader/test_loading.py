@@ -21,7 +21,7 @@ from modelcheck.lang import Spec
 from modelcheck.loader import import_hooks
 from modelcheck.loader.errors import loading as errors
 from modelcheck.loader.spec_file import IMPORT_LIMIT_S, LoadedFile, load_spec_file
-from modelcheck.manifests.discovery import find_specs
+from modelcheck.manifests.discovery import discover
 from modelcheck.runtime.control import MAX_ITERATIONS
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.span import NO_SPAN, Span
@@ -657,7 +657,7 @@ def test_the_specs_of_a_folder_are_found_by_their_classes(tmp_path: Path) -> Non
     for name, text in texts.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(text)
-    paths = [each.relative_to(tmp_path).as_posix() for each in find_specs(tmp_path)]
+    paths = [each.relative_to(tmp_path).as_posix() for each in discover(tmp_path).specs]
     named = ["a/deep.py", "b.py", "broken.py", "conftest.py", "s_test.py", "test_s.py"]
     assert paths == [*named, "tests/s.py"]
 
@@ -675,19 +675,19 @@ def test_subclasses_of_specs_in_sibling_files_are_found(tmp_path: Path) -> None:
     }
     for name, text in texts.items():
         (tmp_path / name).write_text(text)
-    paths = [each.name for each in find_specs(tmp_path)]
+    paths = [each.name for each in discover(tmp_path).specs]
     assert paths == ["again.py", "base.py", "broken.py", "derived.py", "star.py"]
 
 
 def test_a_folder_without_specs_is_rejected(tmp_path: Path) -> None:
     with pytest.raises(ConfigError) as caught:
-        find_specs(tmp_path)
+        discover(tmp_path)
     assert [each.code for each in caught.value.diagnostics] == ["MC102"]
 
 
 def test_a_missing_folder_is_rejected(tmp_path: Path) -> None:
     with pytest.raises(ConfigError) as caught:
-        find_specs(tmp_path / "no")
+        discover(tmp_path / "no")
     assert [each.code for each in caught.value.diagnostics] == ["MC101"]
 
 
