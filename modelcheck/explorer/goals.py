@@ -15,7 +15,7 @@ from modelcheck.engines.replay import RejectedStep, replay_trace
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.limits import ProgressObserver
 from modelcheck.report.phrases import count_text, steps_text
-from modelcheck.runner.engine_selection import explore
+from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.spec_runner import resolve_claim_names
 from modelcheck.semantics.results import verdict as verdicts
@@ -94,7 +94,9 @@ def find_path(
         options = Options(limits, properties=names)
     else:
         is_liveness = target.kind.spans_states
-        options = Options(limits, not is_liveness, frozenset({target.name}), goal=target.name)
+        options = Options(
+            limits, frozenset({target.name}), keep_going=not is_liveness, goal=target.name
+        )
     result = _search(replace(spec, transformed=program), options, observer)
     return _found(spec, trace, target, result) or _not_found(trace, target, result, limits)
 
@@ -104,11 +106,13 @@ def _search(spec: PreparedSpec, options: Options, observer: ProgressObserver | N
     start, limits = time.monotonic(), options.limits
     if not spec.loaded.reasons and (limits.seconds is None or limits.seconds > _PYTHON_ENGINE_S):
         brief = replace(options, limits=replace(limits, seconds=_PYTHON_ENGINE_S))
-        result = explore(spec, brief, EngineOptions(Engine.PYTHON, cross_check=0))
+        result = search_and_cross_check(spec, brief, EngineOptions(Engine.PYTHON, cross_check=0))
         if verdicts.Reason.TIME not in {result.stopped, _reason_without_path(result)}:
             return result
     remaining = limits.remaining_after(time.monotonic() - start)
-    return explore(spec, replace(options, limits=remaining), EngineOptions(cross_check=0), observer)
+    return search_and_cross_check(
+        spec, replace(options, limits=remaining), EngineOptions(cross_check=0), observer
+    )
 
 
 def _replayed(spec: PreparedSpec, trace: Trace) -> Trace:

@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import nullcontext, suppress
 from dataclasses import replace
-from functools import partial
 from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from modelcheck.commands.check.growth import GrowthWatch
-from modelcheck.engines.options import Engine, EngineOptions, Options
+from modelcheck.engines.options import Engine, EngineOptions, Options, ShownCovers
 from modelcheck.host.interrupts import sigterm_as_interrupt
-from modelcheck.host.supervisor import ProgressCallback
 from modelcheck.ir.module import Typed
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline, Progress, ProgressObserver
 from modelcheck.loader.spec_file import SpecClass
@@ -22,13 +20,13 @@ from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.phrases import cycle_shift_text, steps_text
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.runner import spec_loading, spec_runner
-from modelcheck.runner.engine_selection import explore, preload_engines
+from modelcheck.runner.engine_selection import preload_engines, search_and_cross_check
 from modelcheck.runner.errors import ExclusiveOptions
 from modelcheck.runner.exit_status import compare_violations, variant_status
 from modelcheck.runner.request import CheckRequest
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.spec_runner import SpecContext, SpecResult
-from modelcheck.runner.speculation import with_speculation
+from modelcheck.runner.speculation import Speculation
 from modelcheck.semantics.results.verdict import Limits, Result, Violated, relative_to_constraints
 from modelcheck.semantics.trace import format_binding
 from modelcheck.source.diagnostic import ConfigError, SpecError
@@ -47,11 +45,15 @@ def check(
     """
     _validate_sharding(request.engine_options)
     _validate_graph(request)
+    if request.properties and request.variant is not None:
+        reason = "a variant is checked against all claims"
+        raise ConfigError(ExclusiveOptions("--property", "--variant", reason))
     if request.is_bounded:
         import_module("modelcheck.proofs.bmc.command")  # z3 loads once, and before the clock starts
     elif Path(request.spec).is_dir():
         preload_engines()
-    return _check_specs(request, observer, in_process=in_process)
+    isolates = (request.limits.bounds_resources or request.flags.keep_going) and not in_process
+    return spec_runner.for_each_spec(request, _check_spec_and_variants, observer, isolates=isolates)
 
 
 def _validate_graph(request: CheckRequest) -> None:
@@ -63,19 +65,8 @@ def _validate_graph(request: CheckRequest) -> None:
         (engine.cluster is not None, "--cluster", "a graph is built in memory"),
     )
     for is_present, other, reason in conflicts:
-        if request.has_graph and is_present:
+        if request.presentation.has_graph and is_present:
             raise ConfigError(ExclusiveOptions("--graph", other, reason))
-
-
-def _check_specs(
-    request: CheckRequest, observer: ProgressCallback | None, *, in_process: bool
-) -> Iterator[SpecResult]:
-    if request.properties and request.variant is not None:
-        reason = "a variant is checked against all claims"
-        raise ConfigError(ExclusiveOptions("--property", "--variant", reason))
-    isolates = (request.limits.bounds_resources or request.options.keep_going) and not in_process
-    work = partial(_check_spec_and_variants, request)  # It may be sent to a child process.
-    yield from spec_runner.for_each_spec(request, work, observer, isolates=isolates)
 
 
 def _check_spec_and_variants(request: CheckRequest, context: SpecContext) -> Iterator[SpecResult]:
@@ -83,14 +74,14 @@ def _check_spec_and_variants(request: CheckRequest, context: SpecContext) -> Ite
         context.target.path, context.file, context.spec, request.variant
     )
     if not request.variants_only:
-        outcome, note = _speculate(_check_spec, request, context), None
+        outcome, note = _check_speculatively(request, context, as_variant=False), None
         if request.variant is not None and not (variants or context.target.is_from_folder):
             name = context.spec.name
             note = f"{name} declares no variant: nothing shows that its claims can fail"
         yield _with_model_and_note(outcome, request, note)
     for variant in variants:
         try:
-            outcome = _speculate(_check_variant, request, context.for_variant(variant))
+            outcome = _check_speculatively(request, context.for_variant(variant), as_variant=True)
         except (SpecError, ConfigError) as error:
             yield spec_loading.RejectedSpec(
                 f"{context.target.path}::{variant.name}", error, is_variant=True
@@ -100,24 +91,23 @@ def _check_spec_and_variants(request: CheckRequest, context: SpecContext) -> Ite
         yield _with_model_and_note(outcome, request, note)
 
 
-def _speculate(
-    work: Callable[[CheckRequest, SpecContext], Outcome],
-    request: CheckRequest,
-    context: SpecContext,
+def _check_speculatively(
+    request: CheckRequest, context: SpecContext, *, as_variant: bool
 ) -> Outcome:
-    """Run `work` with speculation, unless its states go to a store, which has one fixed IR."""
-    store, cluster = request.engine_options.store, request.engine_options.cluster
-    if request.model is not None and not request.engine_options.is_sharded:
-        from modelcheck.manifests.parser import get_model, read_manifest  # seldom needed
-
-        store, cluster, _ = get_model(read_manifest(context.target.path), request.model).resources
-    if store is None and cluster is None:
-        return with_speculation(partial(work, request), context)
-    return work(request, context)
+    """Check a spec or a variant, and start again whenever a presumption of the compiler fails."""
+    # A store has one fixed IR, so its search presumes nothing.
+    is_sharded = request.engine_options.is_sharded
+    is_sharded = is_sharded or _model_resources(request, context.target.path).is_sharded
+    speculation = Speculation(is_enabled=not is_sharded)
+    while True:
+        with speculation.attempt(context) as presumed:
+            if as_variant:
+                return _check_variant(request, presumed)
+            return _check_spec(request, presumed)
 
 
 def _check_spec(request: CheckRequest, context: SpecContext) -> Outcome:
-    ends_early = not (request.options.keep_going or request.properties)
+    ends_early = not (request.flags.keep_going or request.properties)
     run = spec_runner.SpecRun(
         context, spec_loading.relevant_lemmas(context.spec) if ends_early else None
     )
@@ -125,19 +115,15 @@ def _check_spec(request: CheckRequest, context: SpecContext) -> Outcome:
         return run.skipped_outcome()
     spec, graph, second = run.spec, None, None
     request = replace(request, properties=spec_runner.resolve_claim_names(spec, request.properties))
-    options = replace(
-        request.options,
-        limits=request.limits,
-        properties=frozenset(request.properties) or None,
-        shows_covers=request.has_diagrams,
-    )
+    shown = ShownCovers.ALL if request.presentation.has_diagrams else ShownCovers.SELECTED
+    options = replace(request.search_options(), shown_covers=shown)
     with run.searching():
         spec_runner.validate_constraint_names(spec, request.within)
-        if request.has_graph or request.has_dot_report:
+        if request.presentation.has_graph or request.presentation.has_dot_report:
             result, graph = _search_with_graph(request, context, spec, options)
         else:
             result = _search(request, context, spec, options)
-    if spec.omits_lemmas and request.lists_lemmas:
+    if spec.omits_lemmas and request.presentation.lists_lemmas:
         with run.searching():
             second = _search(request, context, run.with_all_lemmas, options)
         second = relative_to_constraints(second, run.with_all_lemmas.loaded.module, request.within)
@@ -147,7 +133,7 @@ def _check_spec(request: CheckRequest, context: SpecContext) -> Outcome:
         from modelcheck.commands.check.history_notes import history_notes  # seldom needed
 
         notes = history_notes(context, spec, result, request)
-    hides_witnesses = request.is_text_report and not request.properties
+    hides_witnesses = request.presentation.is_text and not request.properties
     outcome = run.outcome(result, second, hides_witnesses=hides_witnesses)
     return replace(outcome, graph=graph, history_notes=notes)
 
@@ -155,7 +141,7 @@ def _check_spec(request: CheckRequest, context: SpecContext) -> Outcome:
 def _check_variant(request: CheckRequest, context: SpecContext) -> Outcome:
     """Search without stopping at a violation, and compare the violations with those declared."""
     run = spec_runner.SpecRun(context)
-    options = replace(request.options, limits=request.limits, keep_going=True, needs_fairness=False)
+    options = replace(request.search_options(), keep_going=True, needs_fairness=False)
     with run.searching():
         result = _search(request, context, run.spec, options)
     outcome = run.outcome(relative_to_constraints(result, run.spec.loaded.module, request.within))
@@ -168,19 +154,17 @@ def _search_with_graph(
     """Return the result of the search, and the graph that `--graph` or `--report dot` needs."""
     from modelcheck.commands.check import state_graph  # slow to load
 
-    engine = request.engine_options
-    if not request.has_graph:
+    engine, show = request.engine_options, request.presentation.show
+    if not request.presentation.has_graph:
         result = _search(request, context, spec, options)
         rest = replace(options, limits=context.remaining(options.limits))
         return result, state_graph.graph_in_place_of_trace(spec, result, rest, engine)
     # The graph comes first, so that a refusal is quick, and has half of the time.
     limits = context.remaining(options.limits)
     half = replace(options, limits=limits.remaining_after((limits.seconds or 0) / 2))
-    graph = state_graph.build_state_graph(spec, request.show, half, engine, context.on_progress)
+    graph = state_graph.build_state_graph(spec, show, half, engine, context.on_progress)
     result = _search(request, context, spec, options)
-    return result, state_graph.mark_liveness_violations(
-        graph, spec.loaded.module, request.show, result
-    )
+    return result, state_graph.mark_liveness_violations(graph, spec.loaded.module, show, result)
 
 
 def _search(
@@ -202,9 +186,9 @@ def _search(
     watch = GrowthWatch(spec, options.limits, observer)
     with sigterm_as_interrupt() if engine_options.is_sharded else nullcontext():
         observe = _with_lasso_notes(spec.loaded.module, watch.observe)
-        result = watch.add_growth(explore(spec, options, engine_options, observe))
+        result = watch.add_growth(search_and_cross_check(spec, options, engine_options, observe))
     # The analysis uses the engine, which may be unable to follow a trace of the cross-check.
-    if not request.has_diagrams or result.is_refuted:
+    if not request.presentation.has_diagrams or result.is_refuted:
         return result
     limits = replace(context.remaining(request.limits), memory_bytes=memory_bytes)
     return _add_points_of_no_return(spec, result, limits)
@@ -296,14 +280,19 @@ def _validate_sharding(options: EngineOptions) -> None:
         raise ConfigError(ExclusiveOptions("--engine python", flag, reason))
 
 
+def _model_resources(request: CheckRequest, path: Path) -> Resources:
+    if request.model is None:
+        return Resources()
+    from modelcheck.manifests.parser import get_model, read_manifest  # seldom needed
+
+    return get_model(read_manifest(path), request.model).resources
+
+
 def select_resources(request: CheckRequest, spec: PreparedSpec) -> Resources:
     """Return the resources for the search of `spec`: the request's, or else its model's."""
     file, _, name = spec.spec.rpartition("::")
-    path, options, model = Path(file), request.engine_options, Resources()
-    if request.model is not None:
-        from modelcheck.manifests.parser import get_model, read_manifest  # seldom needed
-
-        model = get_model(read_manifest(path), request.model).resources
+    path, options = Path(file), request.engine_options
+    model = _model_resources(request, path)
     if options.engine is Engine.PYTHON:
         model = Resources(memory_bytes=model.memory_bytes)
     store = options.store or model.store

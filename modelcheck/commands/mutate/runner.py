@@ -13,7 +13,7 @@ from modelcheck.commands.mutate.lockstep import find_difference
 from modelcheck.commands.mutate.report import Mutant, MutantStatus, Mutation
 from modelcheck.compiler.checks.call_graph import CallGraph
 from modelcheck.compiler.pipeline import lower
-from modelcheck.engines.model import StepError
+from modelcheck.engines.model import StepError, Transition
 from modelcheck.engines.native.abi.bailouts import Unsupported
 from modelcheck.engines.native.abi.packing import pack_state
 from modelcheck.engines.native.abi.state_layout import layout_fields
@@ -22,7 +22,7 @@ from modelcheck.engines.options import EngineOptions, Options
 from modelcheck.engines.python.choice_enumeration import InternedState, use_context
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.spec_model import SpecModel
-from modelcheck.engines.python.transition_system import Transition, TransitionSystem
+from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.engines.random_walk import PythonStepper, Stepper
 from modelcheck.host.cache import Cache
 from modelcheck.host.interrupts import current_latch
@@ -38,7 +38,7 @@ from modelcheck.lang.processes import processes_of
 from modelcheck.limits import Deadline, MemoryLimitExceeded, TimeLimitExceeded
 from modelcheck.loader.errors.loading import ImportTimeout
 from modelcheck.loader.spec_file import load_spec_file
-from modelcheck.runner.engine_selection import explore, native_unavailable_reason
+from modelcheck.runner.engine_selection import native_unavailable_reason, search_and_cross_check
 from modelcheck.runner.exit_status import BaselineError, spec_status
 from modelcheck.runner.spec_loading import PreparedSpec, build_program
 from modelcheck.runtime.structure import PyObject
@@ -89,7 +89,9 @@ def check_baseline(
 def _check_interruptibly(spec: PreparedSpec, limits: verdicts.Limits) -> Result:
     """Check a spec. Ctrl-C aborts the whole command, not only this check."""
     with enforced(limits.seconds, limits.memory_bytes):
-        result = explore(spec, Options(limits, picks_best_traces=False), _ENGINE_OPTIONS)
+        result = search_and_cross_check(
+            spec, Options(limits, picks_best_traces=False), _ENGINE_OPTIONS
+        )
     current_latch().raise_if_interrupted()
     return verdicts.relative_to_constraints(result, spec.loaded.module, ())
 
@@ -310,7 +312,7 @@ def _trace_from_path(program: Program, path: list[State]) -> Trace:
             transition, last = next(
                 (step, after)
                 for step in transitions
-                if not isinstance(after := step[3], StepError) and key(after) == state
+                if not isinstance(after := step.target, StepError) and key(after) == state
             )
             taken.append(transition)
         return Trace(tuple(map(system.to_step, taken)))

@@ -9,17 +9,17 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
-from modelcheck.engines.model import StepError
+from modelcheck.engines.model import StepError, Transition
 from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.engines.python.choice_enumeration import InternedState, use_context
 from modelcheck.engines.python.claims import check_assumptions
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.spec_model import spec_model
-from modelcheck.engines.python.transition_system import Transition, TransitionSystem, successors
+from modelcheck.engines.python.transition_system import TransitionSystem, successors
 from modelcheck.engines.replay import RejectedStep, final_hits, replay_trace
 from modelcheck.limits import Deadline
 from modelcheck.proofs.induction.k_induction import EVALUATION
-from modelcheck.runner.engine_selection import explore
+from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.iteration_limits import explain_iteration_limits, table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec, Target, load_target, prepare_spec
 from modelcheck.semantics.results.verdict import Limits, PropertyResult, Reason, Violated
@@ -152,7 +152,7 @@ def find_counterexamples(
             break
         limits = Limits(states=states, seconds=min(timeout_s, deadline.remaining_s))
         options = Options(limits, keep_going=True, properties=frozenset(pending))
-        result = explore(spec, options, engine_options)
+        result = search_and_cross_check(spec, options, engine_options)
         if result.stopped is Reason.INTERRUPTED:
             raise KeyboardInterrupt
         violations |= {claim.name: claim for claim, _ in result.violations if claim.name in pending}

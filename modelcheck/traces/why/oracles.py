@@ -7,10 +7,10 @@ from collections.abc import Hashable, Sequence
 from dataclasses import replace
 
 from modelcheck.engines.claim_hits import Hit
-from modelcheck.engines.model import StepError, target_states
+from modelcheck.engines.model import StepError, Transition, target_states
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.parameter_domains import claim_bindings
-from modelcheck.engines.python.transition_system import Outcome, Transition, TransitionSystem
+from modelcheck.engines.python.transition_system import StepTarget, TransitionSystem
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Refinement
 from modelcheck.ir.temporal import Temporal
@@ -59,14 +59,14 @@ class SafetyOracle(Oracle):
                 return subtrace.prefix(position)
         return None
 
-    def observe(self, before: InternedState, outcome: Outcome) -> Hashable:
+    def observe(self, before: InternedState, outcome: StepTarget) -> Hashable:
         return self._monitor.check_step(before, outcome) is not None
 
     def _hit_at(self, subtrace: delta_debugging.Subtrace, position: int) -> Hit | None:
-        before = subtrace.transitions[position - 1][3] if position else None
+        before = subtrace.transitions[position - 1].target if position else None
         if isinstance(before, StepError):
             return None
-        return self._monitor.check_step(before, subtrace.transitions[position][3])
+        return self._monitor.check_step(before, subtrace.transitions[position].target)
 
     def property_result(self, subtrace: delta_debugging.Subtrace, trace: Trace) -> PropertyResult:
         hit = self._hit_at(subtrace, len(subtrace.step_numbers))
@@ -91,7 +91,7 @@ class BadPrefixOracle(Oracle):
         length = self._evaluator.bad_prefix_length(states) if states else None
         return None if length is None else subtrace.prefix(length)
 
-    def observe(self, before: InternedState, outcome: Outcome) -> Hashable:
+    def observe(self, before: InternedState, outcome: StepTarget) -> Hashable:
         """Return the propositions that are true after the step."""
         return None if isinstance(outcome, StepError) else self._evaluator.label(before, outcome)
 
@@ -122,7 +122,7 @@ class LivenessOracle(Oracle):
         """Return the subtrace if it is a fair lasso that violates the claim."""
         return None if self._violation(subtrace) is None else subtrace
 
-    def observe(self, before: InternedState, outcome: Outcome) -> Hashable:
+    def observe(self, before: InternedState, outcome: StepTarget) -> Hashable:
         """Return the propositions that are true after the step."""
         return None if isinstance(outcome, StepError) else self._evaluator.label(before, outcome)
 
@@ -152,9 +152,9 @@ class LivenessOracle(Oracle):
         positions = range(subtrace.stem, max(subtrace.stem + 1, len(subtrace.step_numbers)))
         enabled_at: dict[tuple[str, Binding], set[int]] = {}
         for position in positions:
-            state = subtrace.transitions[position][3]
+            state = subtrace.transitions[position].target
             for taken in [] if isinstance(state, StepError) else list(system.successors(state)):
-                if taken[3] != state and not system.is_fault(taken) and call(taken) not in done:
+                if taken.target != state and not system.is_fault(taken) and call(taken) not in done:
                     enabled_at.setdefault(call(taken), set()).add(numbers[position])
         starved: list[StarvedAction] = []
         for (name, binding), enabled in enabled_at.items():
@@ -180,10 +180,10 @@ class RecoveryOracle(Oracle):
         condition = next((bound for bound in conditions if bound.binding == binding), None)
         self._condition = condition
         self._search = None if condition is None else ForwardSearch(condition, max_states)
-        self._reported: Outcome | None = None
+        self._reported: StepTarget | None = None
         self.viability = self
 
-    def can_recover(self, state: Outcome) -> bool | None:
+    def can_recover(self, state: StepTarget) -> bool | None:
         """Return whether the condition is reachable from the state, or `None` if undecided."""
         if self._search is None or isinstance(state, StepError):
             return True
@@ -198,7 +198,7 @@ class RecoveryOracle(Oracle):
 
     def witness_prefix(self, subtrace: delta_debugging.Subtrace) -> delta_debugging.Subtrace | None:
         """Return the shortest prefix that ends in an unrecoverable state."""
-        states = [transition[3] for transition in subtrace.transitions]
+        states = [transition.target for transition in subtrace.transitions]
         if self._reported is None:
             self._reported = states[-1]
         length = len(states)
@@ -207,15 +207,15 @@ class RecoveryOracle(Oracle):
             length -= 1
         return None if length == len(states) else subtrace.prefix(length)
 
-    def _is_unrecoverable(self, state: Outcome) -> bool:
+    def _is_unrecoverable(self, state: StepTarget) -> bool:
         answer = self.can_recover(state)
         return state == self._reported if answer is None else not answer
 
-    def observe(self, before: InternedState, outcome: Outcome) -> Hashable:
+    def observe(self, before: InternedState, outcome: StepTarget) -> Hashable:
         return self._is_unrecoverable(outcome)
 
     def property_result(self, subtrace: delta_debugging.Subtrace, trace: Trace) -> PropertyResult:
-        last, future = subtrace.transitions[-1][3], None
+        last, future = subtrace.transitions[-1].target, None
         if self._condition is not None and not isinstance(last, StepError):
             future = future_of(self._condition, last)
         verdict = Violated(trace, self._binding, future=future)
