@@ -4,14 +4,31 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from importlib import import_module
 from typing import TYPE_CHECKING
 
 from modelcheck.compiler.histories import event_methods
+from modelcheck.lang.marks import Role
+from modelcheck.loader.declarations.classes import marks_of
 from modelcheck.semantics.results.verdict import PropertyResult, Result, Violated
 
 if TYPE_CHECKING:
+    from modelcheck.ir.module import Module
     from modelcheck.runner.spec_loading import PreparedSpec
     from modelcheck.semantics.trace import Binding, Trace
+
+
+def promise_hint(module: Module, name: str) -> str | None:
+    """Return the fix for selecting a guarantee that no history promises, if `name` is one."""
+    path, _, promise = name.rpartition(".")
+    histories = [history for history in module.histories if path in {"", history.path}]
+    if any(f"{history.path}.{promise}" in module.claim_kinds() for history in histories):
+        return None
+    for history in histories:
+        mark = marks_of(getattr(import_module("modelcheck.guarantees"), history.kind)).get(promise)
+        if mark and mark.role is not Role.COVER:
+            return f'add `"{promise}"` to the `promises` of `{history.path}`'
+    return None
 
 
 def with_events(

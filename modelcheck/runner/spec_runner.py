@@ -22,7 +22,7 @@ from modelcheck.report.results.outcome import Outcome, Timings
 from modelcheck.runner import spec_loading
 from modelcheck.runner.errors import TimeoutBeforeLoad, UnknownConstraint, UnknownProperty
 from modelcheck.runner.exit_status import InconclusiveError, spec_status
-from modelcheck.runner.histories import explain_result
+from modelcheck.runner.histories import explain_result, promise_hint
 from modelcheck.runner.isolation import keeps_outcome, stream_outcomes
 from modelcheck.runner.request import SpecRequest
 from modelcheck.runner.spec_loading import PreparedSpec, RejectedSpec, prepare_spec
@@ -136,7 +136,7 @@ def resolve_claim_names(spec: PreparedSpec, names: tuple[str, ...]) -> tuple[str
     kinds = module.claim_kinds() | IMPLICIT_CLAIMS
     known = [name for name, kind in kinds.items() if kind.is_selectable]
     names = module.claim_names().resolve_all(names)
-    _validate_names(UnknownProperty, module.name, names, known)
+    _validate_names(UnknownProperty, module, names, known, partial(promise_hint, module))
     return names
 
 
@@ -147,18 +147,24 @@ def validate_constraint_names(spec: PreparedSpec, names: tuple[str, ...]) -> Non
     """
     module = spec.loaded.module
     known = [claim.name for claim in module.claims_of_kind(ClaimKind.CONSTRAINT)]
-    _validate_names(UnknownConstraint, module.name, names, known)
+    _validate_names(UnknownConstraint, module, names, known)
 
 
 def _validate_names(
-    error: Callable[..., Diagnostic], spec: str, names: tuple[str, ...], known: list[str]
+    error: Callable[..., Diagnostic],
+    module: Module,
+    names: tuple[str, ...],
+    known: list[str],
+    exact_hint: Callable[[str], str | None] = lambda _: None,
 ) -> None:
     present = quote_names(known) or "none"
     # The implicit claims always exist, so only the list of constraints can be empty.
     advice = "name one of these" if known else "remove `--within`: the spec has no constraint"
     if unknown := [name for name in names if name not in known]:
-        hints = ((name, did_you_mean(name, known) or advice) for name in unknown)
-        raise ConfigError(*(error(spec, name, present, hint) for name, hint in hints))
+        hints = (
+            (name, exact_hint(name) or did_you_mean(name, known) or advice) for name in unknown
+        )
+        raise ConfigError(*(error(module.name, name, present, hint) for name, hint in hints))
 
 
 class SpecRun:

@@ -321,3 +321,12 @@ def test_a_violated_or_inconclusive_lemma_is_never_folded(mc: Command) -> None:
     assert verdicts(report)[-1] == "holds 1 lemma"
     _, report = mc(f"check relay.py --max-depth 1 {PYTHON}")
     assert "inconclusive  recorded, sent, history.no_creation" in report
+
+
+@pytest.mark.parametrize("name", ["fifo_order", "history.fifo_order"])
+def test_a_guarantee_that_is_not_promised_gets_the_promise_as_its_fix(mc: Command, name: str):
+    code, shown = mc(f"check relay.py --property {name}")
+    assert code == ExitCode.USAGE
+    assert 'add `"fifo_order"` to the `promises` of `history`' in shown
+    promised = replace_once(RELAY, "promises=(", 'promises=("fifo_order", ')
+    assert mc(f"check relay.py::Relay --property {name} {PYTHON}", promised)[0] == ExitCode.HOLDS

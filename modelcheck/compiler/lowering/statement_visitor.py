@@ -187,7 +187,7 @@ def _unused_value_error(value: ast.expr, scope: Scope) -> LoweringError:
 
 def _lower_expression_statement(value: ast.expr, scope: Scope) -> Block:
     span = scope.span(value)
-    if isinstance(value, ast.Constant) and isinstance(value.value, str | type(...)):
+    if isinstance(value, ast.Constant) and isinstance(value.value, str | type(...) | None):
         return (), True
     if isinstance(value, ast.NamedExpr):
         return lower_statement(assignment(value.target.id, value.value), scope)

@@ -37,13 +37,15 @@ from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.type_relations import assignable_join, element_type, item_types
 from modelcheck.ir.types import INT, ListKind, ListType, SetType, Type
+from modelcheck.lang import Component
 from modelcheck.lang.marks import MARK
 from modelcheck.lang.monotonic import is_monotonic
 from modelcheck.loader.errors import expressions
 from modelcheck.loader.errors.typing import UnsupportedType, VoidResultUsed
 from modelcheck.loader.syntax.language_imports import REPLACEMENTS
+from modelcheck.loader.user_modules import is_component_module
 from modelcheck.passes.expr_properties import may_choose
-from modelcheck.source.quoting import did_you_mean
+from modelcheck.source.quoting import did_you_mean, quote_names
 
 _STDLIB_HINTS: Final = {
     "random": "write `oneof(options)`, which tries every option",
@@ -143,7 +145,11 @@ def _check_method_exists(function: ast.Attribute, instance: Instance, scope: Sco
         raise LoweringError(None)
     if hasattr(spec, function.attr) or instance.has_attribute(function.attr):
         return
-    hint = did_you_mean(function.attr, [name for name in dir(spec) if not name.startswith("_")])
+    public = [name for name in dir(spec) if not name.startswith("_")]
+    hint = did_you_mean(function.attr, public)
+    if is_component_module(spec.__module__):  # which the user cannot edit
+        own = (name for name in public if not hasattr(Component, name))
+        hint = hint or f"its methods are {quote_names(own)}"
     hint = hint or f"define it in the class: `def {function.attr}(self, ...)`"
     span = scope.attribute_span(function)
     raise LoweringError(expressions.UnknownField(function.attr, spec.__name__, hint, span=span))
