@@ -131,6 +131,7 @@ def test_an_exact_name_wins_then_an_alias_then_a_unique_suffix(name: str, full: 
 
 
 @pytest.mark.parametrize("command", [f"check {PYTHON}", "bmc", "simulate", "prove"])
+@pytest.mark.thorough
 def test_a_command_finds_the_violation_of_a_claim_that_an_alias_selects(
     mc: Command, command: str
 ) -> None:
@@ -153,6 +154,7 @@ def test_a_short_name_shows_the_trace_to_a_cover(mc: Command) -> None:
     assert "delivers True" in report
 
 
+@pytest.mark.thorough
 def test_variants_declare_short_names_and_are_reported_with_full_ones(mc: Command) -> None:
     code, report = mc(f"check relay.py --variant all --quiet {PYTHON}")
     assert code == ExitCode.HOLDS
@@ -201,6 +203,7 @@ def test_a_subclass_may_drop_the_claim_of_an_inherited_alias(mc: Command) -> Non
 
 
 @pytest.mark.parametrize("saved_as", ["history.no_duplication", "no_duplication", "once"])
+@pytest.mark.thorough
 def test_a_saved_trace_is_found_under_any_name_of_its_claim(
     mc: Command, saved_as: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -226,6 +229,7 @@ def test_an_old_lasso_whose_claim_had_other_parameters_is_undecided(mc: Command)
     assert mc("replay relay.py run.json", source)[0] == ExitCode.HOLDS
 
 
+@pytest.mark.thorough
 def test_why_finds_the_variant_whose_trace_an_alias_selects(mc: Command) -> None:
     Path("run.json").write_text(mc(f"check relay.py --variant all --json {PYTHON}")[1], "utf-8")
     for source in ("run.json", "relay.py::Twice"):
@@ -241,6 +245,7 @@ def test_conform_checks_the_claim_that_an_alias_selects(mc: Command) -> None:
 
 
 @pytest.mark.usefixtures("mc")
+@pytest.mark.thorough
 def test_the_api_selects_and_looks_up_claims_by_any_name() -> None:
     result = modelcheck.check("relay.py::Twice", claims=["once", "no_creation"], engine="python")
     result = pickle.loads(pickle.dumps(result))  # noqa: S301
@@ -307,6 +312,7 @@ def test_lemmas_that_hold_share_a_line_after_the_guarantees(mc: Command) -> None
     ]
 
 
+@pytest.mark.thorough
 def test_a_selected_lemma_has_its_own_line(mc: Command) -> None:
     report = modelcheck.check("relay.py", claims=["sent"], engine="python").report()
     assert verdicts(report) == ["holds sent relay.py:35"]
