@@ -40,7 +40,7 @@ from modelcheck.semantics.trace import Binding, Event, State, Trace
 from modelcheck.source.span import SourceFile, Span
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, kw_only=True)
 class TraceContext:
     """The claim that a trace is shown for."""
 
