@@ -30,8 +30,12 @@ from modelcheck.semantics.trace import Step, Trace
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.traces.safety_monitor import SafetyMonitor
 from modelcheck.traces.shifted_traces import NormalisedProgram
-from modelcheck.traces.why.avoidability import LivenessViability, SafetyViability
-from modelcheck.traces.why.delta_debugging import Viability, ViabilityUnknown
+from modelcheck.traces.why.avoidability import (
+    LivenessViability,
+    SafetyViability,
+    Viability,
+    ViabilityUnknown,
+)
 from modelcheck.traces.why.oracles import RecoveryOracle
 
 MARK_LIMITS: Final = Limits(states=50_000, seconds=3.0)

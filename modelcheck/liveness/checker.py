@@ -13,6 +13,7 @@ from typing import Final, TypeAlias
 from modelcheck.engines.options import Options
 from modelcheck.engines.python import temporal_claims
 from modelcheck.engines.python.choice_enumeration import InternedState
+from modelcheck.engines.python.fairness import FairnessConstraint, FairnessEvaluator
 from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Module, Refinement
@@ -89,7 +90,7 @@ def check_liveness(
     results: list[PropertyResult] = []
     untested: list[VacuousPass] = []
     try:
-        fairness = temporal_claims.FairnessEvaluator(system, system.predicates)
+        fairness = FairnessEvaluator(system, system.predicates)
         finder = finder or PythonLassoFinder(system, reached, fairness)
         context = LivenessContext(system, reached, fairness, finder, cut_starts)
         vacuity = _vacuity_check(context, completeness)
@@ -222,7 +223,7 @@ def _find_abstract_fairness_violation(
     context: LivenessContext, refinement: Refinement, used_fairness: set[str]
 ) -> tuple[fair_refinement.AbstractFairnessClaim, StateLasso] | None:
     """Return a fair lasso that violates the abstract fairness; see `_find_fair_lasso`."""
-    constraints: list[temporal_claims.FairnessConstraint] = []
+    constraints: list[FairnessConstraint] = []
     abstract = fair_refinement.AbstractFairness(context.system, refinement)
     for instance in abstract.claims_to_check(
         context.graph, context.finder.is_representative_binding
@@ -307,7 +308,7 @@ def _check_claim(
     shortest: Violated | None = None
     used_fairness = set[str]()
     # The constraints that one binding needed usually serve the next, which saves searches.
-    constraints: list[temporal_claims.FairnessConstraint] = []
+    constraints: list[FairnessConstraint] = []
     for arguments in context.bindings(claim):
         constraints = constraints if len(constraints) <= _MAX_ACTIVE_CONSTRAINTS else []
         instance = temporal_claims.TemporalInstance(system, claim, arguments, start)
@@ -335,7 +336,7 @@ def _shortest_lasso(
     system, has_cycle = context.system, False
     for arguments in context.bindings(claim):
         instance = temporal_claims.TemporalInstance(system, claim, arguments, context.start)
-        constraints: list[temporal_claims.FairnessConstraint] = []
+        constraints: list[FairnessConstraint] = []
         lassos = [_find_fair_lasso(context, instance, constraints, set())]
         if lassos[0] is not None and lassos[0].is_stuttering:
             lassos.append(_find_fair_lasso(context, instance, constraints, set(), needs_cycle=True))
@@ -356,7 +357,7 @@ def _shortest_lasso(
 def _find_fair_lasso(
     context: LivenessContext,
     instance: temporal_claims.TemporalInstance,
-    constraints: list[temporal_claims.FairnessConstraint],
+    constraints: list[FairnessConstraint],
     used_fairness: set[str],
     *,
     needs_cycle: bool = False,
@@ -452,7 +453,7 @@ class _ExploredBehaviours:
         return next(filter(None, prefixes), None)
 
     def violating_cycle(
-        self, claim: Temporal | Refinement, fairness: temporal_claims.FairnessEvaluator
+        self, claim: Temporal | Refinement, fairness: FairnessEvaluator
     ) -> Sequence[InternedState] | None:
         context = replace(self._context, fairness=fairness)
         if isinstance(claim, Temporal):

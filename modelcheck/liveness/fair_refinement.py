@@ -13,6 +13,7 @@ from typing import Final
 
 from modelcheck.engines.python import temporal_claims
 from modelcheck.engines.python.choice_enumeration import InternedState, use_context
+from modelcheck.engines.python.fairness import FairnessConstraint, FairnessEvaluator
 from modelcheck.engines.python.parameter_domains import Arguments
 from modelcheck.engines.python.refinement import MappingError, RefinementChecker
 from modelcheck.engines.python.transition_system import TransitionSystem
@@ -35,7 +36,7 @@ class AbstractFairness:
     def __init__(self, system: TransitionSystem, refinement: Refinement) -> None:
         self.refined = RefinementChecker(refinement, system.program, system.instances)
         self.abstract = self.refined.abstract
-        self.fairness = temporal_claims.FairnessEvaluator(self.abstract, self.abstract.predicates)
+        self.fairness = FairnessEvaluator(self.abstract, self.abstract.predicates)
 
     def abstract_state(self, before: InternedState, after: InternedState) -> InternedState:
         """Return the abstract state of `after`, a successor of `before`.
@@ -78,9 +79,7 @@ class AbstractFairness:
 class AbstractFairnessClaim(temporal_claims.TemporalInstance):
     """The claim that executions satisfy one fairness constraint of the abstract spec."""
 
-    def __init__(
-        self, abstract_fairness: AbstractFairness, constraint: temporal_claims.FairnessConstraint
-    ) -> None:
+    def __init__(self, abstract_fairness: AbstractFairness, constraint: FairnessConstraint) -> None:
         self.name = f"{abstract_fairness.refined.name}{SEPARATOR}{constraint.name}"
         self.arguments = constraint.arguments
         self.formula: Formula = Always(Eventually(Disjunction((_TAKEN, _DISABLED))))

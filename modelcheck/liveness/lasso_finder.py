@@ -10,13 +10,9 @@ from itertools import pairwise
 from typing import Protocol
 
 from modelcheck.engines.python.choice_enumeration import InternedState
+from modelcheck.engines.python.fairness import FairnessConstraint, FairnessEvaluator
 from modelcheck.engines.python.parameter_domains import Arguments, claim_bindings
-from modelcheck.engines.python.temporal_claims import (
-    FairnessConstraint,
-    FairnessEvaluator,
-    PropositionError,
-    TemporalInstance,
-)
+from modelcheck.engines.python.temporal_claims import PropositionError, TemporalInstance
 from modelcheck.engines.python.transition_system import (
     ActionPredicates,
     StepTarget,

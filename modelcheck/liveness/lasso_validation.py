@@ -9,13 +9,10 @@ from dataclasses import replace
 from itertools import pairwise
 
 from modelcheck.engines.python.choice_enumeration import InternedState, use_context
+from modelcheck.engines.python.fairness import FairnessEvaluator
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.parameter_domains import claim_arguments
-from modelcheck.engines.python.temporal_claims import (
-    FairnessEvaluator,
-    PropositionError,
-    TemporalInstance,
-)
+from modelcheck.engines.python.temporal_claims import PropositionError, TemporalInstance
 from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.ir.module import Refinement
 from modelcheck.ir.temporal import Temporal

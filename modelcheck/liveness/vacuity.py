@@ -15,6 +15,7 @@ from typing import Final, Protocol, TypeAlias
 from modelcheck.engines.python import temporal_claims
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.claim_evaluator import ClaimEvaluator
+from modelcheck.engines.python.fairness import FairnessConstraint, FairnessEvaluator
 from modelcheck.engines.python.parameter_domains import claim_bindings
 from modelcheck.engines.python.transition_system import StepError, TransitionSystem
 from modelcheck.ir.claims import ClaimKind
@@ -39,7 +40,7 @@ _MAX_NODES: Final = 2 * _MAX_STEPS
 _Obligations: TypeAlias = frozenset[tuple[int, int]]
 """Pairs of a binding's index and a state of its automaton."""
 
-_Waits: TypeAlias = "dict[temporal_claims.FairnessConstraint, int]"
+_Waits: TypeAlias = "dict[FairnessConstraint, int]"
 """The step that last took each fairness set."""
 
 
@@ -57,7 +58,7 @@ class Behaviours(Protocol):
         ...
 
     def violating_cycle(
-        self, claim: Temporal | Refinement, fairness: temporal_claims.FairnessEvaluator
+        self, claim: Temporal | Refinement, fairness: FairnessEvaluator
     ) -> Sequence[InternedState] | None:
         """Return the states that repeat in a counterexample under another fairness, if any."""
         ...
@@ -72,7 +73,7 @@ class VacuityCheck:
     def __init__(
         self,
         system: TransitionSystem,
-        fairness: temporal_claims.FairnessEvaluator,
+        fairness: FairnessEvaluator,
         behaviours: Behaviours,
         *,
         is_cut: bool,
@@ -189,7 +190,7 @@ def _fairness_sets_with_faults(module: Module) -> set[str]:
 
 def _open_trace_to_cut(
     system: TransitionSystem,
-    fairness: temporal_claims.FairnessEvaluator,
+    fairness: FairnessEvaluator,
     claim: Temporal,
     prefix: Sequence[InternedState] | None,
 ) -> Trace | None:
@@ -245,7 +246,7 @@ def _open_trace_to_cut(
 
 
 def _fair_schedule(
-    fairness: temporal_claims.FairnessEvaluator, here: InternedState, waits: _Waits, number: int
+    fairness: FairnessEvaluator, here: InternedState, waits: _Waits, number: int
 ) -> list[tuple[InternedState, _Waits]]:
     """Return the successors, by how long their fairness set has waited, and last those in none."""
     ends = fairness.proper_successors(here)

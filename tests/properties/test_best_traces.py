@@ -21,9 +21,10 @@ from modelcheck.engines.model import INIT_ACTION, StepError, Transition
 from modelcheck.engines.options import Options, ShownCovers
 from modelcheck.engines.python.choice_enumeration import use_context
 from modelcheck.engines.python.claim_evaluator import ClaimEvaluator
+from modelcheck.engines.python.fairness import FairnessEvaluator
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.parameter_domains import all_bindings
-from modelcheck.engines.python.temporal_claims import FairnessEvaluator, TemporalInstance
+from modelcheck.engines.python.temporal_claims import TemporalInstance
 from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Typed

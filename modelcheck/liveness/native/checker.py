@@ -23,12 +23,9 @@ from modelcheck.engines.native.search.python_fallback import PythonFallback, Wid
 from modelcheck.engines.native.search.thread_pool import thread_pool
 from modelcheck.engines.options import EngineOptions, Options
 from modelcheck.engines.python.choice_enumeration import InternedState
+from modelcheck.engines.python.fairness import FairnessConstraint, FairnessEvaluator
 from modelcheck.engines.python.parameter_domains import Arguments
-from modelcheck.engines.python.temporal_claims import (
-    FairnessConstraint,
-    FairnessEvaluator,
-    TemporalInstance,
-)
+from modelcheck.engines.python.temporal_claims import TemporalInstance
 from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.engines.symmetry_group import TRIVIAL_GROUP, is_orbit_minimum, symmetry_group

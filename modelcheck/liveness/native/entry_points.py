@@ -42,7 +42,7 @@ from modelcheck.engines.native.codegen.entry_points import (
 from modelcheck.engines.native.kernel.hash_table import define_find
 from modelcheck.engines.native.llvm.dsl import declare_function
 from modelcheck.engines.native.llvm.emitter import LLVMObject
-from modelcheck.engines.python.temporal_claims import FairnessConstraint
+from modelcheck.engines.python.fairness import FairnessConstraint
 from modelcheck.engines.python.value_conversion import to_declared_value
 from modelcheck.ir.module import Claim, Module
 from modelcheck.ir.stmt import Function

@@ -11,6 +11,7 @@ from typing import Final, NamedTuple, NoReturn, assert_never
 from modelcheck.engines.options import Options
 from modelcheck.engines.python import temporal_claims
 from modelcheck.engines.python.choice_enumeration import InternedState
+from modelcheck.engines.python.fairness import FairnessConstraint, FairnessEvaluator
 from modelcheck.engines.python.parameter_domains import Arguments
 from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.engines.symmetry_group import is_orbit_minimum
@@ -116,8 +117,8 @@ class QuotientLassoFinder:
     def find(
         self,
         instance: temporal_claims.TemporalInstance,
-        _: Sequence[temporal_claims.FairnessConstraint],
-        fairness: temporal_claims.FairnessEvaluator,
+        _: Sequence[FairnessConstraint],
+        fairness: FairnessEvaluator,
         *,
         needs_cycle: bool = False,
     ) -> LassoResult:
@@ -142,8 +143,8 @@ class QuotientLassoFinder:
     def fair_states(
         self,
         instance: temporal_claims.TemporalInstance,
-        _: Sequence[temporal_claims.FairnessConstraint],
-        fairness: temporal_claims.FairnessEvaluator,
+        _: Sequence[FairnessConstraint],
+        fairness: FairnessEvaluator,
         _size: int,
     ) -> list[int] | None:
         """Return an empty sample if there is a fair lasso: no constraint remains to be added."""
@@ -181,11 +182,11 @@ class QuotientLassoFinder:
         return satisfiable
 
     def nonempty_constraints(
-        self, constraints: Sequence[temporal_claims.FairnessConstraint]
-    ) -> list[temporal_claims.FairnessConstraint]:
+        self, constraints: Sequence[FairnessConstraint]
+    ) -> list[FairnessConstraint]:
         """Return the constraints of which a permutation is enabled in some representative."""
         graph, encoder = self._quotient.fixing(()), self._quotient.encoder
-        fair = self._terms(temporal_claims.FairnessEvaluator(self._system, self._system.predicates))
+        fair = self._terms(FairnessEvaluator(self._system, self._system.predicates))
         generators = [*chain.from_iterable(map(encoder.generators, graph.classes))]
         pending = set(map(fair.term, constraints))
         for node in graph.nodes():
@@ -200,7 +201,7 @@ class QuotientLassoFinder:
         """Return whether the binding is the least of its orbit; the others are symmetric."""
         return is_orbit_minimum(tuple(map(to_value, arguments)), self._quotient.liveness_group)
 
-    def _terms(self, fairness: temporal_claims.FairnessEvaluator) -> FairnessTerms:
+    def _terms(self, fairness: FairnessEvaluator) -> FairnessTerms:
         if self._fair is None or self._fair.evaluator is not fairness:
             self._fair = FairnessTerms(fairness, self._quotient.encoder, self._order_check)
         return self._fair
@@ -387,7 +388,7 @@ class _CycleBuilder:
                 message = "a cycle of the quotient does not unroll to a fair one"
                 raise InternalError(message)
 
-    def _satisfy(self, constraint: temporal_claims.FairnessConstraint) -> None:
+    def _satisfy(self, constraint: FairnessConstraint) -> None:
         def is_goal(arc: Arc, term: Term) -> bool:
             state = self._product.state(arc.source)
             if constraint.kind == "weak" and term not in self._fair.enabled(state):

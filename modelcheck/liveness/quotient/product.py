@@ -8,11 +8,8 @@ from itertools import chain
 from typing import NamedTuple, TypeAlias
 
 from modelcheck.engines.python.choice_enumeration import InternedState
-from modelcheck.engines.python.temporal_claims import (
-    FairnessConstraint,
-    FairnessEvaluator,
-    PropositionError,
-)
+from modelcheck.engines.python.fairness import FairnessConstraint, FairnessEvaluator
+from modelcheck.engines.python.temporal_claims import PropositionError
 from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.liveness.automata.buchi import BuchiAutomaton, negate
 from modelcheck.liveness.automata.scc import nontrivial_sccs

@@ -13,8 +13,9 @@ from modelcheck.engines.claim_hits import Hit, HitLog, LocatedHit
 from modelcheck.engines.options import EngineOptions, Options
 from modelcheck.engines.python.choice_enumeration import InternedState, use_context
 from modelcheck.engines.python.claims import check_assumptions
+from modelcheck.engines.python.fairness import FairnessEvaluator
 from modelcheck.engines.python.spec_model import module_signature, spec_model
-from modelcheck.engines.python.temporal_claims import FairnessEvaluator, PropositionError
+from modelcheck.engines.python.temporal_claims import PropositionError
 from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.engines.replay import complete_by_replay
 from modelcheck.host.interrupts import current_latch, latch_interrupts

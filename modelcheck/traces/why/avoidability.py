@@ -1,4 +1,4 @@
-"""Decide whether a trace prefix has a fair extension that satisfies a claim.
+"""Find a trace's point of no return: the first prefix with no fair extension that keeps a claim.
 
 An extension either terminates or is infinite. An infinite one must be weakly fair to every action;
 otherwise a ticking clock would always avoid the violation.
@@ -6,20 +6,17 @@ otherwise a ticking clock would always avoid the violation.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass, field
-from typing import Final, TypeAlias
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from typing import Final, Protocol, TypeAlias
 
-from modelcheck.engines.model import StepError
+from modelcheck.engines.model import StepError, Transition, target_states
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.claim_evaluator import ClaimEvaluator
+from modelcheck.engines.python.fairness import FairnessConstraint, FairnessEvaluator
 from modelcheck.engines.python.parameter_domains import Arguments
-from modelcheck.engines.python.temporal_claims import (
-    FairnessConstraint,
-    FairnessEvaluator,
-    PropositionError,
-    TemporalInstance,
-)
+from modelcheck.engines.python.temporal_claims import PropositionError, TemporalInstance
 from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.engines.python.value_conversion import to_object
 from modelcheck.ir.temporal import Temporal
@@ -30,10 +27,15 @@ from modelcheck.liveness.lasso_finder import LabelledStateGraph
 from modelcheck.semantics.trace import Binding
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.traces.safety_monitor import SafetyMonitor
-from modelcheck.traces.why.delta_debugging import ViabilityUnknown
 
 _ActionInstance: TypeAlias = tuple[int, Arguments]
 """An action id with its arguments."""
+
+
+TransitionPath: TypeAlias = tuple[Transition, ...]
+
+_MAX_ALTERNATIVES = 3
+"""The most alternatives of equal length that are reported."""
 
 
 _MAX_EAGER_CYCLE: Final = 200
@@ -367,3 +369,138 @@ class _ExtensionGraph:
                 raise ViabilityUnknown
             self._states.append(state)
         return state_id
+
+
+# --- Find the step after which a violation is inevitable, and how it could be avoided.
+#
+# Extensions contain no faults: it is no help that a crash could still make the claim true.
+
+
+class ViabilityUnknown(Exception):  # control flow, not an error
+    """The search exceeded its state limit, or met a state outside the constraints."""
+
+
+class Viability(Protocol):
+    """Decides whether a prefix can still be extended to satisfy the claim."""
+
+    def is_viable(self, states: Sequence[InternedState], /) -> bool:
+        """Return whether some extension of these states satisfies the claim.
+
+        Raises: `ViabilityUnknown`.
+        """
+        ...
+
+
+@dataclass(frozen=True, slots=True)
+class PointOfNoReturn:
+    """After step `position` (0: the initial state), every extension violates the claim.
+
+    `is_first` is true if the prefix before that step is known to be viable. `alternatives` has the
+    shortest paths from that prefix after which the step is harmless.
+    """
+
+    position: int
+    is_first: bool
+    alternatives: tuple[TransitionPath, ...] = ()
+
+
+def find_with_alternatives(
+    system: TransitionSystem, transitions: Sequence[Transition], viability: Viability
+) -> PointOfNoReturn | None:
+    """Return the result of `find_point_of_no_return`, with its alternatives.
+
+    Requires: the system's context is active.
+
+    Raises: `ViabilityUnknown` like `find_point_of_no_return`.
+    """
+    point = find_point_of_no_return(transitions, viability)
+    if point is None or not point.is_first or point.position == 0:
+        return point
+    search = _AlternativeSearch(system, viability, transitions[point.position])
+    alternatives = search.shortest_alternatives(target_states(transitions[: point.position]))
+    return replace(point, alternatives=tuple(alternatives))
+
+
+def find_point_of_no_return(
+    transitions: Sequence[Transition], viability: Viability
+) -> PointOfNoReturn | None:
+    """Return a counterexample's point of no return, or `None` if it is viable to its end.
+
+    Requires: the system's context is active.
+
+    Raises: `ViabilityUnknown` if even the viability of the whole trace is unknown.
+    """
+    states = target_states(transitions)
+    for position in range(len(states), 0, -1):  # one fewer than the steps, if the last raises
+        del states[position:]
+        try:
+            if not viability.is_viable(states):
+                continue
+        except ViabilityUnknown:
+            if position == len(transitions):
+                raise
+            return PointOfNoReturn(position, is_first=False)
+        return None if position == len(transitions) else PointOfNoReturn(position, is_first=True)
+    return PointOfNoReturn(0, is_first=True)
+
+
+class _AlternativeSearch:
+    """A BFS for paths after which the fatal step is harmless or disabled."""
+
+    def __init__(self, system: TransitionSystem, viability: Viability, fatal: Transition) -> None:
+        self._system = system
+        self._viability = viability
+        self._fatal = fatal
+
+    def shortest_alternatives(self, states: Sequence[InternedState]) -> list[TransitionPath]:
+        """Return the shortest such paths, with distinct action sequences.
+
+        Return none if the state limit is reached.
+        """
+        seen = {states[-1]}
+        level: list[tuple[TransitionPath, tuple[InternedState, ...]]] = [((), tuple(states))]
+        with suppress(ViabilityUnknown):
+            while level:
+                level = [
+                    ((*path, transition), (*prefix, after))
+                    for path, prefix in level
+                    for transition, after in self._viable_steps(prefix, seen)
+                ]
+                harmless = [path for path, prefix in level if self._is_harmless(prefix)]
+                if harmless:
+                    # Reversed, so that the first path with each sequence of actions wins.
+                    values = self._system.argument_values
+                    by_actions = {
+                        tuple(
+                            (step.action, values(step.action, step.arguments)) for step in path
+                        ): path
+                        for path in reversed(harmless)
+                    }
+                    return list(reversed(by_actions.values()))[:_MAX_ALTERNATIVES]
+        return []
+
+    def _viable_steps(
+        self, prefix: tuple[InternedState, ...], seen: set[InternedState]
+    ) -> Iterator[tuple[Transition, InternedState]]:
+        """Yield the steps to new viable states, other than faults and the fatal step."""
+        for transition in list(self._system.successors(prefix[-1])):
+            after = transition.target
+            if isinstance(after, StepError) or after in seen or self._is_fatal_step(transition):
+                continue
+            if self._system.is_fault(transition):
+                continue
+            if self._viability.is_viable((*prefix, after)):
+                seen.add(after)
+                yield transition, after
+
+    def _is_fatal_step(self, transition: Transition) -> bool:
+        """Return whether the transition is the fatal step, from whichever state."""
+        return transition._replace(target=self._fatal.target) == self._fatal
+
+    def _is_harmless(self, prefix: tuple[InternedState, ...]) -> bool:
+        steps = list(self._system.action_successors(self._fatal.action, prefix[-1]))
+        ends = [step.target for step in steps if self._is_fatal_step(step)]
+        return not ends or any(
+            not isinstance(end, StepError) and self._viability.is_viable((*prefix, end))
+            for end in ends
+        )

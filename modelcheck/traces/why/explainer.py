@@ -17,7 +17,7 @@ from modelcheck.semantics.results.analyses import PointOfNoReturn as ReportedPoi
 from modelcheck.semantics.results.verdict import Limits, PropertyResult, Reason, Violated
 from modelcheck.semantics.trace import Binding, Trace
 from modelcheck.traces.shifted_traces import normalise_counterexample
-from modelcheck.traces.why import delta_debugging, oracles
+from modelcheck.traces.why import avoidability, delta_debugging, oracles
 
 DEFAULT_STATE_LIMIT: Final = 5000
 """The number of states that an explanation may visit, unless a limit is given."""
@@ -65,8 +65,8 @@ def first_doomed_step(program: Program, result: PropertyResult, violated: Violat
     with _replayed(program, result.name, violated) as (oracle, subtrace):
         if subtrace is None or oracle.viability is None:
             return None
-        with suppress(delta_debugging.ViabilityUnknown):
-            point = delta_debugging.find_point_of_no_return(subtrace.transitions, oracle.viability)
+        with suppress(avoidability.ViabilityUnknown):
+            point = avoidability.find_point_of_no_return(subtrace.transitions, oracle.viability)
             if point is not None and point.is_first:
                 return (0, *subtrace.step_numbers)[point.position]
     return None
@@ -120,7 +120,7 @@ class _PartialExplanation:
 
     subtrace: delta_debugging.Subtrace
     is_smallest: bool = False
-    point_of_no_return: delta_debugging.PointOfNoReturn | None = None
+    point_of_no_return: avoidability.PointOfNoReturn | None = None
     is_decided: bool = False
     """Whether the search for the point of no return has finished."""
 
@@ -133,9 +133,9 @@ class _PartialExplanation:
         for reduction in reducer.reductions(self.subtrace, oracle):
             self.subtrace = reduction
         self.is_smallest = True
-        with suppress(delta_debugging.ViabilityUnknown):
+        with suppress(avoidability.ViabilityUnknown):
             if oracle.viability is not None:
-                self.point_of_no_return = delta_debugging.find_with_alternatives(
+                self.point_of_no_return = avoidability.find_with_alternatives(
                     system, self.subtrace.transitions, oracle.viability
                 )
             self.is_decided = True

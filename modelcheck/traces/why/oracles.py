@@ -22,13 +22,18 @@ from modelcheck.semantics.trace import Binding, Trace
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.traces.safety_monitor import SafetyMonitor
 from modelcheck.traces.why import delta_debugging
-from modelcheck.traces.why.avoidability import LivenessViability, SafetyViability
+from modelcheck.traces.why.avoidability import (
+    LivenessViability,
+    SafetyViability,
+    Viability,
+    ViabilityUnknown,
+)
 
 
 class Oracle(delta_debugging.ReductionTest, ABC):
     """Evaluates a claim or cover on subtraces."""
 
-    viability: delta_debugging.Viability | None = None
+    viability: Viability | None = None
     """The test for the point of no return, or `None` if there can be none."""
 
     @abstractmethod
@@ -193,7 +198,7 @@ class RecoveryOracle(Oracle):
         """Return whether the last state can recover.  Raises: `ViabilityUnknown`."""
         answer = self.can_recover(states[-1])
         if answer is None:
-            raise delta_debugging.ViabilityUnknown
+            raise ViabilityUnknown
         return answer
 
     def witness_prefix(self, subtrace: delta_debugging.Subtrace) -> delta_debugging.Subtrace | None:

@@ -18,9 +18,10 @@ from modelcheck.engines.model import StepError
 from modelcheck.engines.options import Options
 from modelcheck.engines.python.choice_enumeration import InternedState, use_context
 from modelcheck.engines.python.claim_evaluator import ClaimEvaluator
+from modelcheck.engines.python.fairness import FairnessEvaluator
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.parameter_domains import claim_bindings
-from modelcheck.engines.python.temporal_claims import FairnessEvaluator, TemporalInstance
+from modelcheck.engines.python.temporal_claims import TemporalInstance
 from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.engines.symmetry_group import symmetry_group
 from modelcheck.ir.temporal import FairKind

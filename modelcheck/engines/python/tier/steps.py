@@ -37,6 +37,7 @@ from modelcheck.source.span import Span
 THOROUGH_RUNS: Final = 16
 SAMPLE_PERIOD: Final = 31
 """A method is run twice the first `THOROUGH_RUNS` times that it counts, then once per period."""
+_new_tuple: Final[PyObject] = tuple.__new__
 _PERIOD_GROWTH: Final = 128
 """The period of the sample of states grows by one for this many states."""
 _MAX_ATTEMPTS: Final = 50
@@ -352,7 +353,7 @@ class StepRunner:
                             after[field] = edited(state[field])
                         step = callee.index, binding.labels, chosen, tuple(after)
                         # A named tuple's constructor is Python code, and too slow for this loop.
-                        transitions.append(tuple.__new__(Transition, step))
+                        transitions.append(_new_tuple(Transition, step))
                 except OutOfBounds:  # Running the step describes the error.
                     del transitions[start:]
                 else:
