@@ -212,6 +212,7 @@ def _free_names(statement: ast.stmt, text: str) -> tuple[frozenset[str], frozens
 def _names_in_string_annotations(statement: ast.stmt) -> Iterator[str]:
     for node in ast.walk(statement):
         for part in (getattr(node, "annotation", None), getattr(node, "returns", None)):
-            for child in ast.walk(part) if isinstance(part, ast.expr) else ():
-                if isinstance(child, ast.Constant) and isinstance(child.value, str):
-                    yield from _IDENTIFIER.findall(child.value)
+            if isinstance(part, ast.expr):
+                for child in ast.walk(part):
+                    if isinstance(child, ast.Constant) and isinstance(child.value, str):
+                        yield from _IDENTIFIER.findall(child.value)

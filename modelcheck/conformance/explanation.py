@@ -193,7 +193,8 @@ def _hints(case: Investigation) -> Iterator[str]:
     if blame.blamed.guard is not None:
         yield from _limit_hints(case, blame.blamed.guard)
     attempts = blame.blamed.attempts
-    for _, logged, expected, _ in attempts[0].differences if attempts else ():
+    differences = attempts[0].differences if attempts else ()
+    for _, logged, expected, _ in differences:
         if type(logged) is str and (isinstance(expected, Enum) or case.show.is_element(expected)):
             name = type(expected).__name__
             yield f"The logged value is text. To convert it, annotate it as {name} in the mapping."

@@ -258,15 +258,16 @@ class _SizeSolver:
         """Return a parameter and its least value that gives `wanted` elements, if one is free."""
         size, _ = self.declaration(sort)
         fixed = self._file.resolved_names.values()
-        for name in size.parameters if wanted <= _MAX_GROWN_SIZE else ():
-            if (value := self._least_value(size, name, wanted)) is None:
-                continue
-            if name not in fixed:
-                return name, value
-            if len(sort) >= wanted:
-                return None
-            hint = f"remove `-p {name}=...`, or write `-p {name}={value}`"
-            raise _size_error(self._file, sort, wanted, hint)
+        if wanted <= _MAX_GROWN_SIZE:
+            for name in size.parameters:
+                if (value := self._least_value(size, name, wanted)) is None:
+                    continue
+                if name not in fixed:
+                    return name, value
+                if len(sort) >= wanted:
+                    return None
+                hint = f"remove `-p {name}=...`, or write `-p {name}={value}`"
+                raise _size_error(self._file, sort, wanted, hint)
         if len(sort) < wanted:
             raise _size_error(self._file, sort, wanted)
         return None

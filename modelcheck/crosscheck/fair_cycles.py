@@ -275,9 +275,10 @@ def _call(name: str, arguments: Sequence[Plain], live: LiveInstance) -> object:
 
 
 def _conditions(claim: PyObject) -> Iterator[Callable[[], object]]:
-    for operand in claim.claims if isinstance(claim, Formula) else ():
-        yield from _conditions(operand)
-    if not isinstance(claim, Formula):
+    if isinstance(claim, Formula):
+        for operand in claim.claims:
+            yield from _conditions(operand)
+    else:
         yield claim
 
 

@@ -193,7 +193,9 @@ class CrossChecker:
         ordinary = self._ordinary(live, offer.steps)
         is_idle = not offer.partial and all(step.target == offer.state for step in ordinary)
         skipped = {*offer.partial, *(step.move.action for step in offer.steps if step.error)}
-        for name, mark in live.marks().items() if offer.state is not None else ():
+        if offer.state is None:
+            return None
+        for name, mark in live.marks().items():
             if mark.role is Role.ACTION and name not in skipped and (is_idle or not mark.timeout):
                 for arguments in self._guesser.guess(live, name, guesses):
                     if (name, arguments) not in offered:
@@ -431,12 +433,13 @@ def _match(
 def _equal_steps(
     live: LiveInstance, call: Call, steps: Iterable[EngineStep], fields: _Fields
 ) -> Iterator[EngineStep]:
-    for step in steps if call.is_enabled else ():
-        if step.target is None:
-            if call.error is not None:
+    if call.is_enabled:
+        for step in steps:
+            if step.target is None:
+                if call.error is not None:
+                    yield step
+            elif call.error is None and are_same(fields(step.target), live.fields):
                 yield step
-        elif call.error is None and are_same(fields(step.target), live.fields):
-            yield step
 
 
 def _mismatch(

@@ -177,16 +177,17 @@ def _record_collection_updates(
     }
     statements = [*scope_statements(tree.body)]
     functions = {node.name: node for node in statements if isinstance(node, ast.FunctionDef)}
-    for statement in statements if collections else ():
-        if isinstance(statement, ast.For | ast.While | ast.Expr | ast.Delete):
-            names = {*names_in(statement)}
-            pending = [*names]
-            for name in pending:  # grows during iteration
-                if name in functions:
-                    pending += names_in(functions[name]) - names
-                    names.update(pending)
-            for name in names & collections:
-                definitions.setdefault(name, []).append(tuple(_serialise(statement, api)))
+    if collections:
+        for statement in statements:
+            if isinstance(statement, ast.For | ast.While | ast.Expr | ast.Delete):
+                names = {*names_in(statement)}
+                pending = [*names]
+                for name in pending:  # grows during iteration
+                    if name in functions:
+                        pending += names_in(functions[name]) - names
+                        names.update(pending)
+                for name in names & collections:
+                    definitions.setdefault(name, []).append(tuple(_serialise(statement, api)))
 
 
 def _defined_names(statement: ast.stmt) -> set[str]:

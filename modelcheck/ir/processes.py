@@ -82,10 +82,11 @@ def resumed_instance(
     processes: Iterable[Process], action: str | None, arguments: Iterable[tuple[str, Value]] = ()
 ) -> Instance | None:
     """Return the instance that takes a step, or `None` if the action is an ordinary one."""
-    for process in processes if action else ():
-        for place in process.places:
-            if place.action == action:
-                return Instance(process, dict(arguments).get(process.parameter or ""), place)
+    if action:
+        for process in processes:
+            for place in process.places:
+                if place.action == action:
+                    return Instance(process, dict(arguments).get(process.parameter or ""), place)
     return None
 
 

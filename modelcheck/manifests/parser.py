@@ -211,11 +211,12 @@ def _parse_model(name: str, table: Table, path: Path) -> manifest_types.Model | 
         table.report_missing_key(_PROVED, 'proved = ["agreement"]')
     variant_tables = table.get_optional_table("twins")
     variants: list[tuple[str, manifest_types.Expectation]] = []
-    for variant, variant_table in [] if variant_tables is None else variant_tables.subtables():
-        variant_table.reject_unknown_keys(EXPECTATION_KEYS)
-        expectation = _parse_expectation(variant_table, None)
-        if expectation is not None:
-            variants.append((variant, expectation))
+    if variant_tables is not None:
+        for variant, variant_table in variant_tables.subtables():
+            variant_table.reject_unknown_keys(EXPECTATION_KEYS)
+            expectation = _parse_expectation(variant_table, None)
+            if expectation is not None:
+                variants.append((variant, expectation))
     resources = _parse_resources(table, path.parent)
     if time is None or mode is None or expected is None:
         return None

@@ -354,10 +354,11 @@ def trace_json(trace: Trace, module: Typed) -> list[Json]:
     """Encode a trace of `module` as a list of steps."""
     fields = [field.name for field in module.fields]
     steps = [_step_json(number, step, fields) for number, step in enumerate(trace.steps)]
-    for entry, step in zip(steps, trace.steps, strict=True) if module.processes else ():
-        if resumed := module.resumed(step.action, step.arguments):
-            entry["resumes"] = _instance_json(resumed)
-        entry["instances"] = [*map(_instance_json, module.instances(step.state))]
+    if module.processes:
+        for entry, step in zip(steps, trace.steps, strict=True):
+            if resumed := module.resumed(step.action, step.arguments):
+                entry["resumes"] = _instance_json(resumed)
+            entry["instances"] = [*map(_instance_json, module.instances(step.state))]
     if any(step.choices for step in trace.steps):
         labeler = ChoiceLabeler(module)
         for entry, before, step in zip(steps, (None, *trace.steps[:-1]), trace.steps, strict=True):

@@ -241,12 +241,13 @@ def _entries_with_traces(report: Mapping[str, object]) -> dict[str, Mapping[str,
     by_name: dict[str, Mapping[str, object]] = {}
     for part in ("properties", "covers"):
         entries = report.get(part)
-        for entry in entries if is_json_list(entries) else []:
-            if not is_json_object(entry):
-                continue
-            trace = entry.get("trace")
-            if is_json_list(trace) and trace:
-                by_name.setdefault(str(entry.get("name")), entry)
+        if is_json_list(entries):
+            for entry in entries:
+                if not is_json_object(entry):
+                    continue
+                trace = entry.get("trace")
+                if is_json_list(trace) and trace:
+                    by_name.setdefault(str(entry.get("name")), entry)
     return by_name
 
 
@@ -338,17 +339,18 @@ def _decode_choices(raw: object, function: Function) -> tuple[Value, ...]:
     if any(has_variadic_tuple(type_) for type_ in types):
         return ()  # the engines record such a tuple as a sequence or as a record
     values: list[Value] = []
-    for raw_choice in raw if is_json_list(raw) else []:
-        candidates: set[Value] = set()
-        for type_ in types:
-            with suppress(DecodeError):
-                candidates.add(decode(raw_choice, type_))
-        if not candidates:
-            message = f"{function.name} has no choice that matches {describe_json(raw_choice)}"
-            raise DecodeError(message)
-        if len(candidates) > 1:
-            return ()
-        values += candidates
+    if is_json_list(raw):
+        for raw_choice in raw:
+            candidates: set[Value] = set()
+            for type_ in types:
+                with suppress(DecodeError):
+                    candidates.add(decode(raw_choice, type_))
+            if not candidates:
+                message = f"{function.name} has no choice that matches {describe_json(raw_choice)}"
+                raise DecodeError(message)
+            if len(candidates) > 1:
+                return ()
+            values += candidates
     return tuple(values)
 
 

@@ -97,8 +97,9 @@ def _operand_diff_lines(
     except EvaluationError:
         return
     for fact in truth_explanation.walk_explanation(reason):
-        for line in _diff_operands(fact) if isinstance(fact, truth_explanation.Fact) else ():
-            yield f"{truncate(source_text(fact.expr, sources))}: {line}"
+        if isinstance(fact, truth_explanation.Fact):
+            for line in _diff_operands(fact):
+                yield f"{truncate(source_text(fact.expr, sources))}: {line}"
 
 
 def _required_steps_text(analysis: TraceAnalysis) -> str:

@@ -106,8 +106,9 @@ def _overtaken_causes(
                     f"{step_reference(cause)} before it broadcast {_cite(send)}{link}",
                     (cause, send, delivery),
                 )
-            for cause in causes if follows_chains else ():
-                sends += [other for other in _broadcasts_of(cause, events) if other not in sends]
+            if follows_chains:
+                for cause in causes:
+                    sends += [send for send in _broadcasts_of(cause, events) if send not in sends]
 
 
 def _direct_causes(send: Event, events: Sequence[Event], *, is_causal: bool) -> list[Event]:

@@ -57,8 +57,9 @@ class Threads:
         firsts = [(a, p) for a in module.actions if (p := _candidate_parameter(a)) is not None]
         uses = Counter(parameter.name for _, parameter in firsts)
         indexed: dict[str, set[str]] = {parameter.name: set() for _, parameter in firsts}
-        for action, first in firsts if module.has_bodies else ():
-            indexed[first.name].update(_indexed_fields(action, first.name))
+        if module.has_bodies:
+            for action, first in firsts:
+                indexed[first.name].update(_indexed_fields(action, first.name))
         repeated = {
             name
             for name, count in uses.items()

@@ -149,9 +149,10 @@ class _CoverSearch:
             claims = tuple(map(history.qualified, guarantees))
             yield HistoryNote("recovery", claims, history_covers.recovery_text(history))
         by_reason: dict[str, list[str]] = {}
-        for name in guarantees if self.is_exhaustive else ():
-            if reason := next(history.trivial_reasons(name, reached), None):
-                by_reason.setdefault(reason, []).append(history.qualified(name))
+        if self.is_exhaustive:
+            for name in guarantees:
+                if reason := next(history.trivial_reasons(name, reached), None):
+                    by_reason.setdefault(reason, []).append(history.qualified(name))
         within = f" within {', '.join(self.first.within)}" if self.first.within else ""
         for reason, names in by_reason.items():
             text = f"{', '.join(names)}: trivial{within} ({reason})"

@@ -128,9 +128,10 @@ class _AnyStep(Model):
             return None
         system = self._spec.system
         # `_entered` spares the walk back for a state that no path has entered the loop in.
-        for entry in path.prefixes() if path.outcome in self._entered else ():
-            if entry is not path and entry.length in self._entries and entry == path:
-                return _path_to_lasso(system, path, _path_to_trace(system, entry).depth)
+        if path.outcome in self._entered:
+            for entry in path.prefixes():
+                if entry is not path and entry.length in self._entries and entry == path:
+                    return _path_to_lasso(system, path, _path_to_trace(system, entry).depth)
         self._entered.add(path.outcome)
         return None
 

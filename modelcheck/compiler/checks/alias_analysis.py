@@ -426,7 +426,8 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
         self.frame = outer
         if end is None:
             return None, EMPTY_SHAPE
-        for root in parameters if in_expression else ():
+        shared = parameters if in_expression else ()
+        for root in shared:
             change = end[root].stale
             if change is not None:
                 since = end.get(replace(root, name=change.name), end[root]).bound_at

@@ -167,9 +167,10 @@ def check_ghost_flow(
         return ()
     analysis, cls = _TaintAnalysis(loaded), loaded.get_spec(name).cls
     analysis.analyse_spec(cls)
-    for mark in marks_of(cls).values() if with_abstract_specs else ():
-        if isinstance(mark.abstract, type):
-            analysis.analyse_spec(mark.abstract)
+    if with_abstract_specs:
+        for mark in marks_of(cls).values():
+            if isinstance(mark.abstract, type):
+                analysis.analyse_spec(mark.abstract)
     return tuple(sorted(analysis.diagnostics.values(), key=lambda diagnostic: diagnostic.span))
 
 

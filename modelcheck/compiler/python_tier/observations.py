@@ -177,8 +177,9 @@ class _OrderAnalysis(EffectAnalysis):
                 self.scopes[node] = self.scope
                 if name in self.rebound or name.startswith("__"):
                     self.add((_RESULT, name), _ALL)
-                for statement in () if node in self.order_free else node.body:
-                    self.visit(statement)
+                if node not in self.order_free:
+                    for statement in node.body:
+                        self.visit(statement)
                 self.scope, self.function = outer
             case ast.Return(value=ast.expr() as value):
                 self.use(value, self.masks.get((_RESULT, self.function), 0))

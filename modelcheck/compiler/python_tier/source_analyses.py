@@ -102,9 +102,10 @@ def inspecting_classes(nodes: Sequence[ast.AST]) -> frozenset[str]:
         for node in nodes
         if (isinstance(node, ast.Name) and node.id == "vars") or names_attribute([node], "__dict__")
     }
+    searched = nodes if uses else ()
     owners = {
         inner: cls.name
-        for cls in (nodes if uses else ())
+        for cls in searched
         if isinstance(cls, ast.ClassDef)
         for method in cls.body
         if isinstance(method, ast.FunctionDef) and method.name.endswith("__")

@@ -109,12 +109,11 @@ class HintAnalyser:
         if cls not in self._classes:
             # Cached before its attributes are analysed, since they may mention the class.
             hint = self._classes[cls] = TypeHint(cls)
-            for base in () if issubclass(cls, Sort | Enum) else reversed(cls.__mro__):
-                namespace = self._namespace_of(base.__module__)
-                for name, annotation in (
-                    type_annotations.raw_annotations(base).items() if namespace else ()
-                ):
-                    hint.attributes[name] = self.analyse(annotation, namespace or {}, {})
+            if not issubclass(cls, Sort | Enum):
+                for base in reversed(cls.__mro__):
+                    if namespace := self._namespace_of(base.__module__):
+                        for name, annotation in type_annotations.raw_annotations(base).items():
+                            hint.attributes[name] = self.analyse(annotation, namespace, {})
         return self._classes[cls]
 
 

@@ -153,9 +153,10 @@ class RecordedHistory:
     def _judgements(self, failed: Collection[Hashable]) -> dict[str, Judgement]:
         sequences = dict(self._sequences)
         # To a history, a message that nobody has sent is addressed to every process.
-        for value in self._orphans if self._destinations else ():
-            sender = _Client((value, None))
-            sequences[sender] = [Event(sender, is_output=False, value=value)]
+        if self._destinations:
+            for value in self._orphans:
+                sender = _Client((value, None))
+                sequences[sender] = [Event(sender, is_output=False, value=value)]
         senders = [process for process in sequences if isinstance(process, _Client)]
         run = Run(sequences, failed, senders, process_text=self._text, value_text=self._text)
         return _JUDGES[self._declared.kind](run)

@@ -465,11 +465,12 @@ class _Broadcast(_Judge):
         """Return whether two of the processes deliver the same two messages."""
         for process in processes:
             met: set[Process] = set()
-            for event in self.firsts[process] if len(self.firsts[process]) > 1 else ():
-                others = {other for other in self.receivers[event.value] if other in processes}
-                if not met.isdisjoint(others):
-                    return True
-                met |= others - {process}
+            if len(self.firsts[process]) > 1:
+                for event in self.firsts[process]:
+                    others = {other for other in self.receivers[event.value] if other in processes}
+                    if not met.isdisjoint(others):
+                        return True
+                    met |= others - {process}
         return False
 
 

@@ -317,10 +317,11 @@ class PatternBuilder:
         with suppress(Exception):  # user code, which the probe stops
             location(probe)
         fields = [field.partition(".")[0] for field in interface.fields]
-        for name in () if interface.is_sequential else vars(probe):
-            if name not in fields and not hasattr(interface.cls, name):
-                problem = f"reads `{name}`, which is not a field of `{interface.cls.__name__}`"
-                raise InvalidStepError(problem, did_you_mean(name, fields) or "read a field")
+        if not interface.is_sequential:
+            for name in vars(probe):
+                if name not in fields and not hasattr(interface.cls, name):
+                    problem = f"reads `{name}`, which is not a field of `{interface.cls.__name__}`"
+                    raise InvalidStepError(problem, did_you_mean(name, fields) or "read a field")
 
 
 class _Probe:

@@ -93,14 +93,15 @@ class RuleByName:
                     convert(values[key]) if is_logged else self._missing(entry, key, default)
                 )
             observations: list[Observation] = []
-            for key in () if self._known.issuperset(values) else values:
-                if key in self._known:
-                    continue
-                if key in self._interface.fields and key not in RESERVED_KEYS:
-                    actor = arguments[self._names.index(self._actor)] if self._actor else ANY
-                    observations.append(self._observation(key, values[key], actor))
-                else:
-                    self._unused[key] += 1
+            if not self._known.issuperset(values):
+                for key in values:
+                    if key in self._known:
+                        continue
+                    if key in self._interface.fields and key not in RESERVED_KEYS:
+                        actor = arguments[self._names.index(self._actor)] if self._actor else ANY
+                        observations.append(self._observation(key, values[key], actor))
+                    else:
+                        self._unused[key] += 1
             if entry.call is None and self._result_hint is None and RESULT in values:
                 self._unused[RESULT] += RESULT in self._known
             key = RESULT

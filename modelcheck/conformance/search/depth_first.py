@@ -341,9 +341,10 @@ class DepthFirstSearch:
             for match in self._matcher.matches(vertex.query, state):
                 if child := self._visit(node, cut, vertex, match):
                     yield child
-        for transition in self._hidden.successors(cut, state) if has_hidden else ():
-            if child := self._visit(node, cut, None, (0, transition)):
-                yield child
+        if has_hidden:
+            for transition in self._hidden.successors(cut, state):
+                if child := self._visit(node, cut, None, (0, transition)):
+                    yield child
 
     def _visit(
         self, parent: _Node | None, cut: Cut, vertex: Vertex | None, match: Match

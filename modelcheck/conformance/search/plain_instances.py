@@ -280,10 +280,11 @@ class ImplicitEntries:
 
     def drop_zeros(self, instance: object) -> None:
         """Remove the zero counts that a step has left."""
-        for mapping in self._mappings(instance) if self._fields else ():
-            if is_a(mapping, Counter) and self._is_searched(mapping) and 0 in mapping.values():
-                for key in [key for key, count in mapping.items() if count == 0]:
-                    del mapping[key]
+        if self._fields:
+            for mapping in self._mappings(instance):
+                if is_a(mapping, Counter) and self._is_searched(mapping) and 0 in mapping.values():
+                    for key in [key for key, count in mapping.items() if count == 0]:
+                        del mapping[key]
 
     def read(self, location: Callable[[PyObject], object], instance: object) -> PyObject:
         """Return the value of a location, and remove the defaults that it has inserted."""

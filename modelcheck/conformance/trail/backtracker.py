@@ -295,7 +295,7 @@ class RaceDetector:
                 yield from (step for step, pattern in scanners if matches(pattern, key))
 
     def _concurrent(self, history: _ByChain, container: int) -> Iterator[tuple[RunEvent, object]]:
-        for accesses in history[container].values() if container in history else ():
+        for accesses in history.get(container, {}).values():
             for access in reversed(accesses):
                 if self._precedes(access[0]):
                     break
@@ -374,8 +374,10 @@ class Schedule:
         elif writes:
             woken = self._polling
             self._polling = []
-            for node, key, _, _ in writes if self._watchers else ():
-                woken += (*self._watchers.pop((node.id, key), ()), *self._watchers.pop(node.id, ()))
+            if self._watchers:
+                for node, key, _, _ in writes:
+                    woken += self._watchers.pop((node.id, key), ())
+                    woken += self._watchers.pop(node.id, ())
             for sleeper in woken:
                 if sleeper in self.blocked:
                     self.blocked.remove(sleeper)

@@ -125,7 +125,8 @@ class TypedValues(ParameterValues):
         if is_known(pattern):
             with suppress(TypeMismatch):
                 return [self._codecs.for_type(erase_bounds(type_)).freeze(pattern)]
-        for member in union_members(type_) if is_a(pattern, tuple) else ():
+        members = union_members(type_) if is_a(pattern, tuple) else ()
+        for member in members:
             if isinstance(member, ty.RecordType) and len(member.fields) == len(pattern):
                 cls = tuple if is_tuple(member.name) else classes[member.name]
                 if class_of(pattern) is cls:

@@ -72,7 +72,7 @@ class ObjectLayout:
     def component_at(self, path: str) -> ObjectLayout:
         """Return the layout of the component at `path`, creating it if necessary."""
         layout = self
-        for name in path.split(".") if path else ():
+        for name in filter(None, path.split(".")):
             layout = layout.components.setdefault(name, ObjectLayout())
         return layout
 

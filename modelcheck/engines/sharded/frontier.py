@@ -83,12 +83,13 @@ class NodeLevels:
                 for depth, block in self.shards.blocks_spanning(shard, words):
                     wanted[shard, depth, block].append(state)
         for place, candidates in wanted.items():
-            for address, count in () if found.issuperset(candidates) else self.read(*place):
-                key_at = partial(_key_at, self.words, address)
-                for state in candidates:
-                    index = bisect_left(range(count), storage_key(state), key=key_at)
-                    if index < count and read_state(address, index, self.words) == state:
-                        found.add(state)
+            if not found.issuperset(candidates):
+                for address, count in self.read(*place):
+                    key_at = partial(_key_at, self.words, address)
+                    for state in candidates:
+                        index = bisect_left(range(count), storage_key(state), key=key_at)
+                        if index < count and read_state(address, index, self.words) == state:
+                            found.add(state)
         return found
 
     def _unpack(self, arrays: Arrays) -> Iterator[int]:

@@ -156,8 +156,9 @@ class Node:
         """Add the successors of a closed level to the candidates."""
         if self._frontier is None or self._frontier.depth != depth:
             self._frontier = frontiers.LevelCursor(self._levels, depth)
-            for worker in self._workers if self._program.monitor_ir is not None else ():
-                worker.clear_caches()
+            if self._program.monitor_ir is not None:
+                for worker in self._workers:
+                    worker.clear_caches()
 
         def visit(thread: int, address: int, count: int) -> None:
             self._workers[thread].expand(self._code.kernel, self._sink(thread), address, count)

@@ -61,8 +61,9 @@ class OrderCheck:
 
     def check_fairness(self, before: InternedState, successors: Iterable[InternedState]) -> None:
         """Check every `@fair` method, for all arguments, on these steps."""
-        for after in successors if self._predicates.names else ():
-            _require_no_bailout(self._stirred(self._pack(before), self._pack(after)))
+        if self._predicates.names:
+            for after in successors:
+                _require_no_bailout(self._stirred(self._pack(before), self._pack(after)))
 
     def for_claim(
         self, name: str, binding: Binding

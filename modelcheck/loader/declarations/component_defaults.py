@@ -66,7 +66,8 @@ def _constructions(
     inits = [name for name, mark in classes.marks_of(cls).items() if mark.role is Role.INIT]
     methods = (body.definitions.get(inits[0] if inits else "__init__") for body in bodies)
     init = next(filter(None, methods), None)
-    replaced = {store.name for store in (classes.initial_stores(init, bodies) if init else ())}
+    stores = classes.initial_stores(init, bodies) if init else ()
+    replaced = {store.name for store in stores}
     for name in (name for name in names if name not in replaced):
         body = next((body for body in bodies if name in vars(body.cls)), bodies[0])
         found = [x for x in named_assignments(body.node.body) if x[1].id == name and x[2]]

@@ -155,10 +155,11 @@ def _global_mutations(
                     yield mutation(ast.unparse(receiver), span=source.span(node))
             case _:
                 pass
-    for child in function.node.decorator_list if function.is_method else ():
-        if _qualified_name(getattr(child, "func", child), function) in _MEMOISERS:
-            hint = "remove the decorator: it would return the result for an earlier state"
-            yield mutation(f"@{ast.unparse(child)}", hint, span=source.span(child))
+    if function.is_method:
+        for child in function.node.decorator_list:
+            if _qualified_name(getattr(child, "func", child), function) in _MEMOISERS:
+                hint = "remove the decorator: it would return the result for an earlier state"
+                yield mutation(f"@{ast.unparse(child)}", hint, span=source.span(child))
 
 
 def _shared_value(

@@ -85,8 +85,9 @@ def _find_relative_module(name: str, level: int, folder: Path) -> Module:
     """Locate a relative import with `level` leading dots, from a file in `folder`."""
     above = [folder, *folder.parents][level - 1 :][:1]
     module: Module = _package_location(above[0]) if above else OpaqueModule.NOT_FOUND
-    for part in name.split(".") if name else ():
-        module = _find_submodule(module, part)
+    if name:
+        for part in name.split("."):
+            module = _find_submodule(module, part)
     return module
 
 
@@ -455,16 +456,17 @@ class BaseClassResolver:
                     origins += self._resolve_expression(binding, path, visited)
                 case _:
                     origins.append((path, binding))
-        for ref in () if origins else symbols.starred:
-            match ref.locate(symbols.folder):
-                case ModuleLocation(file=Path() as file):
-                    origins += self._resolve_name(name, file, visited)
-                case OpaqueModule.NOT_FOUND if not hasattr(builtins, name):
-                    origins.append(UnresolvedBase(ref.label))
-                case OpaqueModule.LANGUAGE if name == "Spec":
-                    origins.append(Classification.SPEC)
-                case _:
-                    pass
+        if not origins:
+            for ref in symbols.starred:
+                match ref.locate(symbols.folder):
+                    case ModuleLocation(file=Path() as file):
+                        origins += self._resolve_name(name, file, visited)
+                    case OpaqueModule.NOT_FOUND if not hasattr(builtins, name):
+                        origins.append(UnresolvedBase(ref.label))
+                    case OpaqueModule.LANGUAGE if name == "Spec":
+                        origins.append(Classification.SPEC)
+                    case _:
+                        pass
         return origins
 
     def _resolve_member(
@@ -504,10 +506,11 @@ class BaseClassResolver:
                         )
                     elif isinstance(binding, ast.expr):
                         modules += self._resolve_modules(binding, path, visited)
-                for ref in () if modules else symbols.starred:
-                    location = ref.locate(symbols.folder)
-                    if isinstance(location, ModuleLocation) and location.file is not None:
-                        modules += self._resolve_modules(expression, location.file, visited)
+                if not modules:
+                    for ref in symbols.starred:
+                        location = ref.locate(symbols.folder)
+                        if isinstance(location, ModuleLocation) and location.file is not None:
+                            modules += self._resolve_modules(expression, location.file, visited)
                 return modules
             case ast.Attribute(value=value, attr=name):
                 outer = self._resolve_modules(value, path, visited)

@@ -37,11 +37,12 @@ def disabled_action_lines(disabled: Iterable[DisabledAction], width: int) -> lis
 def reasons(disabled: DisabledAction) -> Iterator[str]:
     """Yield the guard, each clause that decides it with its values, and the note."""
     guard = disabled.guard
-    if guard is not None and guard.text:
-        yield guard.text
-    for clause in () if guard is None else guard.clauses:
-        values = f": {clause.values}" if clause.values else ""
-        yield f"{clause.text} is {str(clause.is_true).lower()}{values}"
+    if guard is not None:
+        if guard.text:
+            yield guard.text
+        for clause in guard.clauses:
+            values = f": {clause.values}" if clause.values else ""
+            yield f"{clause.text} is {str(clause.is_true).lower()}{values}"
     if disabled.note:
         yield disabled.note
 

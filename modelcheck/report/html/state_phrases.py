@@ -86,11 +86,12 @@ def value_phrases(field: Field, value: Value, processes: Sequence[val.Atom]) -> 
     """Describe the value of `field` for each process, unless all are equal; or a scalar's value."""
     entries = list(_values_by_process(field, value, processes))
     are_alike = len(entries) > 1 and len({entry for _, entry in entries}) == 1
-    for name, entry in () if are_alike else entries:
-        if isinstance(value, frozenset):
-            yield Phrase(name, _membership_predicate(field, is_in=entry is True))
-        else:
-            yield Phrase(name, f"has {_describe_value(entry)} in `{field.name}`")
+    if not are_alike:
+        for name, entry in entries:
+            if isinstance(value, frozenset):
+                yield Phrase(name, _membership_predicate(field, is_in=entry is True))
+            else:
+                yield Phrase(name, f"has {_describe_value(entry)} in `{field.name}`")
     if is_scalar(value):
         yield Phrase(f"`{field.name}`", f"is {_describe_value(value)}")
 

@@ -131,12 +131,13 @@ def _owning_kind(
     """Return the kind of the threads that change the field, if each changes only its own entry."""
     kinds: set[str] = set()
     for (before, after), thread in zip(pairwise(values), acting[1:], strict=False):
-        for key in keys if before != after else ():
-            entry = locations.Location(field, (key,))
-            if entry.value_in(before) != entry.value_in(after):
-                if thread is None or thread.value != key:
-                    return None
-                kinds.add(thread.kind)
+        if before != after:
+            for key in keys:
+                entry = locations.Location(field, (key,))
+                if entry.value_in(before) != entry.value_in(after):
+                    if thread is None or thread.value != key:
+                        return None
+                    kinds.add(thread.kind)
     return kinds.pop() if len(kinds) == 1 else None
 
 

@@ -214,21 +214,22 @@ def _track_items(
                 history.consumed.append((item, replace(message, is_lost=True)))
         # A step that takes from a queue does not receive the other messages in it.
         queues = {(item.field, item.path) for item in removed if item.path}
-        for item in () if is_drop else fact.read_set:
-            sent = writers.get(item) or history.pending.get(item)
-            if sent is None or sent.source == actor or (item.field, item.path) in queues:
-                continue
-            is_received = (
-                _is_entry_received(sent, item, actor, step, fact)
-                if item in writers
-                else _is_element_received(sent, item, actor, fact, processes)
-            )
-            if is_received and (sent, lanes[actor]) not in history.readers:
-                history.readers.add((sent, lanes[actor]))
-                message = Message(
-                    _message_label(item), lanes[sent.source], lanes[actor], sent.step, number
+        if not is_drop:
+            for item in fact.read_set:
+                sent = writers.get(item) or history.pending.get(item)
+                if sent is None or sent.source == actor or (item.field, item.path) in queues:
+                    continue
+                is_received = (
+                    _is_entry_received(sent, item, actor, step, fact)
+                    if item in writers
+                    else _is_element_received(sent, item, actor, fact, processes)
                 )
-                history.consumed.append((item, message))
+                if is_received and (sent, lanes[actor]) not in history.readers:
+                    history.readers.add((sent, lanes[actor]))
+                    message = Message(
+                        _message_label(item), lanes[sent.source], lanes[actor], sent.step, number
+                    )
+                    history.consumed.append((item, message))
         # What a step copies into another's part of the same field is replicated state.
         kept = {(x.field, x.value) for x in fact.read_set if x.path and x not in gone}
         history.pending.update(

@@ -64,8 +64,9 @@ def text_report(outcome: Outcome, options: RenderOptions) -> str:
     for label, text in sharding_rows(result):
         footer.add_wrapped(label, text)
     _add_python_tier_note(footer, outcome, options)
-    for name, depth in () if result.is_refuted else violated:
-        footer.add_lines("look", phrases.debug_command_lines(outcome, name, depth))
+    if not result.is_refuted:
+        for name, depth in violated:
+            footer.add_lines("look", phrases.debug_command_lines(outcome, name, depth))
     _add_cover_commands(footer, outcome, options)
     return "\n\n".join([*_trace_blocks(outcome, options), footer.text()])
 

@@ -255,9 +255,10 @@ def recheck_report(
     # A certificate names its lemmas freely, so they must not look like claims of the spec.
     inferred = [name for name in result.claims if name in dict(certificate.lemmas)]
     result = replace(result, claims=tuple(name for name in result.claims if name not in inferred))
-    for name in () if brief else result.claims:
-        how = f"by induction over {phrases.steps_text(steps[name])}"
-        rows.headline("rechecked", name, how, Style.GOOD)
+    if not brief:
+        for name in result.claims:
+            how = f"by induction over {phrases.steps_text(steps[name])}"
+            rows.headline("rechecked", name, how, Style.GOOD)
     if inferred and not brief:
         rows.add_wrapped("lemmas", f"from the certificate, also rechecked: {', '.join(inferred)}")
     if (undecided := result.undecided) is not None:

@@ -416,7 +416,9 @@ def _uncovered_probes(result: interface.AnySearchResult, probe_count: int) -> fr
         return frozenset(n for n in range(probe_count) if not result.covered >> n & 1)
     uncovered = frozenset(range(probe_count))
     bitmap = ctypes.c_uint64 * claim_bits.bitmap_words(probe_count)
-    for kernel in result.kernels if probe_count else ():
+    if not probe_count:
+        return uncovered
+    for kernel in result.kernels:
         words = bitmap.from_address(kernel.coverage_address)  # A set bit has not been hit yet.
         uncovered &= {n for n in range(probe_count) if words[n // _WORD_BITS] >> n % _WORD_BITS & 1}
     return uncovered

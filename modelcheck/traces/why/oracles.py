@@ -158,7 +158,9 @@ class LivenessOracle(Oracle):
         enabled_at: dict[tuple[str, Binding], set[int]] = {}
         for position in positions:
             state = subtrace.transitions[position].target
-            for taken in [] if isinstance(state, StepError) else list(system.successors(state)):
+            if isinstance(state, StepError):
+                continue
+            for taken in list(system.successors(state)):
                 if taken.target != state and not system.is_fault(taken) and call(taken) not in done:
                     enabled_at.setdefault(call(taken), set()).add(numbers[position])
         starved: list[StarvedAction] = []

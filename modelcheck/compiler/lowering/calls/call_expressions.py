@@ -387,15 +387,16 @@ def _take_value(local: str, definition: ast.FunctionDef) -> ast.expr:
     names = [node for node in ast.walk(definition) if isinstance(node, ast.Name)]
     assigned = {node.id for node in names if not isinstance(node.ctx, ast.Load)}
     is_straight = all(map(_is_field_assignment, definition.body[1:]))
-    for statement in definition.body if sum(node.id == local for node in names) == 1 else ():
-        match statement:
-            case ast.Assign(targets=[ast.Name(id=name)], value=value) if name == local:
-                is_copy = isinstance(value, ast.Name) and value.id not in assigned
-                if _is_constant(value) or (is_copy and is_straight):
-                    definition.body.remove(statement)
-                    return value
-            case _:
-                pass
+    if sum(node.id == local for node in names) == 1:
+        for statement in definition.body:
+            match statement:
+                case ast.Assign(targets=[ast.Name(id=name)], value=value) if name == local:
+                    is_copy = isinstance(value, ast.Name) and value.id not in assigned
+                    if _is_constant(value) or (is_copy and is_straight):
+                        definition.body.remove(statement)
+                        return value
+                case _:
+                    pass
     return ast.Name(local, ast.Load())
 
 

@@ -116,14 +116,15 @@ def _widen_member(own: Type, member: Type, *, has_tags: bool) -> Type:
 def _shape_tests(value: Expr, actual: Type, wanted: Type) -> list[Expr]:
     """Return the conjuncts that `value`, which is of type `actual`, has the shape of `wanted`."""
     span, tests = value.span, list[Expr]()
-    for member in union_members(actual) if actual != ty.NEVER else ():
-        static = _same_class(value.type, member) or member
-        narrowed = value if static == value.type else ex.Narrow(value, static, span=span)
-        own = _member_tests(narrowed, member, _same_class(wanted, member))
-        if own and narrowed is not value:
-            is_other = ex.Not(ex.IsInstance(value, union_members(static), span=span), span=span)
-            own = [ex.Or((is_other, builders.conjunction(own, span)), span=span)]
-        tests += own
+    if actual != ty.NEVER:
+        for member in union_members(actual):
+            static = _same_class(value.type, member) or member
+            narrowed = value if static == value.type else ex.Narrow(value, static, span=span)
+            own = _member_tests(narrowed, member, _same_class(wanted, member))
+            if own and narrowed is not value:
+                is_other = ex.Not(ex.IsInstance(value, union_members(static), span=span), span=span)
+                own = [ex.Or((is_other, builders.conjunction(own, span)), span=span)]
+            tests += own
     return tests
 
 

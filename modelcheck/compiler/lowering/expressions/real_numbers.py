@@ -165,8 +165,9 @@ def _fold(node: ast.expr, scope: Scope) -> float | None:
     """Return the finite number that `node` always is, or `None`; record the constants in it."""
     names: list[str] = []
     value = _evaluate(node, scope, names)
-    for name in names if value is not None else ():
-        scope.context.inference.folded.setdefault(name, scope.span(node))
+    if value is not None:
+        for name in names:
+            scope.context.inference.folded.setdefault(name, scope.span(node))
     return value
 
 

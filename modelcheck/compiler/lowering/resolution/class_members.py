@@ -226,9 +226,10 @@ class _MemberCollector:
         annotations = evaluated_annotations(body.cls, self.context.loaded)
         methods = self.declaration.methods(body, self.methods)
         # A user's field may be older than the bundled method of the same name, and hides it.
+        library_methods = methods if is_component_module(body.cls.__module__) else ()
         hidden = {
             name
-            for name in (methods if is_component_module(body.cls.__module__) else ())
+            for name in library_methods
             if self._is_redeclared(name, body.cls) or is_data(getattr(self.instance.cls, name))
         }
         for statement in body.statements:

@@ -105,10 +105,11 @@ def lower_component_argument(node: ast.expr, name: str, instance: Instance, scop
     if source_name:
         return Constant(source_name, *constant, given_in=instance.constant_files[name], span=span)
     # A default or a `partial` passes no name, but a symmetric element must be a named constant.
-    for module in scope.context.loaded.local_modules() if isinstance(obj, Symmetric) else ():
-        for global_name, value in module.namespace.items():
-            if value is obj:
-                return Constant(global_name, *constant, given_in=module.source.path, span=span)
+    if isinstance(obj, Symmetric):
+        for module in scope.context.loaded.local_modules():
+            for global_name, value in module.namespace.items():
+                if value is obj:
+                    return Constant(global_name, *constant, given_in=module.source.path, span=span)
     return Literal(*constant, span=span)
 
 

@@ -102,10 +102,11 @@ def _evaluate(
     statements: list[Stmt] = []
     for node in (part for argument in nodes for part in _displayed_values(argument, scope)):
         value = None if scope.is_self(node) else dispatch.lower_expr(node, scope)
-        for cls in () if is_failure else _displayed_classes(value, scope):
-            if method := own_display_method(cls):
-                hint = f"displaying it calls `{method}`: display its fields instead"
-                raise LoweringError(UnsupportedType(cls.__name__, hint, span=scope.span(node)))
+        if not is_failure:
+            for cls in _displayed_classes(value, scope):
+                if method := own_display_method(cls):
+                    hint = f"displaying it calls `{method}`: display its fields instead"
+                    raise LoweringError(UnsupportedType(cls.__name__, hint, span=scope.span(node)))
         if value is None or isinstance(value, Literal | Constant | Local):
             continue
         if isinstance(value.type, IterableType):

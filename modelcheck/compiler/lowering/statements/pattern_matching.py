@@ -116,8 +116,9 @@ def _lower_cases(
         return (*captured, *then)
     full_test = conjunction(tests, tests[0].span)
     restore_flow_state(scope, before, narrowing.narrowing_maps(full_test)[1])
-    for name in _capture_names(case.pattern) if early_bindings else ():
-        scope.invalidate_narrowing("local", name)
+    if early_bindings:
+        for name in _capture_names(case.pattern):
+            scope.invalidate_narrowing("local", name)
     matched = seen if guard is not None else seen | _matched_members(full_test)
     if not rest and guard is None and _is_exhaustive(subject, scope, matched):
         return (*captured, *then)  # the last case needs no test, so its names are definitely bound

@@ -323,7 +323,7 @@ class Heap:
         """Return the node that refers to the spec itself or to one of its components."""
         for path in self._owner_paths:
             owner = self.root
-            for name in path.split(".") if path else ():
+            for name in filter(None, path.split(".")):
                 owner = getattr(owner, "__dict__", {}).get(name)
             if owner is obj:
                 return self._by_content.get(path) or self._add_owner(path)

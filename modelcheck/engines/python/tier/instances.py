@@ -229,9 +229,10 @@ class PythonTierInstances(InstanceFactory):
             for name in attributes.keys() - layout.components.keys():
                 del attributes[name]
             pending += [(layout.components[name], part) for name, part in attributes.items()]
-            for name, slot in layout.slots.items() if type(owner) is layout.eager else ():
-                if state[slot.index] != ABSENT:
-                    _set_attribute(owner, name, thawer.thaw((slot.index,)))
+            if type(owner) is layout.eager:
+                for name, slot in layout.slots.items():
+                    if state[slot.index] != ABSENT:
+                        _set_attribute(owner, name, thawer.thaw((slot.index,)))
             if layout.order is not None and state[layout.order.index] != ABSENT:
                 ordered = {n: attributes[n] for n in thawer.thaw((layout.order.index,))}
                 attributes.clear()

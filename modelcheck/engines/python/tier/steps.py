@@ -210,10 +210,12 @@ class StepRunner:
         and so may the description of sharing if those objects are keys.
         """
         heap, control = self.instances.heap, self.control
-        for callee in callees if heap.has_unordered_dicts and state is not None else ():
+        if state is None or not heap.has_unordered_dicts:
+            return
+        for callee in callees:
             others: list[Transition] = []
             heap.reverses_dicts = True
-            for binding in self.bindings(callee, state or ()):
+            for binding in self.bindings(callee, state):
                 self._run_choices(callee, binding, state, others)
             heap.reverses_dicts = control.saw_ties = False
             own = [transition for transition in transitions if transition.action == callee.index]
@@ -221,7 +223,7 @@ class StepRunner:
             if differing := _differing(
                 own, others, lambda step, end=end: _comparable(step)[2][:end]
             ):
-                self._reject_dict_order(callee, differing[0].arguments, state or ())
+                self._reject_dict_order(callee, differing[0].arguments, state)
 
     def _check_shadow(self, shadow: InternedState) -> None:
         """Check that a shadow has the transitions of its state; `deepcopy` preserves sharing."""

@@ -85,10 +85,11 @@ def reachable(start: Node, is_barrier: Callable[[Node], bool] = lambda _: False)
     """Return the nodes that `start` leads to, breadth first, without passing a barrier."""
     nodes, seen = [start], {start}
     for node in nodes:  # grows during iteration
-        for successor in () if is_barrier(node) else node.successors:
-            if successor not in seen:
-                seen.add(successor)
-                nodes.append(successor)
+        if not is_barrier(node):
+            for successor in node.successors:
+                if successor not in seen:
+                    seen.add(successor)
+                    nodes.append(successor)
     return nodes
 
 
@@ -366,10 +367,11 @@ class ProcessGraph:
         if not escapes:
             return Run([entry], [kept], after)
         for inner in walk(kept):  # a `finally` can cancel a jump whose flag is already set
-            for jump in _escapes(inner) if getattr(inner, "finalbody", None) else ():
-                if jump in escapes:
-                    problem = "a process cannot jump out of a `try` that has a `finally`"
-                    self.editor.reject(jump, problem, "set a local, and jump after the `try`")
+            if getattr(inner, "finalbody", None):
+                for jump in _escapes(inner):
+                    if jump in escapes:
+                        problem = "a process cannot jump out of a `try` that has a `finally`"
+                        self.editor.reject(jump, problem, "set a local, and jump after the `try`")
         kinds = dict.fromkeys(type(jump) for jump in escapes)
         flags = {kind: self.editor.fresh(f"_{kind.__name__.lower()}") for kind in kinds}
         if not isinstance(kept, ast.For) or kept.orelse:

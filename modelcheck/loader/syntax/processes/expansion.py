@@ -254,11 +254,12 @@ def _handle_calls(scope: ast.AST) -> Iterator[HandleCall]:
 def _check_private_names(graph: ProcessGraph) -> None:
     """Reject a `__name` in inherited code, which Python mangles with the name of its class."""
     for owner, function in _sources(graph):
-        for node in walk(function) if owner is not graph.cls else ():
-            name = unqualified_name(node) or ""
-            if name.startswith("__") and not name.endswith("__"):
-                problem = f"`{name}` would change its meaning in `{graph.cls.node.name}`"
-                owner.editor.reject(cast("ast.expr", node), problem, f"rename it `{name[1:]}`")
+        if owner is not graph.cls:
+            for node in walk(function):
+                name = unqualified_name(node) or ""
+                if name.startswith("__") and not name.endswith("__"):
+                    problem = f"`{name}` would change its meaning in `{graph.cls.node.name}`"
+                    owner.editor.reject(cast("ast.expr", node), problem, f"rename it `{name[1:]}`")
 
 
 def _check_indirect_ends(graph: ProcessGraph) -> None:

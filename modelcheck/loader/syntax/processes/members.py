@@ -117,10 +117,11 @@ class ProcessEmitter:
             problem = f"the parameters of `{function.name}` do not match its `@process`"
             hint = "write `@process` with `(self)`, or `@process(Thread)` with `(self, t: Thread)`"
             editor.reject(function, problem, hint)
-        for name in generators.free_names(self.ids) if self.ids else ():
-            if name.id in self.graph.member.owner.members:
-                problem = f"the identifiers depend on the class attribute `{name.id}`"
-                editor.reject(name, problem, "make it a constant at the top level of the file")
+        if self.ids:
+            for name in generators.free_names(self.ids):
+                if name.id in self.graph.member.owner.members:
+                    problem = f"the identifiers depend on the class attribute `{name.id}`"
+                    editor.reject(name, problem, "make it a constant at the top level of the file")
 
     def _add_frame(self, key: flow.Node | str, frame: _Frame) -> None:
         name = self.editor.fresh(f"{self.graph.name}__at__{frame.label}", "__")
