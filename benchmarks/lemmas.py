@@ -38,7 +38,7 @@ def benchmark_inference(path: Path, seconds: float) -> str:
     proved, lemma_count = 0, "-"
     try:
         result = prove_with_inferred_lemmas(
-            without_lemmas, file, [*names, EVALUATION], NO_LIMITS, Deadline.after(seconds)
+            without_lemmas, [*names, EVALUATION], NO_LIMITS, Deadline.after(seconds)
         )
         proved = sum(isinstance(proof, Proved) for _, proof in result.proofs)
         lemma_count = str(len(result.lemmas))

@@ -31,7 +31,7 @@ def build_test_certificate(
     target = resolve_single_target(spec)
     file, (spec_class,) = load_target(target, ())
     prepared = prepare_spec(target, (), file, spec_class)
-    theory = encode_spec(prepared, file, for_all, Deadline(None))
+    theory = encode_spec(prepared, for_all, Deadline(None))
     if inductions is None:
         together = InductionProof(tuple(each.name for each in candidate_lemmas(theory.system)), 1)
         alone = (*claim_goals(theory.system), no_error_goal(theory.system))

@@ -47,7 +47,7 @@ def collect_diagnostics(path: Path) -> tuple[Diagnostic, ...]:
         try:
             lowered = lower(loaded, spec.name)
             for names in _FOR_ALL.findall(loaded.source.text):
-                analyse_symbolic_parameters(loaded, lowered, tuple(names.split(", ")))
+                analyse_symbolic_parameters(lowered, tuple(names.split(", ")))
         except ModelcheckError as error:
             diagnostics.update(dict.fromkeys(error.diagnostics))
     return tuple(diagnostics)

@@ -47,4 +47,4 @@ def write_spec(folder: Path, parts: dict[str, str]) -> Path:
 def proved_for_all(path: Path, names: tuple[str, ...] = ("P",)) -> frozenset[str]:
     """Return the claims that are proved for all values of the parameters `names`."""
     spec = prepare_single_spec(str(path), ())
-    return ParameterizedProver(spec, spec.loaded.file, names, Deadline(None)).proved_names()
+    return ParameterizedProver(spec, names, Deadline(None)).proved_names()

@@ -60,9 +60,7 @@ _FOLDED_HINT: Final = (
 )
 
 
-def analyse_symbolic_parameters(
-    loaded: LoadedFile, spec: LoadedSpec, names: tuple[str, ...]
-) -> SymbolicParameters:
+def analyse_symbolic_parameters(spec: LoadedSpec, names: tuple[str, ...]) -> SymbolicParameters:
     """Return the definitions and field bounds of `spec` that depend on the parameters `names`.
 
     Raises: `ConfigError` with all diagnostics, if a name is not an integer parameter (MC340,
@@ -71,26 +69,25 @@ def analyse_symbolic_parameters(
     or a constant of another file has the same name as one (MC346).
     """
     names = tuple(dict.fromkeys(names))
-    dependencies = _analyse_file_dependencies(loaded, spec, names, {})
+    dependencies = _analyse_file_dependencies(spec, names, {})
     diagnostics = [*dependencies.diagnostics]
     bounds: list[tuple[str, Bounds]] = []
-    annotations = _local_field_annotations(loaded, spec, dependencies)
+    annotations = _local_field_annotations(spec, dependencies)
     for field in spec.module.fields:
         try:
             annotation = annotations.get(field.name)
             bounds.append((field.name, field_bounds(field, annotation, dependencies)))
         except LoweringError as error:
             diagnostics += filter(None, [error.diagnostic])
-    diagnostics += _reject_container_options(loaded, dependencies)
-    diagnostics += _reject_components(spec, loaded.source, annotations)
+    diagnostics += _reject_container_options(spec.file, dependencies)
+    diagnostics += _reject_components(spec, spec.file.source, annotations)
     if not any(isinstance(diagnostic, parametric.SymbolicSortSize) for diagnostic in diagnostics):
-        diagnostics += _reject_symbolic_domains(loaded, spec, dependencies)
-    _raise_if_rejected(loaded, spec, dependencies, names, diagnostics)
+        diagnostics += _reject_symbolic_domains(spec, dependencies)
+    _raise_if_rejected(spec, dependencies, names, diagnostics)
     return SymbolicParameters(names, dependencies.definitions, tuple(bounds))
 
 
 def _raise_if_rejected(
-    loaded: LoadedFile,
     spec: LoadedSpec,
     dependencies: Dependencies,
     integers: tuple[str, ...],
@@ -99,7 +96,7 @@ def _raise_if_rejected(
     """Run the checks that sorts and integers share; raise `ConfigError` with all diagnostics."""
     constants = {*integers, *(name for name, _ in dependencies.definitions)}
     diagnostics += _find_name_collisions(spec.module, constants)
-    diagnostics = diagnostics or [*reject_precomputed_values(loaded, spec.module, dependencies)]
+    diagnostics = diagnostics or [*reject_precomputed_values(spec.file, spec.module, dependencies)]
     diagnostics = diagnostics or [*_reject_folded_constants(spec, dependencies)]
     if diagnostics:
         raise ConfigError(*diagnostics)
@@ -120,30 +117,28 @@ def _reject_folded_constants(spec: LoadedSpec, dependencies: Dependencies) -> It
 
 
 def _analyse_file_dependencies(
-    loaded: LoadedFile, spec: LoadedSpec, names: tuple[str, ...], sorts: Mapping[str, SortType]
+    spec: LoadedSpec, names: tuple[str, ...], sorts: Mapping[str, SortType]
 ) -> Dependencies:
     """Analyse what in a file depends on the parameters `names`, which include `sorts`.
 
     Raises: `ConfigError` if one cannot be symbolic (MC340, MC341).
     """
-    if diagnostics := [*_check_parameter_names(loaded, names)]:
+    if diagnostics := [*_check_parameter_names(spec.file, names)]:
         raise ConfigError(*diagnostics)
-    integers = {name: value for name, value in loaded.namespace.items() if type(value) is int}
-    modules = {name: module.namespace for name, module in loaded.imported.items()}
-    defaults = field_defaults(loaded, spec)
-    dependencies = analyse_dependencies(loaded.source, names, integers, modules, sorts, defaults)
-    domains = _reject_symbolic_claim_domains(loaded, dependencies)
-    saved = [*_reject_saved_bounds(loaded, spec, dependencies)]
-    saved = saved or [*_reject_saved_records(loaded, spec, dependencies)]
+    integers = {name: value for name, value in spec.file.namespace.items() if type(value) is int}
+    modules = {name: module.namespace for name, module in spec.file.imported.items()}
+    defaults = field_defaults(spec.file, spec)
+    dependencies = analyse_dependencies(spec.file.source, names, integers, modules, sorts, defaults)
+    domains = _reject_symbolic_claim_domains(spec.file, dependencies)
+    saved = [*_reject_saved_bounds(spec, dependencies)]
+    saved = saved or [*_reject_saved_records(spec, dependencies)]
     return replace(dependencies, diagnostics=(*dependencies.diagnostics, *domains, *saved))
 
 
-def _reject_saved_bounds(
-    loaded: LoadedFile, spec: LoadedSpec, dependencies: Dependencies
-) -> Iterator[Diagnostic]:
+def _reject_saved_bounds(spec: LoadedSpec, dependencies: Dependencies) -> Iterator[Diagnostic]:
     """Yield MC343 for each loop or annotation that gives a frame the bounds of the loaded model."""
     names = {name for x in processes_of(spec.spec_class) for name in (x.name, *x.helpers)}
-    members = (member for cls in _own_classes(loaded, spec, dependencies) for member in cls.body)
+    members = (member for cls in _own_classes(spec, dependencies) for member in cls.body)
     methods = (x for x in members if isinstance(x, ast.FunctionDef) and x.name in names)
     for node in (node for method in methods for node in ast.walk(method)):
         match node:
@@ -160,13 +155,11 @@ def _reject_saved_bounds(
                 format_names(parameters),
                 ast.unparse(part),
                 hint,
-                span=loaded.source.span(part),
+                span=spec.file.source.span(part),
             )
 
 
-def _reject_saved_records(
-    loaded: LoadedFile, spec: LoadedSpec, dependencies: Dependencies
-) -> Iterator[Diagnostic]:
+def _reject_saved_records(spec: LoadedSpec, dependencies: Dependencies) -> Iterator[Diagnostic]:
     """Yield MC343 for each dependent record class in a frame: inferred types keep its bounds."""
     types = {field.name: field.type for field in spec.module.fields}
     for layout in processes_of(spec.spec_class):
@@ -177,14 +170,14 @@ def _reject_saved_records(
             uses = dependencies.by_name.get(name, frozenset())
             parameters = uses.difference(dependencies.arithmetic.sorts)
             if parameters and (
-                name in names or (has_dict and is_typeddict(loaded.namespace.get(name)))
+                name in names or (has_dict and is_typeddict(spec.file.namespace.get(name)))
             ):
                 yield parametric.UnsupportedDependency(
                     "the type of a local",
                     format_names(parameters),
                     name,
                     _RECORD_HINT,
-                    span=loaded.source.line_span(node.lineno),
+                    span=spec.file.source.line_span(node.lineno),
                 )
 
 
@@ -243,19 +236,17 @@ def _describe_non_integer(parameter: ParameterValue) -> str | None:
 
 
 def _local_field_annotations(
-    loaded: LoadedFile, spec: LoadedSpec, dependencies: Dependencies
+    spec: LoadedSpec, dependencies: Dependencies
 ) -> Mapping[str, ast.expr]:
     """Return the annotations of the fields that are declared in the spec's own file."""
-    classes = _own_classes(loaded, spec, dependencies)
+    classes = _own_classes(spec, dependencies)
     return dict(pair for node in classes for pair in field_annotations(node))
 
 
-def _own_classes(
-    loaded: LoadedFile, spec: LoadedSpec, dependencies: Dependencies
-) -> Iterator[ast.ClassDef]:
+def _own_classes(spec: LoadedSpec, dependencies: Dependencies) -> Iterator[ast.ClassDef]:
     """Yield the spec's classes that are defined in its file, bases first."""
     for cls in reversed(spec.spec_class.__mro__):
-        if cls.__module__ == loaded.name and cls.__name__ in dependencies.classes:
+        if cls.__module__ == spec.file.name and cls.__name__ in dependencies.classes:
             yield dependencies.classes[cls.__name__]
 
 
@@ -289,12 +280,10 @@ def _reject_components(
         yield parametric.NonCounterField(wiring.path, reason, span=span)
 
 
-def _reject_symbolic_domains(
-    loaded: LoadedFile, spec: LoadedSpec, dependencies: Dependencies
-) -> Iterator[Diagnostic]:
+def _reject_symbolic_domains(spec: LoadedSpec, dependencies: Dependencies) -> Iterator[Diagnostic]:
     actions = {action.name for action in spec.module.actions}
     claims = {claim.name for claim in spec.module.claims}
-    for node in _own_classes(loaded, spec, dependencies):
+    for node in _own_classes(spec, dependencies):
         for method in node.body:
             if not isinstance(method, ast.FunctionDef) or method.name not in actions | claims:
                 continue
@@ -305,7 +294,7 @@ def _reject_symbolic_domains(
                     action_hint = "choose in the body: `k = oneof(range(N + 1))`"
                     claim_hint = "claim it of the state alone: not every value can be tried"
                     hint = action_hint if method.name in actions else claim_hint
-                    span = loaded.source.span(arg)
+                    span = spec.file.source.span(arg)
                     yield parametric.SymbolicDomainSize(
                         arg.arg, method.name, format_names(parameters), hint, span=span
                     )
@@ -388,9 +377,7 @@ def sorts_among(module: Module, names: tuple[str, ...]) -> Mapping[str, SortType
     return {name: sorts[name] for name in names if name in sorts}
 
 
-def analyse_unbounded_sorts(
-    loaded: LoadedFile, spec: LoadedSpec, names: tuple[str, ...]
-) -> UnboundedSorts:
+def analyse_unbounded_sorts(spec: LoadedSpec, names: tuple[str, ...]) -> UnboundedSorts:
     """Analyse what depends on the parameters `names`, some of which are sorts.
 
     Raises: `ConfigError` if one cannot be symbolic (MC340, MC341), has an unsupported dependant
@@ -398,17 +385,17 @@ def analyse_unbounded_sorts(
     """
     module = spec.module
     sorts = sorts_among(module, names)
-    dependencies = _analyse_file_dependencies(loaded, spec, names, sorts)
+    dependencies = _analyse_file_dependencies(spec, names, sorts)
     diagnostics = [*dependencies.diagnostics]
-    annotations = _local_field_annotations(loaded, spec, dependencies)
+    annotations = _local_field_annotations(spec, dependencies)
     fields = {
-        loaded.source.span(annotations[field.name]): field
+        spec.file.source.span(annotations[field.name]): field
         for field in module.fields
         if field.name in annotations
     }
     counters: dict[str, Bounds] = {}
-    for name, annotation in _dependent_annotations(loaded, dependencies, sorts):
-        span = loaded.source.span(annotation)
+    for name, annotation in _dependent_annotations(spec.file, dependencies, sorts):
+        span = spec.file.source.span(annotation)
         if span in fields:
             try:
                 counters[name] = field_bounds(fields[span], annotation, dependencies)
@@ -423,7 +410,7 @@ def analyse_unbounded_sorts(
             else parametric.UnsupportedDependency(*subject, span=span)
         )
     integers = tuple(name for name in names if name not in sorts)
-    _raise_if_rejected(loaded, spec, dependencies, integers, diagnostics)
+    _raise_if_rejected(spec, dependencies, integers, diagnostics)
     return UnboundedSorts(sorts, integers, dependencies.definitions, counters)
 
 

@@ -21,7 +21,6 @@ from modelcheck.host.supervisor import ProgressCallback, keep
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.ir.module import Module
 from modelcheck.limits import CancelledError, Deadline
-from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.proofs.chc.formula_to_python import is_counter_system
 from modelcheck.proofs.first_order.certificate_obligations import proof_outline
 from modelcheck.proofs.induction.k_induction import (
@@ -120,9 +119,8 @@ def _prove_if_assumed(
     # With symbolic parameters, the assumptions need not hold for the default values.
     if request.for_all or run.should_search:
         ordinary, run.spec = run.spec, form_for_proof(run.spec, request.for_all, find=request.find)
-        file = context.file if run.spec is ordinary else run.spec.loaded.file
         with run.searching():
-            result = _prove_spec(request, run.spec, replace(context, file=file))
+            result = _prove_spec(request, run.spec, context)
             if run.spec is not ordinary:
                 confirm_on_ordinary_form(ordinary, result)
         outcome = run.outcome(result)
@@ -142,9 +140,7 @@ def _prove_spec(
         latch_interrupts() as interrupts,
         cancellation.memory_watchdog(request.limits.memory_bytes) as is_out_of_memory,
     ):
-        session = _ProofSession(
-            spec, context.file, request, interrupts, is_out_of_memory, context.on_progress
-        )
+        session = _ProofSession(spec, request, interrupts, is_out_of_memory, context.on_progress)
         result = session.run()
     # Once the watchdog has fired, it interrupts every call of z3.
     return cross_check_result(
@@ -161,7 +157,6 @@ class _ProofSession:
     """The state of `mc prove` for one spec."""
 
     spec: PreparedSpec
-    file: LoadedFile
     request: ProveRequest
     interrupts: InterruptLatch
     is_out_of_memory: Callable[[], bool]
@@ -230,7 +225,7 @@ class _ProofSession:
 
     def _check_symbolic_parameters(self) -> None:
         """Check that nothing sets a symbolic parameter (MC363, MC367)."""
-        variant = self.file.get_spec(self.module.name).variant
+        variant = self.spec.loaded.file.get_spec(self.module.name).variant
         own = {} if variant is None else dict(variant.parameters)
         parameters = dict(self.request.parameters)
         names = self.request.for_all
@@ -252,7 +247,7 @@ class _ProofSession:
             self._report("inferring lemmas")
             proofs = self._prove_with_inference(names)
             return self._build_result(proofs, self._certify_inference(proofs))
-        base_context = encode_spec(self.spec, self.file, names, self.proof_deadline)
+        base_context = encode_spec(self.spec, names, self.proof_deadline)
         self.assumption_analysis = AssumptionAnalysis(
             base_context, (), self.request.k, self._replay_with_parameters
         )
@@ -269,7 +264,7 @@ class _ProofSession:
         """Prove the claims for sorts of every size."""
         self.violations = self._find_violated_lemmas()
         prover = ParameterizedProver(
-            self.spec, self.file, names, self.proof_deadline, self.request.wants_certificate
+            self.spec, names, self.proof_deadline, self.request.wants_certificate
         )
         omitted: set[str] = set()
         if self.request.find:
@@ -362,7 +357,7 @@ class _ProofSession:
         seconds = None if self.deadline.expires_at is None else self.deadline.remaining_s
         limits = replace(self.request.limits, seconds=seconds)
         request = replace(self.request, find=False, k=1, properties=proved, limits=limits)
-        session = replace(self, spec=spec, file=spec.loaded.file, request=request)
+        session = replace(self, spec=spec, request=request)
         certificate = session.run().certificate
         if certificate is not None and {*proved} <= {*certificate.claims}:
             return with_inferred_lemmas(certificate, self.spec, methods)
@@ -490,7 +485,7 @@ class _ProofSession:
         self, names: tuple[str, ...], deadline: Deadline
     ) -> list[tuple[Goal, ProofResult]]:
         """Prove the selected claims from invariants inferred by Spacer."""
-        inference = infer_invariants(self.spec, self.file, names, self.request.properties, deadline)
+        inference = infer_invariants(self.spec, names, self.request.properties, deadline)
         self.invariants = {
             name: tuple(line.name for line in found.conjuncts if line.formula is not True)
             for name, found in inference.invariants.items()
@@ -517,9 +512,7 @@ class _ProofSession:
         self._keep_violations([])
         names = [name for name in names if name not in self.violations]
         limits = verdicts.Limits(memory_bytes=self.request.limits.memory_bytes)
-        inference = prove_with_inferred_lemmas(
-            self.spec, self.file, names, limits, self.proof_deadline
-        )
+        inference = prove_with_inferred_lemmas(self.spec, names, limits, self.proof_deadline)
         self.lemmas, self.deadline.stopped = inference.lemmas, inference.stopped
         self.formulas += filter(None, [inference.system])
         if not all(_is_decided(proof) for _, proof in inference.proofs):

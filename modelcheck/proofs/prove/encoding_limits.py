@@ -142,9 +142,9 @@ class EncodingLimits:
         """Prove `evaluation` with the searches run to their end, given that it holds without."""
         loaded, unknowns = self.spec.loaded, NO_SYMBOLIC_PARAMETERS
         if self.for_all:
-            unknowns = analyse_symbolic_parameters(loaded.file, loaded, self.for_all)
+            unknowns = analyse_symbolic_parameters(loaded, self.for_all)
         try:
-            context = encode_spec(self.spec, loaded.file, self.for_all, self.deadline)
+            context = encode_spec(self.spec, self.for_all, self.deadline)
             # The same bounds and integers give both systems the same state variables.
             system = encode_system(
                 run_searches_to_end(context.system.normal, loops),
@@ -191,7 +191,7 @@ class EncodingLimits:
         if not actions and not has_search(module.init):
             return False
         with suppress(ConfigError, CancelledError):  # the main proof reports these
-            context = encode_spec(self.spec, self.spec.loaded.file, self.for_all, self.deadline)
+            context = encode_spec(self.spec, self.for_all, self.deadline)
             steps = (step for step in context.system.transitions if step.action in actions)
             # A step that completes and leaves its bounds does so in every order.
             goal = Goal(EVALUATION, neg(disj_all(conj(x.raises, neg(x.completes)) for x in steps)))
@@ -210,7 +210,7 @@ class EncodingLimits:
         with suppress(ConfigError, CancelledError):  # the main proof reports these
             if sorts_among(self.spec.loaded.module, self.for_all):
                 return EVALUATION in self._proved_with_counts(self.spec)
-            context = encode_spec(self.spec, self.spec.loaded.file, self.for_all, self.deadline)
+            context = encode_spec(self.spec, self.for_all, self.deadline)
             overflows = (
                 conj(step.completes, neg(fits_undeclared_counts(*counter, context.system.algebra)))
                 for step in context.system.transitions
@@ -236,9 +236,7 @@ class EncodingLimits:
 
     def _proved_with_counts(self, spec: PreparedSpec) -> set[str]:
         """Prove the claims, with the undeclared bounds of counts as `evaluation`; or nothing."""
-        prover = ParameterizedProver(
-            spec, spec.loaded.file, self.for_all, self.deadline, is_trial=True
-        )
+        prover = ParameterizedProver(spec, self.for_all, self.deadline, is_trial=True)
         conditions, system = prover.conditions, prover.conditions.spec
         types = {
             field.name: field.type if _is_default(field.type) else erase_bounds(field.type)
@@ -280,7 +278,7 @@ class EncodingLimits:
         return {}
 
     def _fixed_sorts_miss(self) -> Mapping[str, int] | None:
-        context = encode_spec(self.spec, self.spec.loaded.file, self.for_all, self.deadline)
+        context = encode_spec(self.spec, self.for_all, self.deadline)
         steps = context.system.transitions
         misses = (conj(step.raises, disj_all(step.table_misses)) for step in steps)
         goal = Goal(EVALUATION, neg(disj_all(misses)))  # under this name, `@init` is checked too
@@ -290,7 +288,7 @@ class EncodingLimits:
         return {} if isinstance(proof, Unknown) else proof.values
 
     def _first_order_miss(self) -> Mapping[str, int] | None:
-        prover = ParameterizedProver(self.spec, self.spec.loaded.file, self.for_all, self.deadline)
+        prover = ParameterizedProver(self.spec, self.for_all, self.deadline)
         conditions, system = prover.conditions, prover.conditions.spec
         misses = tuple(
             Query(str(step.action), step.action is not None, (step.axioms,), miss)

@@ -7,7 +7,6 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 
 from modelcheck.limits import Deadline
-from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.proofs.induction import k_induction
 from modelcheck.proofs.induction.k_induction import Goal, ProofResult, prove_by_induction
 from modelcheck.proofs.prove.smt_encoding import encode_spec
@@ -21,14 +20,13 @@ class InductionProver:
     """Proves claims by 1-induction, in a spec that already contains the lemmas."""
 
     spec: PreparedSpec
-    file: LoadedFile
     deadline: Deadline
     for_all: tuple[str, ...] = ()
 
     @cached_property
     def context(self) -> k_induction.ProofContext:
         """The encoded spec.  Raises: as `encode_spec` does."""
-        return encode_spec(self.spec, self.file, self.for_all, self.deadline)
+        return encode_spec(self.spec, self.for_all, self.deadline)
 
     def prove_claims(
         self,

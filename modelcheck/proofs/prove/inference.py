@@ -24,7 +24,6 @@ from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.ir.bit_width import is_bounded
 from modelcheck.ir.module import Claim, Typed
 from modelcheck.limits import CancelledError, Deadline
-from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.chc import invariant_inference
 from modelcheck.proofs.encoding.transition_system import SymbolicSystem
@@ -80,7 +79,7 @@ class InferredLemmas:
 
 
 def prove_with_inferred_lemmas(
-    spec: PreparedSpec, file: LoadedFile, names: Sequence[str], limits: Limits, deadline: Deadline
+    spec: PreparedSpec, names: Sequence[str], limits: Limits, deadline: Deadline
 ) -> InferredLemmas:
     """Prove the named claims with inferred lemmas, and the spec's own where they help.
 
@@ -89,7 +88,7 @@ def prove_with_inferred_lemmas(
     """
     if deadline.expires_at is None:
         deadline = replace(deadline, expires_at=deadline.now() + _TIMEOUT_PER_CLAIM_S * len(names))
-    proved = _prove_with_existing_lemmas(spec, file, names, deadline)
+    proved = _prove_with_existing_lemmas(spec, names, deadline)
     if proved:
         return proved
     # The search below needs bit-packed states, and its lemmas may name any field.
@@ -97,12 +96,12 @@ def prove_with_inferred_lemmas(
         not is_bounded(field.type) or field.name.rpartition(".")[2] in PROOF_ONLY_FIELDS
         for field in spec.loaded.module.fields
     ):
-        return _prove_with_sampled_bounds(spec, file, names, deadline)
+        return _prove_with_sampled_bounds(spec, names, deadline)
     search_deadline = time_share(deadline, _SEARCH_TIME_FRACTION)
     sampling_s = _SAMPLING_TIME_FRACTION * search_deadline.remaining_s
     limits = replace(limits, states=_MAX_SAMPLE_STATES, seconds=sampling_s)
     context, table, hints = _prepare_strengthening(
-        spec, file, _collect_reachable_states(spec, limits), search_deadline
+        spec, _collect_reachable_states(spec, limits), search_deadline
     )
     wanted = [goal for goal in k_induction.proof_goals(context.system) if goal.name in names]
     hints = [hint for hint in hints if hint.name not in names]
@@ -132,9 +131,7 @@ def prove_with_inferred_lemmas(
     open_goal = None
     if result.open_goal is not None:
         open_goal = method_names.get(result.open_goal.name, result.open_goal.name)
-    prover = InductionProver(
-        _with_claims(spec, [source.claim for source in sources]), file, deadline
-    )
+    prover = InductionProver(_with_claims(spec, [source.claim for source in sources]), deadline)
     proofs: tuple[tuple[Goal, k_induction.ProofResult], ...]
     system = None
     try:
@@ -149,10 +146,10 @@ def prove_with_inferred_lemmas(
 
 
 def _prove_with_sampled_bounds(
-    spec: PreparedSpec, file: LoadedFile, names: Sequence[str], deadline: Deadline
+    spec: PreparedSpec, names: Sequence[str], deadline: Deadline
 ) -> InferredLemmas:
     """Infer lemmas that compare terms, within the bounds of samples; prove without these bounds."""
-    prover = InductionProver(spec, file, deadline)
+    prover = InductionProver(spec, deadline)
     system = prover.context.system  # a spec that has no encoding is rejected before the search
     search = stopped = None
     try:
@@ -173,7 +170,7 @@ def _prove_with_sampled_bounds(
     except InvalidLemmaError:
         extended, lemmas = spec, ()
     if lemmas:
-        prover = InductionProver(extended, extended.loaded.file, deadline)
+        prover = InductionProver(extended, deadline)
     proofs = prover.prove_claims(names, stopped=stopped)
     proved = {
         x for _, proof in proofs if isinstance(proof, k_induction.Proved) for x in proof.lemmas
@@ -192,12 +189,12 @@ def time_share(deadline: Deadline, fraction: float) -> Deadline:
 
 
 def _prove_with_existing_lemmas(
-    spec: PreparedSpec, file: LoadedFile, names: Sequence[str], deadline: Deadline
+    spec: PreparedSpec, names: Sequence[str], deadline: Deadline
 ) -> InferredLemmas | None:
     """Prove the claims from the spec's own lemmas; return `None` unless all are proved."""
     if not any(claim.lemma for claim in spec.loaded.module.claims):
         return None
-    prover = InductionProver(spec, file, time_share(deadline, _EXISTING_LEMMAS_TIME_FRACTION))
+    prover = InductionProver(spec, time_share(deadline, _EXISTING_LEMMAS_TIME_FRACTION))
     try:
         proofs = prover.prove_claims(names)
     except CancelledError as error:
@@ -216,14 +213,12 @@ def _with_claims(spec: PreparedSpec, claims: Sequence[Claim]) -> PreparedSpec:
 
 
 def _prepare_strengthening(
-    spec: PreparedSpec, file: LoadedFile, states: PackedStates, deadline: Deadline
+    spec: PreparedSpec, states: PackedStates, deadline: Deadline
 ) -> tuple[k_induction.ProofContext, AtomTable, list[Goal]]:
     """Return the proof context, the atom table, and the spec's lemmas that hold in `states`."""
     module = spec.loaded.module
     templates = mine_templates(normalise(module))
-    context = encode_spec(
-        _with_claims(spec, templates_as_claims(templates, module)), file, (), deadline
-    )
+    context = encode_spec(_with_claims(spec, templates_as_claims(templates, module)), (), deadline)
     count = len(module.claims)
     terms = context.system.claims[count:]
     # Templates are not claims: they may raise, and most are false.
@@ -265,7 +260,6 @@ class InferenceResult:
 
 def infer_invariants(
     spec: PreparedSpec,
-    file: LoadedFile,
     for_all: tuple[str, ...],
     names: tuple[str, ...],
     deadline: Deadline,
@@ -277,7 +271,7 @@ def infer_invariants(
     Raises: `ConfigError` and `CancelledError` as `encode_spec` does; `ConfigError` (MC364) for an
     unsupported field type.
     """
-    context = encode_spec(spec, file, for_all, deadline, as_counters=True)
+    context = encode_spec(spec, for_all, deadline, as_counters=True)
     for process in spec.loaded.module.processes:
         why = f"it has the process `{process.name}`, and `--for-all` names no sort"
         span = spec.loaded.sources[process.path].line_span(process.line)

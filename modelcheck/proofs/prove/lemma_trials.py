@@ -106,8 +106,7 @@ class LemmaTrials:
         deadline.check_cancelled()
         with suppress(InvalidLemmaError, ConfigError, SpecError):
             spec = add_lemmas(self.spec, [lemma.method for lemma in lemmas])
-            file = spec.loaded.file
-            prover = ParameterizedProver(spec, file, self.for_all, deadline, for_certificate=False)
+            prover = ParameterizedProver(spec, self.for_all, deadline, for_certificate=False)
             return replace(prover, is_trial=True).conditions
         return None
 
@@ -137,7 +136,7 @@ def prove_with_lemmas(
     # The solver is heuristic, so it may fail without a lemma that its proof did not use.
     for lemmas in dict.fromkeys((needed, trial.inductive)):
         spec = add_lemmas(plain.spec, [lemma.method for lemma in lemmas])
-        prover = replace(plain, spec=spec, file=spec.loaded.file) if lemmas else plain
+        prover = replace(plain, spec=spec) if lemmas else plain
         if proved <= prover.proved_names():
             break
     return prover, lemmas

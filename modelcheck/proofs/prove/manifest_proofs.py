@@ -81,9 +81,8 @@ def reprove(
 def _prove_claims(
     spec: PreparedSpec, names: Sequence[str], deadline: Deadline, for_all: tuple[str, ...]
 ) -> tuple[Reproof, Formulas]:
-    file = spec.loaded.file
     if sorts_among(spec.loaded.module, for_all):
-        prover = ParameterizedProver(spec, file, for_all, deadline, for_certificate=False)
+        prover = ParameterizedProver(spec, for_all, deadline, for_certificate=False)
         proved = prover.proved_names() & {*names}
         # A claim may fail only for lack of a lemma on which the solver gave up.
         undecided = {
@@ -93,7 +92,7 @@ def _prove_claims(
             if isinstance(outcome, Unknown) and outcome.message != prover.conditions.unencoded
         }
         return Reproof(proved, undecided, prover.unchecked_axioms), prover.conditions
-    induction = InductionProver(spec, file, deadline, for_all)
+    induction = InductionProver(spec, deadline, for_all)
     proofs = induction.prove_claims(names)
     proved = frozenset(goal.name for goal, proof in proofs if isinstance(proof, Proved))
     undecided = {goal.name: x.reason for goal, x in proofs if isinstance(x, Unknown)}

@@ -14,7 +14,6 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import NormalModule
 from modelcheck.ir.printer.expressions import show_expr
 from modelcheck.limits import Deadline
-from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.encoding.type_invariants import erase_int_bounds
 from modelcheck.proofs.first_order.induction import InductionProver as FirstOrderProver
@@ -60,7 +59,6 @@ class ParameterizedProver:
     """Proves a spec's claims with some of its sorts left at arbitrary size."""
 
     spec: PreparedSpec
-    file: LoadedFile
     names: tuple[str, ...]
     deadline: Deadline
     for_certificate: bool = True
@@ -100,7 +98,7 @@ class ParameterizedProver:
 
     @cached_property
     def _unbounded_sorts(self) -> UnboundedSorts:
-        return analyse_unbounded_sorts(self.file, self.spec.loaded, self.names)
+        return analyse_unbounded_sorts(self.spec.loaded, self.names)
 
     @cached_property
     def conditions(self) -> VerificationConditions:
@@ -184,9 +182,7 @@ class ParameterizedProver:
         short = with_short_lists(spec)
         unexplained = Unknown(Reason.UNKNOWN, f"not inductive with {_format_sizes(sizes)}")
         try:
-            ((_, proof),) = InductionProver(short, self.file, self.deadline).prove_claims(
-                [goal.name]
-            )
+            ((_, proof),) = InductionProver(short, self.deadline).prove_claims([goal.name])
         except ConfigError:  # sets of unbounded integers have no encoding at a fixed size
             return unexplained
         match proof:

@@ -189,15 +189,15 @@ def _regenerate_certificate(
     certificate: Certificate, spec: spec_loading.PreparedSpec, deadline: Deadline
 ) -> tuple[Certificate, tuple[str, ...]]:
     """Return the same inductions, encoded from the spec, and the steps with unchecked axioms."""
-    names, file = certificate.unknowns, spec.loaded.file
+    names = certificate.unknowns
     outline = EncodingLimits(spec, names, deadline).admissible(certificate.inductions)
     deadline.check_cancelled()
     if sorts_among(spec.loaded.module, names):
-        prover = ParameterizedProver(spec, file, names, deadline)
+        prover = ParameterizedProver(spec, names, deadline)
         outline = [_with_string_bounds(induction, prover) for induction in outline]
         regenerated = build_parameterized_certificate(prover, outline, deadline.check_cancelled)
         return regenerated, prover.unchecked_axioms
-    context = encode_spec(spec, file, names, deadline)
+    context = encode_spec(spec, names, deadline)
     return build_certificate(spec, context, outline, deadline.check_cancelled), ()
 
 

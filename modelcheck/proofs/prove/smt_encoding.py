@@ -13,7 +13,6 @@ from modelcheck.ir.module import NormalModule
 from modelcheck.ir.monotonic import sorts_in
 from modelcheck.ir.values import written_name
 from modelcheck.limits import CancelledError, Deadline
-from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.encoding import finite_fields
 from modelcheck.proofs.encoding.encoder import NO_SYMBOLIC_PARAMETERS, encode_system
@@ -47,7 +46,6 @@ _BOUNDS_ADVICE: Final = (
 
 def encode_spec(
     spec: PreparedSpec,
-    file: LoadedFile,
     for_all: tuple[str, ...],
     deadline: Deadline,
     *,
@@ -64,9 +62,7 @@ def encode_spec(
     try:
         # A `KeyboardInterrupt` raised in a z3 destructor is lost, so the deadline reports it.
         with current_latch().deferred():
-            system = _encode_transition_system(
-                spec, file, for_all, deadline, as_counters=as_counters
-            )
+            system = _encode_transition_system(spec, for_all, deadline, as_counters=as_counters)
     except (EncodingError, TooWideError) as error:
         raise not_encodable(error, spec) from None
     # With concrete constants the assumptions hold, or this is a variant that may break them.
@@ -109,14 +105,13 @@ def not_encodable(error: EncodingError | TooWideError, spec: PreparedSpec) -> Co
 
 def _encode_transition_system(
     spec: PreparedSpec,
-    file: LoadedFile,
     for_all: tuple[str, ...],
     deadline: Deadline,
     *,
     as_counters: bool,
 ) -> SymbolicSystem:
     if for_all:
-        unknown = analyse_symbolic_parameters(file, spec.loaded, for_all)
+        unknown = analyse_symbolic_parameters(spec.loaded, for_all)
         derived = (name for name, _ in unknown.definitions)
         counters = {name for name, _ in unknown.bounds}
         normal = check_uniform(spec, _normalise_spec, for_all, derived, counters)

@@ -246,5 +246,5 @@ def test_a_claim_over_a_symbolic_range_is_not_proved_for_one_size(tmp_path: Path
         """
     spec = load(class_source(body), tmp_path)
     with pytest.raises(ConfigError) as caught:
-        analyse_symbolic_parameters(spec.file, spec, ("N",))
+        analyse_symbolic_parameters(spec, ("N",))
     assert [each.code for each in caught.value.diagnostics] == ["MC345"]

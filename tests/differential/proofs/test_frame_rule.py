@@ -322,7 +322,7 @@ def write_spec(folder: Path, text: str) -> str:
 def encode(spec: str, for_all: tuple[str, ...] = ()) -> ProofContext:
     target = resolve_single_target(spec)
     file, (spec_class,) = load_target(target, ())
-    return encode_spec(prepare_spec(target, (), file, spec_class), file, for_all, Deadline(None))
+    return encode_spec(prepare_spec(target, (), file, spec_class), for_all, Deadline(None))
 
 
 def prove(spec: str, **options: Any) -> Result:

@@ -32,6 +32,6 @@ def test_a_claim_that_a_variant_violates_is_not_proved_for_all_sizes(path: Path,
     spec = prepare_spec(target, (), file, cls)
     sorts = [each.type for each in spec.loaded.module.named]
     names = tuple(each.name for each in sorts if isinstance(each, SortType))
-    proved = ParameterizedProver(spec, file, names, Deadline.after(60)).proved_names()
+    proved = ParameterizedProver(spec, names, Deadline.after(60)).proved_names()
     assert "evaluation" in proved
     assert not proved & {*variant.breaks}

@@ -94,7 +94,7 @@ def load_finite_instance(path: Path, name: str | None, sorts: Mapping[str, int])
     loaded = load_spec_file(path, {sort: str(size) for sort, size in sorts.items()})
     lowered = lower(loaded, name or loaded.main_spec().name)
     module = lowered.module
-    opened = analyse_unbounded_sorts(loaded, lowered, tuple(sorts))
+    opened = analyse_unbounded_sorts(lowered, tuple(sorts))
     spec = FirstOrderSystem.encode(
         normalise(module), opened.sorts, opened.integers, opened.definitions
     )

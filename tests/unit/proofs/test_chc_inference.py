@@ -19,7 +19,6 @@ import pytest
 
 from modelcheck.cli.main import run
 from modelcheck.limits import Deadline
-from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.proofs.chc import invariant_inference, spacer
 from modelcheck.proofs.chc.spacer import ChcQuery, Safe
 from modelcheck.proofs.induction.k_induction import (
@@ -73,24 +72,24 @@ def prove_with_inference(
     }
 
 
-def load_and_prepare(path: Path, name: str) -> tuple[PreparedSpec, LoadedFile]:
+def load_and_prepare(path: Path, name: str) -> PreparedSpec:
     target = Target(path, name)
     file, (cls,) = load_target(target, ())
-    return prepare_spec(target, (), file, cls), file
+    return prepare_spec(target, (), file, cls)
 
 
 @cache
 def inferred_conjuncts(spec: str, name: str, claim: str) -> tuple[str, ...]:
     """Return the conjuncts of the invariant inferred for `claim`."""
     answer = infer_invariants(
-        *load_and_prepare(ALL_N / spec, name), NTF, (claim,), Deadline.after(GENEROUS_S)
+        load_and_prepare(ALL_N / spec, name), NTF, (claim,), Deadline.after(GENEROUS_S)
     )
     return tuple(each.name for each in answer.invariants[claim].conjuncts)
 
 
 def is_proved(path: Path, name: str, claim: str) -> bool:
     """Return whether 1-induction with the spec's lemmas proves `claim`."""
-    theory = encode_spec(*load_and_prepare(path, name), NTF, Deadline.after(None))
+    theory = encode_spec(load_and_prepare(path, name), NTF, Deadline.after(None))
     inductive, _ = houdini(theory, candidate_lemmas(theory.system))
     (goal,) = (goal for goal in claim_goals(theory.system) if goal.name == claim)
     return isinstance(prove_by_induction(replace(theory, invariants=inductive), goal, 1), Proved)

@@ -304,3 +304,14 @@ def test_ctrl_c_in_a_z3_call_during_encoding_is_raised_as_keyboard_interrupt(
     monkeypatch.setattr("modelcheck.proofs.prove.command.encode_spec", interrupted)
     with pytest.raises(KeyboardInterrupt):
         prove_verdicts(str(ALL_N / "majority_vote.py"))
+
+
+def test_a_variant_is_proved_with_its_own_parameters(tmp_path: Path) -> None:
+    text = STARTS.format(guard=True).replace("require\n", "require, variant\n")
+    text = text.replace("= 4\n", "= 4\nSPARE: Final[int] = 0\nTOP: Final[int] = M + SPARE\n")
+    text = text.replace("le=M", "le=TOP").replace("M + 1", "TOP + 1")
+    text += '\n@variant(breaks="small", parameters={"SPARE": 1})\nclass More(Halves): ...\n'
+    spec = f"{write_spec_file(tmp_path, text)}::More"
+    (outcome,) = prove_all(ProveRequest(spec, for_all=("M",), cross_check=0))
+    assert isinstance(outcome, Outcome)
+    assert [claim.name for claim, _ in outcome.result.violations] == ["small"]

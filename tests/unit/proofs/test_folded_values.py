@@ -136,7 +136,7 @@ def test_lowering_at_other_values_finds_a_fold_that_was_not_recorded(tmp_path: P
     spec = prepare_single_spec(write_spec(tmp_path, 'self.x = 9 if f"{N}" == "8" else 0'), ())
     spec = replace(spec, loaded=replace(spec.loaded, folded={}))
     with pytest.raises(ConfigError, match="`go` depends on `N`"):
-        encode_spec(spec, spec.loaded.file, ("N",), Deadline(None))
+        encode_spec(spec, ("N",), Deadline(None))
 
 
 def test_strings_that_do_not_depend_on_a_symbolic_parameter_are_proved(tmp_path: Path) -> None:

@@ -47,7 +47,7 @@ def proved_claims(folder: Path, text: str, *names: str) -> frozenset[str]:
     target = Target(path, "Sized")
     file, (cls,) = load_target(target, ())
     return ParameterizedProver(
-        prepare_spec(target, (), file, cls), file, names, Deadline.after(20)
+        prepare_spec(target, (), file, cls), names, Deadline.after(20)
     ).proved_names()
 
 

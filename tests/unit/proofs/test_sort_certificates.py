@@ -200,7 +200,7 @@ def encode(*outline: InductionProof) -> Certificate:
     """Return the certificate of inductions that need not be proofs."""
     target = resolve_single_target("poll.py")
     file, (cls,) = load_target(target, ())
-    prover = ParameterizedProver(prepare_spec(target, (), file, cls), file, NAMES, Deadline(None))
+    prover = ParameterizedProver(prepare_spec(target, (), file, cls), NAMES, Deadline(None))
     return build_parameterized_certificate(prover, outline)
 
 

@@ -142,7 +142,7 @@ def load_and_lower(
 
 
 def analyse(folder: Path, text: str = SPEC, names: str = "N,T") -> SymbolicParameters:
-    return analyse_symbolic_parameters(*load_and_lower(folder, text, {}), tuple(names.split(",")))
+    return analyse_symbolic_parameters(load_and_lower(folder, text, {})[1], tuple(names.split(",")))
 
 
 def errors_after_edit(
@@ -224,7 +224,7 @@ def test_a_bound_that_does_not_depend_on_a_symbolic_parameter_stays_concrete(
 
 def test_a_variant_has_the_bounds_of_its_base_and_its_own(tmp_path: Path) -> None:
     file, _ = load_and_lower(tmp_path, SPEC, {})
-    bounds = dict(analyse_symbolic_parameters(file, lower(file, "Variant"), ("N", "T")).bounds)
+    bounds = dict(analyse_symbolic_parameters(lower(file, "Variant"), ("N", "T")).bounds)
     most = Constant("MOST", 5, INT)
     assert bounds["more"] == IntBounds(Literal(0, IntType(0, 0)), most)
     assert bounds["votes"] == dict(analyse(tmp_path).bounds)["votes"]
@@ -402,7 +402,7 @@ def test_a_division_by_a_constant_is_kept_since_it_may_be_zero() -> None:
 def test_diagnostics_are_rendered_with_their_source_lines(tmp_path: Path) -> None:
     file, spec = load_and_lower(tmp_path, SPEC, {})
     with pytest.raises(ConfigError) as caught:
-        analyse_symbolic_parameters(file, spec, ("SPARE",))
+        analyse_symbolic_parameters(spec, ("SPARE",))
     text = render_diagnostics(caught.value.diagnostics, {file.path: file.source})
     assert "class Node(Symmetric, size=SPARE):" in text
     assert "the field `nodes` is not a counter: `set[Node]` depends on `SPARE`" in text
