@@ -13,7 +13,7 @@ ESC/Java", FME 2001.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cached_property
@@ -86,6 +86,11 @@ class InductionFailure:
 ProofResult: TypeAlias = Proved | Refuted | InductionFailure | Unknown
 
 
+def is_decided(proof: ProofResult | None) -> bool:
+    """Return whether a claim is proved or refuted."""
+    return isinstance(proof, Proved | Refuted)
+
+
 @dataclass(frozen=True, slots=True, eq=False)
 class ProofContext:
     """A system, the assumptions on its parameters, and the invariants proved so far."""
@@ -151,6 +156,11 @@ class ProofContext:
 def proof_goals(system: SymbolicSystem) -> tuple[Goal, ...]:
     """Return every provable goal: lemmas, safety claims and `evaluation`."""
     return (*candidate_lemmas(system), *claim_goals(system), no_error_goal(system))
+
+
+def named_goals(system: SymbolicSystem, names: Collection[str]) -> list[Goal]:
+    """Return the goals with these names, in the order of `proof_goals`."""
+    return [goal for goal in proof_goals(system) if goal.name in names]
 
 
 def claim_goals(system: SymbolicSystem) -> tuple[Goal, ...]:
@@ -433,6 +443,12 @@ def find_size_without_init(context: ProofContext) -> Refuted | Unknown | None:
     fixed_parameters = conj_all(term == values[name] for name, term in system.parameters.items())
     result = _refute_if_no_init(context.make_solver().check(fixed_parameters, system.init), values)
     return result or Unknown(Reason.UNKNOWN, "whether there is an initial state of every size")
+
+
+def result_without_init(context: ProofContext) -> Unknown | None:
+    """Return the result of every claim if there may be no initial state, and otherwise `None`."""
+    missing = find_size_without_init(context)
+    return VACUOUS if isinstance(missing, Refuted) else missing
 
 
 def _refute_if_no_init(answer: SolverAnswer, values: Mapping[str, int]) -> Refuted | Unknown | None:

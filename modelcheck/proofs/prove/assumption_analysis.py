@@ -6,7 +6,7 @@ a replayed counterexample whose parameters satisfy all the other assumptions.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Final
@@ -19,11 +19,13 @@ from modelcheck.proofs.encoding.transition_system import SymbolicSystem
 from modelcheck.proofs.induction import k_induction
 from modelcheck.proofs.induction.k_induction import prove_by_induction
 from modelcheck.proofs.induction.model_minimisation import SMALL_PARAMETER_RANGES, parameter_range
+from modelcheck.proofs.prove.counterexamples import confirm_violation, instantiate_spec
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.smt.terms import Formula, conj, conj_all, neg
+from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.proof import AssumptionNecessity, ParameterCounterexample
 from modelcheck.semantics.results.verdict import Reason
-from modelcheck.semantics.trace import Trace
+from modelcheck.source.diagnostic import ConfigError, SpecError
 
 _MAX_TRACE_LENGTH: Final = 8
 
@@ -51,11 +53,10 @@ class _DroppedAssumption:
 class AssumptionAnalysis:
     """The state needed to retry proofs without each assumption."""
 
+    spec: PreparedSpec
     context: k_induction.ProofContext
     candidates: tuple[k_induction.Goal, ...]
     max_k: int
-    replay: Callable[[dict[str, int], str, Trace], Trace | None]
-    """Replays a trace in CPython with these parameters; `None` if that is impossible."""
 
     @cached_property
     def dropped_assumptions(self) -> tuple[_DroppedAssumption, ...]:
@@ -129,9 +130,12 @@ def _find_necessity_counterexample(
         assumed = conj_all((others, neg(assumption.formula), weakened))
         context = replace(analysis.context, assumptions=assumed, invariants=())
         for refuted in small_counterexamples(context, goal):
-            trace = analysis.replay(dict(refuted.values), goal.name, refuted.trace)
-            if trace is not None:
-                return ParameterCounterexample(text, tuple(refuted.values.items()), trace)
+            try:
+                spec = instantiate_spec(analysis.spec, refuted.values)
+            except (SpecError, ConfigError):
+                continue
+            if violation := confirm_violation(spec, goal.name, refuted.trace):
+                return ParameterCounterexample(text, tuple(refuted.values.items()), violation.trace)
     return None
 
 

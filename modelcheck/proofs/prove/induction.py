@@ -43,9 +43,7 @@ class InductionProver:
         """
         context, system = self.context, self.context.system
         goals_by_name = {goal.name: goal for goal in k_induction.proof_goals(system)}
-        missing = k_induction.find_size_without_init(context)
-        if missing is not None:  # without an initial state, every claim is vacuous
-            why = missing if isinstance(missing, Unknown) else k_induction.VACUOUS
+        if why := k_induction.result_without_init(context):
             return tuple((goals_by_name[name], why) for name in names)
         declared = {claim.name: claim.lemma for claim in self.spec.loaded.module.claims}
         if lemma_names is None:

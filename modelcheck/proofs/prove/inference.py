@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final
 
 from modelcheck.engines.native.abi.bailouts import Unsupported
@@ -26,34 +26,59 @@ from modelcheck.ir.module import Claim, Typed
 from modelcheck.limits import CancelledError, Deadline
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.chc import invariant_inference
-from modelcheck.proofs.encoding.transition_system import SymbolicSystem
+from modelcheck.proofs.chc.formula_to_python import is_counter_system
 from modelcheck.proofs.induction import k_induction
-from modelcheck.proofs.induction.k_induction import EVALUATION, Goal, prove_by_induction
+from modelcheck.proofs.induction.k_induction import (
+    EVALUATION,
+    Goal,
+    Proved,
+    is_decided,
+    named_goals,
+    no_error_goal,
+    prove_by_induction,
+    result_without_init,
+)
 from modelcheck.proofs.prove.added_lemmas import InvalidLemmaError, add_lemmas
-from modelcheck.proofs.prove.counterexamples import bounded_bfs
+from modelcheck.proofs.prove.assumption_analysis import AssumptionAnalysis
+from modelcheck.proofs.prove.attempt import TIME_SHARE_DIVISOR, Attempt, ProofTask
+from modelcheck.proofs.prove.counterexamples import (
+    bounded_bfs,
+    find_counterexamples,
+)
 from modelcheck.proofs.prove.errors import InferenceUnsupported
 from modelcheck.proofs.prove.induction import InductionProver
 from modelcheck.proofs.prove.smt_encoding import encode_spec
 from modelcheck.proofs.prove.state_sampling import sample_instance
-from modelcheck.proofs.smt.cancellation import cancellation_reason, translate_z3_errors
+from modelcheck.proofs.prove.verdicts import (
+    keep_violations,
+)
+from modelcheck.proofs.smt.cancellation import (
+    cancellation_reason,
+    translate_z3_errors,
+)
 from modelcheck.proofs.smt.integers import TooWideError
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.strengthening.atoms import AtomTable, instantiate_templates, make_evaluator
 from modelcheck.proofs.strengthening.ic3_search import build_proof_graph, strengthen
 from modelcheck.proofs.strengthening.lemma_printer import print_lemmas
 from modelcheck.proofs.strengthening.predicate_templates import mine_templates, templates_as_claims
+from modelcheck.proofs.strengthening.process_queries import inference_note
 from modelcheck.proofs.strengthening.uniform_search import UniformSearch
 from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.runner.engine_selection import native_unavailable_reason
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.history_vocabulary import PROOF_ONLY_FIELDS
 from modelcheck.semantics.packed_states import PackedStates
-from modelcheck.semantics.results.proof import InferredLemma
+from modelcheck.semantics.results.proof import (
+    InferredLemma,
+)
 from modelcheck.semantics.results.verdict import Limits, Reason
 from modelcheck.source.diagnostic import ConfigError
 
 _TIMEOUT_PER_CLAIM_S: Final = 60.0
 """The time limit per claim when there is no overall limit."""
+_INFERENCE_TIMEOUT_PER_CLAIM_S: Final = 5.0
+"""The time per claim for Spacer on a counter system, before lemma inference is tried."""
 _MAX_SAMPLE_STATES: Final = 1_000_000
 """The number of reachable states on which candidate lemmas are tested."""
 _SEARCH_TIME_FRACTION: Final = 0.7
@@ -64,23 +89,54 @@ _EXISTING_LEMMAS_TIME_FRACTION: Final = 0.2
 """The share of the time for first trying the spec's own lemmas."""
 
 
-@dataclass(frozen=True, eq=False)
-class InferredLemmas:
-    """The proof result of each claim, and the inferred lemmas."""
+def prove_with_inference(task: ProofTask) -> Attempt:
+    """Prove the selected claims from Spacer's invariants, or else from inferred lemmas.
 
-    proofs: tuple[tuple[Goal, k_induction.ProofResult], ...]
-    lemmas: tuple[InferredLemma, ...]
-    lemmas_by_claim: Mapping[str, tuple[InferredLemma, ...]]
-    """The inferred lemmas that each claim depends on."""
-    stopped: Reason | None
-    """Why the work was cut short, if it was."""
-    system: SymbolicSystem | None = None
-    """The formulas of the proofs, if there are any."""
+    Raises: as `encode_spec` does; `ConfigError` (MC364) if Spacer is needed and cannot be used.
+    """
+    task.report("inferring lemmas")
+    if task.request.for_all:  # lemmas are inferred from states, which need concrete parameters
+        return _prove_with_spacer(task, task.proof_deadline)
+    selected = task.selected_names
+    if not is_counter_system(task.spec.loaded.module):
+        return _prove_by_strengthening(task, selected)
+    share_s = task.proof_deadline.remaining_s / TIME_SHARE_DIVISOR
+    seconds = min(share_s, _INFERENCE_TIMEOUT_PER_CLAIM_S * len(selected))
+    first = _prove_with_spacer(task, task.deadline_after(seconds))
+    decided = {goal.name: (goal, proof) for goal, proof in first.proofs if is_decided(proof)}
+    undecided = [name for name in selected if name not in decided]
+    # Spacer has used up only its share of the time, but any other limit ends the second try too.
+    if not undecided or first.stopped not in {None, Reason.TIME}:
+        return first
+    second = _prove_by_strengthening(task, undecided)
+    results = {goal.name: (goal, proof) for goal, proof in second.proofs} | decided
+    return replace(
+        second,
+        proofs=[results[name] for name in selected if name in results],
+        invariants={**first.invariants, **second.invariants},
+        formulas=(*first.formulas, *second.formulas),
+    )
+
+
+def _prove_by_strengthening(task: ProofTask, names: Sequence[str]) -> Attempt:
+    """Refute the claims that have a short counterexample, and infer lemmas for the others."""
+    violations = find_counterexamples(task.spec, names, task.proof_deadline).violations
+    keep_violations(task, Attempt(violations=violations))
+    names = [name for name in names if name not in violations]
+    limits = Limits(memory_bytes=task.request.limits.memory_bytes)
+    try:
+        with translate_z3_errors(task.deadline.is_out_of_memory):
+            attempt = prove_with_inferred_lemmas(task.spec, names, limits, task.proof_deadline)
+    except CancelledError as error:
+        return Attempt(violations=violations).abandon(error.reason)
+    is_finished = all(is_decided(proof) for _, proof in attempt.proofs)
+    note = None if is_finished else inference_note(task.spec.loaded.module.fields)
+    return replace(attempt, violations=violations, note=note)
 
 
 def prove_with_inferred_lemmas(
     spec: PreparedSpec, names: Sequence[str], limits: Limits, deadline: Deadline
-) -> InferredLemmas:
+) -> Attempt:
     """Prove the named claims with inferred lemmas, and the spec's own where they help.
 
     Requires: the claims have no short counterexample.
@@ -103,25 +159,25 @@ def prove_with_inferred_lemmas(
     context, table, hints = _prepare_strengthening(
         spec, _collect_reachable_states(spec, limits), search_deadline
     )
-    wanted = [goal for goal in k_induction.proof_goals(context.system) if goal.name in names]
+    wanted = named_goals(context.system, names)
     hints = [hint for hint in hints if hint.name not in names]
     result = strengthen(context, table, wanted, hints)
     context = replace(context, deadline=deadline)
     stopped = None if result.why is None else result.why.reason
     if stopped in {Reason.INTERRUPTED, Reason.MEMORY}:
         sources = print_lemmas(result.lemmas, table.templates, spec.loaded.module)
-        proofs = tuple((goal, Unknown(stopped, "")) for goal in wanted)
-        return InferredLemmas(proofs, tuple(source.lemma for source in sources), {}, stopped)
+        return _cut_short(wanted, tuple(source.lemma for source in sources), stopped)
     graph = build_proof_graph(context, wanted, result.lemmas)
     sources = print_lemmas(graph.needed, table.templates, spec.loaded.module)
     method_names = {
         lemma.goal.name: source.lemma.name
         for lemma, source in zip((x for x in graph.needed if x.clause), sources, strict=True)
     }
-    by_name = {source.lemma.name: source.lemma for source in sources}
-    lemmas_by_claim = {
+    lemmas = tuple(source.lemma for source in sources)
+    conditions = {lemma.name: lemma.condition for lemma in lemmas}
+    invariants = {
         goal.name: tuple(
-            by_name[method_names[dependency.goal.name]]
+            conditions[method_names[dependency.goal.name]]
             for dependency in graph.transitive_dependencies(goal.name)
             if dependency.clause
         )
@@ -132,22 +188,23 @@ def prove_with_inferred_lemmas(
     if result.open_goal is not None:
         open_goal = method_names.get(result.open_goal.name, result.open_goal.name)
     prover = InductionProver(_with_claims(spec, [source.claim for source in sources]), deadline)
-    proofs: tuple[tuple[Goal, k_induction.ProofResult], ...]
-    system = None
     try:
         proofs = prover.prove_claims(
             [goal.name for goal in wanted], lemma_names, open_goal, stopped
         )
-        system = prover.context.system
     except CancelledError as error:
-        stopped = error.reason
-        proofs = tuple((goal, Unknown(error.reason, "")) for goal in wanted)
-    return InferredLemmas(proofs, tuple(by_name.values()), lemmas_by_claim, stopped, system)
+        return _cut_short(wanted, lemmas, error.reason)
+    formulas = [prover.context.system]
+    return Attempt(proofs, {}, stopped, lemmas=lemmas, invariants=invariants, formulas=formulas)
+
+
+def _cut_short(goals: Sequence[Goal], lemmas: tuple[InferredLemma, ...], reason: Reason) -> Attempt:
+    return Attempt([(goal, Unknown(reason, "")) for goal in goals], stopped=reason, lemmas=lemmas)
 
 
 def _prove_with_sampled_bounds(
     spec: PreparedSpec, names: Sequence[str], deadline: Deadline
-) -> InferredLemmas:
+) -> Attempt:
     """Infer lemmas that compare terms, within the bounds of samples; prove without these bounds."""
     prover = InductionProver(spec, deadline)
     system = prover.context.system  # a spec that has no encoding is rejected before the search
@@ -163,8 +220,7 @@ def _prove_with_sampled_bounds(
         stopped = cancellation_reason(error)
     lemmas = search.print_lemmas() if search else ()
     if stopped in {Reason.INTERRUPTED, Reason.MEMORY}:
-        goals = [goal for goal in k_induction.proof_goals(system) if goal.name in names]
-        return InferredLemmas(tuple((x, Unknown(stopped, "")) for x in goals), lemmas, {}, stopped)
+        return _cut_short(named_goals(system, names), lemmas, stopped)
     try:
         extended = add_lemmas(spec, [lemma.method for lemma in lemmas])
     except InvalidLemmaError:
@@ -172,15 +228,14 @@ def _prove_with_sampled_bounds(
     if lemmas:
         prover = InductionProver(extended, deadline)
     proofs = prover.prove_claims(names, stopped=stopped)
-    proved = {
-        x for _, proof in proofs if isinstance(proof, k_induction.Proved) for x in proof.lemmas
-    }
-    by_claim = {
-        name: tuple(x for x in search.print_lemmas(name) if x.name in proved)
+    proved = {x for _, proof in proofs if isinstance(proof, Proved) for x in proof.lemmas}
+    invariants = {
+        name: tuple(x.condition for x in search.print_lemmas(name) if x.name in proved)
         for name in names
         if search
     }
-    return InferredLemmas(proofs, lemmas, by_claim, stopped, prover.context.system)
+    formulas = [prover.context.system]
+    return Attempt(proofs, {}, stopped, lemmas=lemmas, invariants=invariants, formulas=formulas)
 
 
 def time_share(deadline: Deadline, fraction: float) -> Deadline:
@@ -190,7 +245,7 @@ def time_share(deadline: Deadline, fraction: float) -> Deadline:
 
 def _prove_with_existing_lemmas(
     spec: PreparedSpec, names: Sequence[str], deadline: Deadline
-) -> InferredLemmas | None:
+) -> Attempt | None:
     """Prove the claims from the spec's own lemmas; return `None` unless all are proved."""
     if not any(claim.lemma for claim in spec.loaded.module.claims):
         return None
@@ -201,8 +256,8 @@ def _prove_with_existing_lemmas(
         if error.reason is not Reason.TIME:
             raise
         return None
-    is_proved = proofs and all(isinstance(proof, k_induction.Proved) for _, proof in proofs)
-    return InferredLemmas(proofs, (), {}, None, prover.context.system) if is_proved else None
+    is_proved = proofs and all(isinstance(proof, Proved) for _, proof in proofs)
+    return Attempt(proofs, formulas=[prover.context.system]) if is_proved else None
 
 
 def _with_claims(spec: PreparedSpec, claims: Sequence[Claim]) -> PreparedSpec:
@@ -240,89 +295,48 @@ def _prepare_strengthening(
     return replace(context, invariants=proved), table, hints
 
 
-@dataclass(frozen=True, eq=False)
-class InferenceResult:
-    """The proof result of each claim, and the invariants that were inferred."""
-
-    context: k_induction.ProofContext
-    proofs: tuple[tuple[Goal, k_induction.ProofResult], ...]
-    invariants: Mapping[str, invariant_inference.InferredInvariant]
-    stopped: Reason | None = None
-    """Why the search was cut short, if it was."""
-
-    @property
-    def conjuncts(self) -> tuple[Goal, ...]:
-        """The distinct conjuncts of all inferred invariants."""
-        inferred = self.invariants.values()
-        all_goals = (goal for found in inferred for goal in (*found.implied, *found.conjuncts))
-        return tuple({goal.name: goal for goal in all_goals}.values())
-
-
-def infer_invariants(
-    spec: PreparedSpec,
-    for_all: tuple[str, ...],
-    names: tuple[str, ...],
-    deadline: Deadline,
-) -> InferenceResult:
-    """Infer invariants that imply the claims `names`, or all claims if it is empty.
-
-    On Ctrl-C or a timeout, return the results so far.
-
-    Raises: `ConfigError` and `CancelledError` as `encode_spec` does; `ConfigError` (MC364) for an
-    unsupported field type.
-    """
-    context = encode_spec(spec, for_all, deadline, as_counters=True)
+def _prove_with_spacer(task: ProofTask, deadline: Deadline) -> Attempt:
+    """Infer an invariant for each selected claim; at a limit or Ctrl-C, return those so far."""
+    spec = task.spec
+    context = encode_spec(spec, task.request.for_all, deadline, as_counters=True)
     for process in spec.loaded.module.processes:
         why = f"it has the process `{process.name}`, and `--for-all` names no sort"
         span = spec.loaded.sources[process.path].line_span(process.line)
         raise ConfigError(InferenceUnsupported(spec.spec, why, span=span))
-    wanted = _selected_goals(context, names)
+    wanted = named_goals(context.system, task.selected_names)
     proofs: dict[str, k_induction.ProofResult] = {}
-    invariants: dict[str, invariant_inference.InferredInvariant] = {}
+    invariants: dict[str, tuple[str, ...]] = {}
+    conjuncts: dict[str, Goal] = {}
     stopped: Reason | None = None
     try:
         with translate_z3_errors():
-            missing = k_induction.find_size_without_init(context)
-            if missing is not None:
-                # Every claim would be vacuous; the proof of `evaluation` reports why.
-                vacuous = missing if isinstance(missing, Unknown) else k_induction.VACUOUS
+            if vacuous := result_without_init(context):
+                # Every claim would hold vacuously; the proof of `evaluation` reports why.
                 proofs = {goal.name: vacuous for goal in wanted}
-                proofs[EVALUATION] = prove_by_induction(
-                    context, k_induction.no_error_goal(context.system), 1
-                )
+                proofs[EVALUATION] = prove_by_induction(context, no_error_goal(context.system), 1)
             else:
                 inference = invariant_inference.prepare_inference(context)
                 for index, goal in enumerate(wanted):
                     time_slice = _time_slice(deadline, len(wanted) - index)
                     result = invariant_inference.infer_invariant(inference, goal, time_slice)
                     if isinstance(result, invariant_inference.InferredInvariant):
-                        invariants[goal.name] = result
-                        result = k_induction.Proved(
-                            1, tuple(implied.name for implied in result.implied)
-                        )
+                        lines = (line.name for line in result.conjuncts if line.formula is not True)
+                        invariants[goal.name] = tuple(lines)
+                        conjuncts |= {x.name: x for x in (*result.implied, *result.conjuncts)}
+                        result = Proved(1, tuple(implied.name for implied in result.implied))
                     proofs[goal.name] = result
     except EncodingError as error:
         raise ConfigError(InferenceUnsupported(spec.spec, str(error))) from None
     except (CancelledError, KeyboardInterrupt) as error:
         stopped = cancellation_reason(error)
     unfinished = Unknown(stopped or Reason.INTERRUPTED, "")
-    results = tuple((goal, proofs.get(goal.name, unfinished)) for goal in wanted)
-    return InferenceResult(context, results, invariants, stopped)
-
-
-def _selected_goals(context: k_induction.ProofContext, names: tuple[str, ...]) -> tuple[Goal, ...]:
-    """Return the goals to prove; lemmas are included only if named."""
-    system = context.system
-    declared = {claim.claim.name for claim in system.claims if claim.claim.lemma}
-    named_lemmas = [
-        lemma for lemma in k_induction.candidate_lemmas(system) if lemma.name in declared & {*names}
-    ]
-    candidates = (
-        *named_lemmas,
-        *k_induction.claim_goals(system),
-        k_induction.no_error_goal(system),
+    return Attempt(
+        [(goal, proofs.get(goal.name, unfinished)) for goal in wanted],
+        stopped=stopped,
+        invariants=invariants,
+        assumption_analysis=AssumptionAnalysis(spec, context, tuple(conjuncts.values()), 1),
+        formulas=[context.system],
     )
-    return tuple(candidate for candidate in candidates if not names or candidate.name in names)
 
 
 def _time_slice(deadline: Deadline, claims: int) -> Deadline:

@@ -1,32 +1,42 @@
-"""Turn each proof attempt into a verdict, with a counterexample to induction if any."""
+"""Turn an attempt at a proof into verdicts, with counterexamples to induction where it failed."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Final
 
+from modelcheck.engines.python.claims import check_assumptions
+from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.limits import Deadline
 from modelcheck.proofs.induction.k_induction import (
+    EVALUATION,
+    VACUOUS,
     Goal,
     InductionFailure,
     ProofResult,
     Proved,
     Refuted,
+    is_decided,
 )
 from modelcheck.proofs.prove import counterexamples
+from modelcheck.proofs.prove.added_lemmas import InvalidLemmaError, required_imports
 from modelcheck.proofs.prove.assumption_analysis import (
-    AssumptionAnalysis,
     required_assumptions,
     small_counterexamples,
     undecided_assumptions,
 )
+from modelcheck.proofs.prove.attempt import Attempt, ProofTask
 from modelcheck.proofs.prove.encoding_limits import describe_table_miss
 from modelcheck.proofs.prove.errors import InvalidAtAllowedSize
 from modelcheck.proofs.prove.request import ProveRequest
-from modelcheck.proofs.smt.cancellation import catch_cancellation
+from modelcheck.proofs.smt.cancellation import (
+    catch_cancellation,
+)
 from modelcheck.proofs.smt.solver import Unknown
+from modelcheck.runner import spec_runner
 from modelcheck.runner.iteration_limits import table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results import verdict as verdicts
@@ -34,7 +44,9 @@ from modelcheck.semantics.results.proof import (
     AssumptionNecessity,
     ClaimProof,
     CounterexampleToInduction,
+    InferredLemma,
 )
+from modelcheck.semantics.results.verdict import PropertyResult, Reason, Result
 from modelcheck.semantics.trace import Binding, Trace
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
@@ -44,19 +56,81 @@ _REACHABILITY_TIMEOUT_S: Final = 2.0
 _MAX_READABLE_SIZE: Final = 7
 """A counterexample with a larger or negative parameter is replaced by a small one if possible."""
 _NOT_SEARCHED: Final = counterexamples.CounterexampleSearch({}, is_complete=False)
+_NO_CERTIFICATE_NOTE: Final = (
+    "no certificate: time limit reached before its obligations were generated"
+)
+
+
+def build_result(task: ProofTask, attempt: Attempt) -> Result:
+    """Return the verdicts of the selected claims, after looking for violations of the open ones."""
+    spec, request, violations = task.spec, task.request, attempt.violations
+    proofs = attempt.proofs
+    if attempt.is_abandoned and attempt.stopped is not None:
+        proofs = [(goal, Unknown(attempt.stopped, "")) for goal in task.placeholder_goals]
+    proofs = (attempt.limits or task.limits).withdraw([*proofs])
+    wanted = {*request.properties} or {*violations, *(goal.name for goal, _ in proofs)}
+    if any(proof == VACUOUS for goal, proof in proofs if goal.name in wanted):
+        wanted.add(EVALUATION)  # its counterexample shows that there is no initial state
+    proofs = [(x, proof) for x, proof in proofs if x.name in wanted and x.name not in violations]
+    undecided = [goal.name for goal, proof in proofs if not is_decided(proof)]
+    # The builder records in this copy if it is cancelled itself.
+    deadline = replace(task.deadline, stopped=attempt.stopped)
+    builder = _VerdictBuilder(spec, request, deadline, attempt, undecided)
+    properties = [result for name, result in violations.items() if name in wanted]
+    values = _symbolic_constant_values(spec, request)
+    claim_proofs = [ClaimProof(result.name, values=values) for result in properties]
+    kinds = spec.loaded.module.claim_kinds() | IMPLICIT_CLAIMS
+    for goal, proof in proofs:
+        verdict, claim = builder.build_verdict(goal, proof)
+        # A goal that the spec does not declare is `evaluation`, or a lemma that was added.
+        kind = kinds.get(goal.name, ClaimKind.INVARIANT)
+        properties.append(PropertyResult(goal.name, kind, verdict))
+        claim_proofs.append(claim)
+    reasons = [x.verdict.reason for x in properties if isinstance(x.verdict, verdicts.Inconclusive)]
+    is_missing = request.wants_certificate and attempt.certificate is None
+    is_interrupted = deadline.stopped is Reason.INTERRUPTED
+    stopped = deadline.stopped if reasons or is_missing or is_interrupted else None
+    depth = max((claim.k or 0 for claim in claim_proofs), default=0)
+    return Result(
+        method=request.method,
+        statistics=verdicts.Statistics(0, 0, depth),
+        complete=all(isinstance(result.verdict, verdicts.Holds) for result in properties),
+        stopped=stopped or next(iter(reasons), None),
+        properties=tuple(properties),
+        covers=(),
+        actions=(),
+        assumptions=() if request.for_all else check_assumptions(spec.program),
+        engine="z3",
+        proofs=tuple(claim_proofs),
+        unknowns=request.for_all,
+        certificate=attempt.certificate,
+        unchecked_axioms=attempt.unchecked_axioms,
+        note=attempt.note or (_NO_CERTIFICATE_NOTE if is_missing else None),
+        lemmas=tuple(_with_imports(spec, lemma) for lemma in attempt.lemmas),
+    )
+
+
+def keep_violations(task: ProofTask, found: Attempt) -> None:
+    """Leave new violations with the supervisor, unless they may need other parameters."""
+    keeper = spec_runner.violation_keeper(task.spec, task.request.cross_check)
+    if keeper is not None and (found.proofs or found.violations) and not task.request.for_all:
+        keeper(build_result(task, found))
+
+
+def _with_imports(spec: PreparedSpec, lemma: InferredLemma) -> InferredLemma:
+    with suppress(InvalidLemmaError):
+        return replace(lemma, imports=required_imports(spec, [lemma.method]))
+    return lemma
 
 
 @dataclass(eq=False)
-class VerdictBuilder:
+class _VerdictBuilder:
     """Converts a spec's proof results to verdicts; `unproved` names the open claims."""
 
     spec: PreparedSpec
     request: ProveRequest
     deadline: Deadline
-    assumption_analysis: AssumptionAnalysis | None
-    invariants: Mapping[str, tuple[str, ...]]
-    known_assumptions: Mapping[str, tuple[AssumptionNecessity, ...]]
-    """The assumptions that each proof needs, where already computed."""
+    attempt: Attempt
     unproved: Sequence[str]
 
     def build_verdict(self, goal: Goal, proof: ProofResult) -> tuple[verdicts.Verdict, ClaimProof]:
@@ -71,7 +145,7 @@ class VerdictBuilder:
             case Proved(k, used):
                 names = tuple(name for name in used if name != goal.name)
                 needed = self._required_assumptions(goal)
-                lines = self.invariants.get(goal.name, ())
+                lines = self.attempt.invariants.get(goal.name, ())
                 claim = ClaimProof(
                     goal.name, k, names, assumption_necessity=needed, inferred_invariant=lines
                 )
@@ -85,7 +159,7 @@ class VerdictBuilder:
             case InductionFailure():
                 return self._induction_failure_verdict(goal, proof)
             case Unknown(reason, message):
-                gave_up = reason in {verdicts.Reason.TIME, verdicts.Reason.UNKNOWN}
+                gave_up = reason in {Reason.TIME, Reason.UNKNOWN}
                 if gave_up and (violation := self._explicit_violation_verdict(goal)):
                     return violation
                 return verdicts.Inconclusive(reason), ClaimProof(goal.name, solver_message=message)
@@ -95,7 +169,7 @@ class VerdictBuilder:
         violation = self._explicit_search.violations.get(goal.name)
         if violation is None:
             return None
-        values = symbolic_constant_values(self.spec, self.request)
+        values = _symbolic_constant_values(self.spec, self.request)
         return violation.verdict, ClaimProof(goal.name, values=values)
 
     def _induction_failure_verdict(
@@ -111,11 +185,11 @@ class VerdictBuilder:
         values = tuple(proof.values.items())
         trace = self._trace_with_error_message(proof)
         obstacle = CounterexampleToInduction(trace, values, is_reachable, proof.violated_lemma)
-        lines = self.invariants.get(goal.name, ())
+        lines = self.attempt.invariants.get(goal.name, ())
         claim = ClaimProof(
             goal.name, proof.k, counterexample_to_induction=obstacle, inferred_invariant=lines
         )
-        return verdicts.Inconclusive(verdicts.Reason.INDUCTION), claim
+        return verdicts.Inconclusive(Reason.INDUCTION), claim
 
     def _trace_with_error_message(self, proof: InductionFailure) -> Trace:
         """Return the failing step, with CPython's error message if it raises."""
@@ -131,7 +205,7 @@ class VerdictBuilder:
     @cached_property
     def _explicit_search(self) -> counterexamples.CounterexampleSearch:
         """The explicit-state search of all unproved claims, at the spec's declared sizes."""
-        if self.deadline.stopped is verdicts.Reason.INTERRUPTED or (
+        if self.deadline.stopped is Reason.INTERRUPTED or (
             self.request.for_all and not counterexamples.assumptions_hold(self.spec)
         ):
             return _NOT_SEARCHED
@@ -146,11 +220,11 @@ class VerdictBuilder:
         is_wanted = goal.name in claim_names and (not wanted or goal.name in wanted)
         if not (self.request.for_all and is_wanted):
             return ()
-        if self.assumption_analysis is None:
-            return self.known_assumptions.get(goal.name, ())
+        if (analysis := self.attempt.assumption_analysis) is None:
+            return self.attempt.needs.get(goal.name, ())
         if self.deadline.stopped is not None:
-            return undecided_assumptions(self.assumption_analysis)
-        return required_assumptions(self.assumption_analysis, goal)
+            return undecided_assumptions(analysis)
+        return required_assumptions(analysis, goal)
 
     def _is_reachable(self, proof: InductionFailure) -> bool | None:
         state = proof.trace.steps[0].state
@@ -165,12 +239,9 @@ class VerdictBuilder:
 
     def _small_counterexamples(self, goal: Goal) -> Iterator[Refuted]:
         """Yield counterexamples to `goal` at small values of the symbolic parameters."""
-        if (
-            self.request.for_all
-            and self.assumption_analysis is not None
-            and self.deadline.stopped is None
-        ):
-            yield from small_counterexamples(self.assumption_analysis.context, goal)
+        analysis = self.attempt.assumption_analysis
+        if self.request.for_all and analysis is not None and self.deadline.stopped is None:
+            yield from small_counterexamples(analysis.context, goal)
 
     def _violation_verdict(
         self, goal: Goal, refuted: Refuted
@@ -190,16 +261,14 @@ class VerdictBuilder:
         )
         verdict = counterexamples.confirm_violation(spec, goal.name, refuted.trace)
         if verdict is not None or not table_lookups(spec.loaded.module):
-            return verdict or verdicts.Inconclusive(verdicts.Reason.EVALUATION), claim
+            return verdict or verdicts.Inconclusive(Reason.EVALUATION), claim
         search = counterexamples.find_counterexamples(spec, [goal.name], self.deadline)
         if goal.name in search.violations:
             return search.violations[goal.name].verdict, claim
         claim = ClaimProof(goal.name, solver_message=describe_table_miss(self.spec))
-        return verdicts.Inconclusive(verdicts.Reason.UNKNOWN), claim
+        return verdicts.Inconclusive(Reason.UNKNOWN), claim
 
 
-def symbolic_constant_values(spec: PreparedSpec, request: ProveRequest) -> Binding:
+def _symbolic_constant_values(spec: PreparedSpec, request: ProveRequest) -> Binding:
     """Return the concrete values that the symbolic constants have in the loaded spec."""
-    return tuple(
-        parameter for parameter in spec.loaded.module.parameters if parameter[0] in request.for_all
-    )
+    return tuple(pair for pair in spec.loaded.module.parameters if pair[0] in request.for_all)

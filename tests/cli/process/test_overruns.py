@@ -85,7 +85,7 @@ def test_a_killed_check_keeps_its_violations(tmp_path: Path) -> None:
     ("words", "last_phase"),
     [
         (["bmc", "--keep-going", "--max-depth", "2"], "proofs.bmc.command._check_liveness"),
-        (["prove", "--time", "1h"], "proofs.prove.command._ProofSession._build_certificate"),
+        (["prove", "--time", "1h"], "proofs.prove.attempt.ProofTask.certify"),
     ],
 )
 def test_a_killed_solver_keeps_its_violations(

@@ -23,7 +23,7 @@ from modelcheck.proofs.induction.k_induction import (
     houdini,
     prove_by_induction,
 )
-from modelcheck.proofs.prove import command as prove_module
+from modelcheck.proofs.prove import command, fixed_size
 from modelcheck.proofs.prove.certificates import serialize_certificate
 from modelcheck.proofs.prove.manifest_proofs import reprove_claims
 from modelcheck.proofs.prove.recheck import recheck_certificate
@@ -326,7 +326,7 @@ def encode(spec: str, for_all: tuple[str, ...] = ()) -> ProofContext:
 
 
 def prove(spec: str, **options: Any) -> Result:
-    (outcome,) = prove_module.prove_all(ProveRequest(spec, **options))
+    (outcome,) = command.prove_all(ProveRequest(spec, **options))
     assert isinstance(outcome, Outcome), outcome.error
     return outcome.result
 
@@ -357,7 +357,7 @@ def test_every_way_of_reading_and_writing_is_seen(tmp_path: Path) -> None:
 def test_no_false_claim_is_proved(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, many_goals: int
 ) -> None:
-    monkeypatch.setattr(prove_module, "_MANY_GOALS", many_goals)
+    monkeypatch.setattr(fixed_size, "_MANY_GOALS", many_goals)
     result = prove(write_spec(tmp_path, ROUTES))
     assert names_with(Holds, result) == {"untouched"}
     assert names_with(Violated, result) >= {"evaluation", "always_changes", "reads_guard"}
@@ -453,7 +453,7 @@ def test_the_system_is_encoded_as_often_for_many_claims_as_for_few(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, claim: str
 ) -> None:
     solvers: list[None] = []
-    monkeypatch.setattr(prove_module, "_MANY_GOALS", 0)
+    monkeypatch.setattr(fixed_size, "_MANY_GOALS", 0)
     create = Solver.__init__
     monkeypatch.setattr(
         Solver,

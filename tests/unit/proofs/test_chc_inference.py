@@ -29,7 +29,6 @@ from modelcheck.proofs.induction.k_induction import (
     prove_by_induction,
 )
 from modelcheck.proofs.prove.command import prove_all
-from modelcheck.proofs.prove.inference import infer_invariants
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.prove.smt_encoding import encode_spec
 from modelcheck.proofs.smt.terms import z3
@@ -81,10 +80,8 @@ def load_and_prepare(path: Path, name: str) -> PreparedSpec:
 @cache
 def inferred_conjuncts(spec: str, name: str, claim: str) -> tuple[str, ...]:
     """Return the conjuncts of the invariant inferred for `claim`."""
-    answer = infer_invariants(
-        load_and_prepare(ALL_N / spec, name), NTF, (claim,), Deadline.after(GENEROUS_S)
-    )
-    return tuple(each.name for each in answer.invariants[claim].conjuncts)
+    _, proofs = prove_with_inference(f"{spec}::{name}", claim)
+    return proofs[claim].inferred_invariant
 
 
 def is_proved(path: Path, name: str, claim: str) -> bool:

@@ -15,7 +15,7 @@ import pytest
 from modelcheck.cli.main import run
 from modelcheck.limits import CancelledError, Progress
 from modelcheck.proofs.first_order.induction import InductionProver
-from modelcheck.proofs.prove import command
+from modelcheck.proofs.prove import all_sizes, command
 from modelcheck.proofs.prove.added_lemmas import InvalidLemmaError, add_lemmas, required_imports
 from modelcheck.proofs.prove.certificates import read_certificate, serialize_certificate
 from modelcheck.proofs.prove.counterexamples import instantiate_spec
@@ -124,7 +124,7 @@ def write(folder: Path, text: str = ROOM) -> str:
 def offer(monkeypatch: pytest.MonkeyPatch, *lemmas: InferredLemma) -> list[Trial]:
     """Replace the search by one trial of `lemmas`, which the returned list receives."""
     tried: list[Trial] = []
-    monkeypatch.setattr(command, "search_lemmas", lambda x, _: tried.append(x.try_lemmas(lemmas)))
+    monkeypatch.setattr(all_sizes, "search_lemmas", lambda x, _: tried.append(x.try_lemmas(lemmas)))
     return tried
 
 
@@ -257,7 +257,7 @@ def test_a_search_that_runs_out_of_time_reports_its_progress_and_lemmas(
         trials.deadline.expires_at = 0.0
         raise CancelledError(Reason.TIME)
 
-    monkeypatch.setattr(command, "search_lemmas", search)
+    monkeypatch.setattr(all_sizes, "search_lemmas", search)
     reports: list[Progress] = []
     request = ProveRequest(room.spec, for_all=("Node",), find=True, cross_check=0)
     (outcome,) = command.prove_all(request, reports.append)

@@ -13,8 +13,7 @@ from modelcheck.limits import CancelledError
 from modelcheck.proofs.first_order.model_finding import ModelFinder
 from modelcheck.proofs.first_order.transition_system import FirstOrderSystem, Transition
 from modelcheck.proofs.induction.k_induction import Refuted
-from modelcheck.proofs.prove import command as prove_module
-from modelcheck.proofs.prove import parameterized_proofs, smt_encoding
+from modelcheck.proofs.prove import fixed_size, parameterized_proofs, smt_encoding
 from modelcheck.proofs.prove.command import prove_all
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.smt import solver
@@ -354,7 +353,7 @@ def test_a_later_timeout_does_not_erase_a_counterexample(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     refuted: set[str] = set()
-    solve = prove_module.prove_by_induction
+    solve = fixed_size.prove_by_induction
 
     def time_out_on_retry(theory: Any, goal: Any, most_k: int) -> Any:
         if goal.name in refuted:
@@ -364,7 +363,7 @@ def test_a_later_timeout_does_not_erase_a_counterexample(
             refuted.add(goal.name)
         return proof
 
-    monkeypatch.setattr(prove_module, "prove_by_induction", time_out_on_retry)
+    monkeypatch.setattr(fixed_size, "prove_by_induction", time_out_on_retry)
     text = COUNTER.format(starts=True, least=0, bound=1)
     assert prove(tmp_path, text, "N").exit_code == ExitCode.SAFETY
 

@@ -1,4 +1,4 @@
-"""Search for lemmas that prove claims for sorts of every size.
+"""Prove claims for sorts of every size, and with `--find` search for the lemmas that they lack.
 
 Lemmas are inferred at a small size, against samples of the neighbouring sizes, and then tried for
 all sizes.  If that fails, the instance grows towards the size of the counterexample, as in IC3PO.
@@ -8,27 +8,56 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
+from dataclasses import replace
+from functools import partial
 from typing import Final, TypeAlias
 
 from modelcheck.limits import CancelledError
-from modelcheck.proofs.induction.k_induction import Refuted
+from modelcheck.proofs.first_order.certificate_obligations import proof_outline
+from modelcheck.proofs.induction.k_induction import (
+    EVALUATION,
+    Goal,
+    Refuted,
+    is_decided,
+)
 from modelcheck.proofs.parametric.symbolic_parameters import sorts_among
 from modelcheck.proofs.prove.added_lemmas import add_lemmas
-from modelcheck.proofs.prove.counterexamples import find_counterexamples, try_instantiate_spec
-from modelcheck.proofs.prove.inference import time_share
-from modelcheck.proofs.prove.lemma_trials import LemmaTrials
+from modelcheck.proofs.prove.attempt import TIME_SHARE_DIVISOR, Attempt, ProofTask
+from modelcheck.proofs.prove.counterexamples import (
+    assumptions_hold,
+    find_counterexamples,
+    try_instantiate_spec,
+)
+from modelcheck.proofs.prove.encoding_limits import EncodingLimits
+from modelcheck.proofs.prove.inference import (
+    time_share,
+)
+from modelcheck.proofs.prove.lemma_trials import LemmaTrials, Trial, prove_with_lemmas
+from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.prove.ranks.candidates import rank_lemmas
+from modelcheck.proofs.prove.recheck import (
+    build_parameterized_certificate,
+    with_inferred_lemmas,
+)
 from modelcheck.proofs.prove.state_sampling import sample_instance
+from modelcheck.proofs.smt.cancellation import (
+    translate_z3_errors,
+)
 from modelcheck.proofs.smt.integers import TooWideError
 from modelcheck.proofs.strengthening.instances import Instance
 from modelcheck.proofs.strengthening.uniform_search import UniformSearch
 from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.proof import InferredLemma
+from modelcheck.semantics.results.proof import (
+    InferredLemma,
+)
 from modelcheck.semantics.results.verdict import Reason, Violated
+from modelcheck.source.quoting import quote_names
 
 _Sizes: TypeAlias = Mapping[str, int]
 
+_SEARCH_TIMEOUT_PER_CLAIM_S: Final = 60.0
+"""The time per claim to search for lemmas for every size, when there is no overall limit."""
 _FIRST_SIZE: Final = 2
 _NEIGHBOURS: Final = (1, 2, -1)
 """The differences from the first size at which the spec is sampled too."""
@@ -38,6 +67,111 @@ _MAX_FAILURES_SAMPLED: Final = 4
 _MAX_SAMPLED_SIZE: Final = 8
 _ROUNDS_TIME_FRACTION: Final = 0.85
 """The rest is for a trial of the lemmas so far."""
+_OUT_OF_TIME_NOTE: Final = "the search for lemmas ran out of time; allow more with `--time`"
+
+
+def prove_for_all_sizes(task: ProofTask) -> Attempt:
+    """Prove the claims by mutual induction, with the sorts in `for_all` at every size.
+
+    Raises: `ConfigError` as `ParameterizedProver.prove_claims` does; `KeyboardInterrupt`.
+    """
+    request, attempt = task.request, Attempt(violations=task.find_violated_lemmas())
+    prover = ParameterizedProver(
+        task.spec, request.for_all, task.proof_deadline, request.wants_certificate
+    )
+    omitted: set[str] = set()
+    try:
+        with translate_z3_errors(task.deadline.is_out_of_memory):
+            if request.find:
+                attempt, trial = _find_best_trial(task, prover, attempt)
+                if attempt.is_abandoned:
+                    return attempt
+                attempt, prover = _adopt_lemmas(prover, trial, attempt)
+                omitted = {*attempt.violations, *(lemma.name for lemma in attempt.lemmas)}
+                omitted |= {goal.name for goal, _ in attempt.proofs}
+            proofs, needs = prover.prove_claims(omitted)
+    except CancelledError as error:
+        return attempt.abandon(error.reason)
+    attempt = replace(
+        attempt,
+        proofs=(*attempt.proofs, *proofs),
+        needs=needs,
+        formulas=[prover.conditions],
+        unchecked_axioms=prover.unchecked_axioms,
+    )
+    outline = proof_outline(prover.conditions, prover.outcomes)
+    attempt = task.certify(attempt, outline, partial(build_parameterized_certificate, prover))
+    if attempt.certificate is not None:
+        methods = [lemma.method for lemma in attempt.lemmas]
+        certificate = with_inferred_lemmas(attempt.certificate, task.spec, methods)
+        attempt = replace(attempt, certificate=certificate)
+    if request.find and attempt.stopped is None:
+        return _without_unneeded_lemmas(task, attempt)
+    return attempt
+
+
+def _without_unneeded_lemmas(task: ProofTask, attempt: Attempt) -> Attempt:
+    """Move undecided lemmas of the spec to a note, if every selected claim is decided."""
+    undecided = [goal.name for goal, proof in attempt.proofs if not is_decided(proof)]
+    if task.request.properties or not undecided or {*undecided} & {*task.selected_names}:
+        return attempt
+    proofs = [(goal, proof) for goal, proof in attempt.proofs if is_decided(proof)]
+    note = f"not proved, and not needed: {quote_names(undecided)}"
+    return replace(attempt, proofs=proofs, note=note)
+
+
+def _find_best_trial(
+    task: ProofTask, plain: ParameterizedProver, attempt: Attempt
+) -> tuple[Attempt, Trial]:
+    """Search for the lemmas that the claims lack; the attempt gains what is refuted on the way."""
+    task.report("trying the spec's own lemmas")
+    trial = Trial((*task.selected_names,), (), plain.outcomes)
+    if trial.open_claims and assumptions_hold(task.spec):
+        search = find_counterexamples(task.spec, trial.open_claims, task.proof_deadline)
+        attempt = replace(attempt, violations={**attempt.violations, **search.violations})
+    trial = replace(trial, claims=tuple(x for x in trial.claims if x not in attempt.violations))
+    if not trial.open_claims:
+        return attempt, trial
+    # The rest of the time is for the final proof.
+    seconds = task.proof_deadline.remaining_s * (1 - 1 / TIME_SHARE_DIVISOR)
+    if task.proof_deadline.expires_at is None:
+        seconds = _SEARCH_TIMEOUT_PER_CLAIM_S * len(trial.open_claims)
+    deadline, refuted = task.deadline_after(seconds), dict[str, Refuted]()
+    trials = LemmaTrials(task.spec, plain.names, trial.claims, deadline, task.report, best=trial)
+    try:
+        with translate_z3_errors(deadline.is_out_of_memory):
+            search_lemmas(trials, refuted)
+        is_late = deadline.has_expired
+    except CancelledError as error:
+        if error.reason is not Reason.TIME:
+            return replace(attempt, lemmas=trials.best.inductive).abandon(error.reason), trials.best
+        is_late = True  # the search may stop before its deadline, to try what it has found
+    task.report("checking the final proof")
+    proofs = [(Goal(name, formula=True), proof) for name, proof in refuted.items()]
+    note = _OUT_OF_TIME_NOTE if trials.best.open_claims and is_late else None
+    # These lemmas are reported if the final proof is cancelled.
+    return replace(attempt, proofs=proofs, lemmas=trials.best.inductive, note=note), trials.best
+
+
+def _adopt_lemmas(
+    plain: ParameterizedProver, trial: Trial, attempt: Attempt
+) -> tuple[Attempt, ParameterizedProver]:
+    """Return the attempt with the lemmas of `trial` that it needs, and their prover."""
+    prover, lemmas = prove_with_lemmas(plain, trial)
+    final = Trial(trial.claims, lemmas, prover.outcomes)
+    invariants: dict[str, tuple[str, ...]] = {}
+    for name in trial.claims:
+        # The final proof of `evaluation` cites every lemma, to show that it does not raise.
+        needed = (trial if name == EVALUATION else final).needed_by(name)
+        invariants[name] = tuple(lemma.condition for lemma in needed)
+    attempt = replace(
+        attempt,
+        lemmas=lemmas,
+        invariants=invariants,
+        limits=EncodingLimits(prover.spec, prover.names, prover.deadline),
+        proved_lemmas=[lemma.name for lemma in final.inductive],
+    )
+    return attempt, prover
 
 
 def search_lemmas(trials: LemmaTrials, refuted: dict[str, Refuted]) -> None:

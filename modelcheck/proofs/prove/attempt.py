@@ -1,0 +1,150 @@
+"""What each method of `mc prove` is given, `ProofTask`, and what it returns, `Attempt`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import partial
+from typing import Final, TypeAlias
+
+from modelcheck.limits import CancelledError, Deadline
+from modelcheck.proofs.induction.k_induction import (
+    EVALUATION,
+    Goal,
+    ProofResult,
+)
+from modelcheck.proofs.prove.assumption_analysis import AssumptionAnalysis
+from modelcheck.proofs.prove.counterexamples import (
+    SEARCH_TIMEOUT_S,
+    assumptions_hold,
+    find_counterexamples,
+)
+from modelcheck.proofs.prove.cross_check import Formulas
+from modelcheck.proofs.prove.encoding_limits import EncodingLimits
+from modelcheck.proofs.prove.request import ProveRequest
+from modelcheck.proofs.smt.cancellation import (
+    CancellationCheck,
+    translate_z3_errors,
+)
+from modelcheck.runner.progress_log import StageProgress
+from modelcheck.runner.spec_loading import PreparedSpec
+from modelcheck.semantics.results.proof import (
+    AssumptionNecessity,
+    Certificate,
+    InductionProof,
+    InferredLemma,
+)
+from modelcheck.semantics.results.verdict import PropertyResult, Reason
+
+TIME_SHARE_DIVISOR: Final = 4
+"""The inverse of the share of the time that is reserved for a secondary search."""
+
+Proofs: TypeAlias = Sequence[tuple[Goal, ProofResult]]
+
+
+@dataclass(frozen=True, eq=False)
+class Attempt:
+    """What a method of proof has found.  It is not yet a verdict: see `build_result`."""
+
+    proofs: Proofs = ()
+    violations: Mapping[str, PropertyResult] = field(default_factory=dict)
+    """The claims and lemmas that an explicit-state search refuted before z3 saw them."""
+    stopped: Reason | None = None
+    """Why the work was cut short, if it was."""
+    is_abandoned: bool = False
+    """Whether every claim outside `violations` is undecided, whatever `proofs` says."""
+    lemmas: tuple[InferredLemma, ...] = ()
+    invariants: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """For each claim, the source of the inferred conditions that its proof uses."""
+    needs: Mapping[str, tuple[AssumptionNecessity, ...]] = field(default_factory=dict)
+    """For each claim, the assumptions that its proof needs, if the method has found that out."""
+    assumption_analysis: AssumptionAnalysis | None = None
+    """Otherwise, the means to find it out."""
+    formulas: Sequence[Formulas] = ()
+    """The encodings that the proofs trust, for the cross-check."""
+    limits: EncodingLimits | None = None
+    """If the proofs are about the spec with `lemmas` added, that spec and its limits."""
+    proved_lemmas: Sequence[str] = ()
+    """The added lemmas that are proved.  They get no verdict, but the cross-check tests them."""
+    unchecked_axioms: tuple[str, ...] = ()
+    certificate: Certificate | None = None
+    note: str | None = None
+
+    def abandon(self, reason: Reason) -> Attempt:
+        """Return the attempt without its proofs.  Violations and lemmas are still reported."""
+        return replace(self, is_abandoned=True, stopped=reason, certificate=None)
+
+
+@dataclass(frozen=True, eq=False)
+class ProofTask:
+    """One spec to prove, and the time to do it in."""
+
+    spec: PreparedSpec
+    request: ProveRequest
+    deadline: Deadline
+    """The end of all work.  Its observer receives the progress."""
+    proof_deadline: Deadline
+    """The end of z3's work, which leaves time to search for violations of the open claims."""
+    limits: EncodingLimits
+
+    @staticmethod
+    def start(spec: PreparedSpec, request: ProveRequest, deadline: Deadline) -> ProofTask:
+        """Return the task of proving `spec` in the time that `deadline` has left."""
+        proof_deadline = replace(deadline)
+        if proof_deadline.expires_at is not None:
+            reserved_s = min(SEARCH_TIMEOUT_S, deadline.remaining_s / TIME_SHARE_DIVISOR)
+            proof_deadline.expires_at -= reserved_s
+        limits = EncodingLimits(spec, request.for_all, proof_deadline)
+        return ProofTask(spec, request, deadline, proof_deadline, limits)
+
+    @property
+    def placeholder_goals(self) -> list[Goal]:
+        """The goals without their formulas, lemmas first."""
+        claims = [claim for claim in self.spec.loaded.module.claims if claim.kind.is_safety]
+        claims.sort(key=lambda claim: not claim.lemma)
+        goals = [Goal(claim.name, formula=True, over_steps=claim.over_steps) for claim in claims]
+        return [*goals, Goal(EVALUATION, formula=True)]
+
+    @property
+    def lemma_names(self) -> list[str]:
+        """The names of the spec's own lemmas."""
+        return [claim.name for claim in self.spec.loaded.module.claims if claim.lemma]
+
+    @property
+    def selected_names(self) -> list[str]:
+        """The names of the selected claims; lemmas are included only if named."""
+        names = [goal.name for goal in self.placeholder_goals]
+        wanted = self.request.properties or {*names}.difference(self.lemma_names)
+        return [name for name in names if name in wanted]
+
+    def report(self, stage: str) -> None:
+        """Show the user what is being done."""
+        self.deadline.report(partial(StageProgress, 0, 0, 0, 0, stage=stage))
+
+    def deadline_after(self, seconds: float) -> Deadline:
+        """Return the deadline of a stage, which Ctrl-C and the memory limit end too."""
+        return replace(self.deadline, expires_at=self.deadline.now() + seconds)
+
+    def find_violated_lemmas(self) -> Mapping[str, PropertyResult]:
+        """Return the lemmas that a short explicit-state search refutes."""
+        if not self.lemma_names or not assumptions_hold(self.spec):
+            return {}
+        return find_counterexamples(self.spec, self.lemma_names, self.deadline).violations
+
+    def certify(
+        self,
+        attempt: Attempt,
+        outline: Sequence[InductionProof],
+        build: Callable[[list[InductionProof], CancellationCheck], Certificate],
+    ) -> Attempt:
+        """Add the certificate of `outline`, if it was requested and time permits."""
+        if not self.request.wants_certificate:
+            return attempt
+        try:
+            with translate_z3_errors(self.deadline.is_out_of_memory):
+                admissible = (attempt.limits or self.limits).admissible(outline)
+                # Only the time counts: after Ctrl-C, the proofs so far are still certified.
+                certificate = build(admissible, Deadline(self.deadline.expires_at).check_cancelled)
+        except CancelledError as error:
+            return replace(attempt, stopped=error.reason)
+        return replace(attempt, certificate=certificate)
