@@ -17,9 +17,6 @@ from modelcheck.tla import claims, state_machine
 from modelcheck.tla.constants import (
     Constant,
     constant_tables,
-    instance_name,
-    mapped_fields,
-    refinement_definitions,
     symmetry_definition,
     type_definitions,
     used_constants,
@@ -36,6 +33,7 @@ from modelcheck.tla.definitions import (
 from modelcheck.tla.expressions.temporal import formula_expressions
 from modelcheck.tla.expressions.translator import translate
 from modelcheck.tla.prelude import BOUND_NAMES, DEFINITIONS, required_modules, with_dependencies
+from modelcheck.tla.refinement import instance_name, mapped_fields, refinement_definitions
 from modelcheck.tla.scope import TlaScope
 from modelcheck.tla.syntax import fill_names, module_name, render_lines
 from modelcheck.tla.total_maps import field_total_depths
