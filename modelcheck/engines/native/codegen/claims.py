@@ -14,7 +14,7 @@ from modelcheck.engines.native.abi.kernel_structs import RAISED, UNMATCHED
 from modelcheck.engines.native.codegen import binding_loops
 from modelcheck.engines.native.codegen import refinement as refinements
 from modelcheck.engines.native.codegen.actions import ActionEmitter, is_taken
-from modelcheck.engines.native.codegen.compilation_unit import flush_probes
+from modelcheck.engines.native.codegen.coverage_probes import flush_probes
 from modelcheck.engines.native.codegen.lowering.context import EmitScope, LoweringContext
 from modelcheck.engines.native.codegen.lowering.memoisation import Memoiser
 from modelcheck.engines.native.codegen.lowering.statements import allocate_locals, emit_body

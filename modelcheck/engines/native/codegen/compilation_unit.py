@@ -1,21 +1,17 @@
-"""A compilation unit: a spec, its layout, and the LLVM module with its coverage bitmap."""
+"""A compilation unit: a spec, its layout, and the LLVM module that receives its functions."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass
-from typing import Final
 
 from modelcheck.engines.native import llvm
-from modelcheck.engines.native.abi.claim_bits import COVERAGE_SYMBOL, bitmap_words
 from modelcheck.engines.native.abi.state_layout import Layout
 from modelcheck.engines.native.codegen.lowering import expressions
 from modelcheck.engines.native.codegen.lowering.context import LoweringContext
-from modelcheck.engines.native.llvm.emitter import I64, FunctionEmitter, LLVMObject, Value
+from modelcheck.engines.native.llvm.emitter import FunctionEmitter, LLVMObject
 from modelcheck.ir.module import Module
 from modelcheck.semantics.results.slowdown import Cause
-
-_WORD_BITS: Final = 64
 
 
 @dataclass(frozen=True, eq=False)
@@ -65,64 +61,3 @@ class CompilationUnit:
         if self.sites is not None and self.layout.slots:  # code without a line copies the state
             emitter.span = max(self.layout.slots, key=lambda slot: slot.width).field.span
         return LoweringContext(emitter, expressions.emit_expr, is_thorough=self.is_thorough)
-
-
-# --- Emit updates of the clause-coverage bitmap used for vacuity detection.
-#
-# The global `[n x i64] @coverage_bitmap` has one bit per probe, which is cleared on a hit. A
-# claim accumulates its hits in local words and writes to the shared bitmap only for a first hit,
-# which is rare.
-
-
-def declare_coverage_bitmap(module: LLVMObject, count: int) -> None:
-    """Add the bitmap for `count` probes to a module, with every bit set."""
-    words = bitmap_words(count)
-    all_set = (1 << count) - 1
-    elements = [all_set >> _WORD_BITS * n & (1 << _WORD_BITS) - 1 for n in range(words)]
-    module.add_global_array(COVERAGE_SYMBOL, llvm.array(I64, words), elements)
-
-
-def any_uncovered(emitter: FunctionEmitter, module: LLVMObject, probes: Iterable[int]) -> Value:
-    """Emit a test of whether any of these probes has not been hit yet."""
-    builder, uncovered = emitter.builder, emitter.constant(0)
-    for word, bits in _masks_by_word(probes).items():
-        pending = builder.load_atomic(
-            _bitmap_word_address(emitter, module, word), "monotonic", _WORD_BITS // 8
-        )
-        uncovered = builder.or_(uncovered, builder.and_(pending, emitter.constant(bits)))
-    return emitter.differs(uncovered, 0)
-
-
-def flush_probes(emitter: FunctionEmitter, module: LLVMObject) -> None:
-    """Emit code that clears the bits of the probes hit since the last flush."""
-    builder, zero = emitter.builder, emitter.constant(0)
-    for word, accumulator in emitter.probe_hits.items():
-        address = _bitmap_word_address(emitter, module, word)
-        hits = builder.load(accumulator)
-        pending = builder.load_atomic(address, "monotonic", _WORD_BITS // 8)
-        with emitter.if_then(builder.icmp_unsigned("!=", builder.and_(pending, hits), zero)):
-            builder.atomic_rmw("and", address, builder.not_(hits), "monotonic")
-    emitter.probe_hits.clear()
-
-
-def record_probe(emitter: FunctionEmitter, module: LLVMObject, probe: int) -> None:
-    """Emit code that clears one probe's bit."""
-    word, bit = divmod(probe, _WORD_BITS)
-    with emitter.if_then(any_uncovered(emitter, module, [probe])):
-        keep_mask = emitter.constant(~(1 << bit) & (1 << _WORD_BITS) - 1)
-        emitter.builder.atomic_rmw(
-            "and", _bitmap_word_address(emitter, module, word), keep_mask, "monotonic"
-        )
-
-
-def _bitmap_word_address(emitter: FunctionEmitter, module: LLVMObject, word: int) -> Value:
-    indexes = [emitter.constant(0), emitter.constant(word)]
-    return emitter.builder.gep(module.globals[COVERAGE_SYMBOL], indexes)
-
-
-def _masks_by_word(probes: Iterable[int]) -> dict[int, int]:
-    masks: dict[int, int] = {}
-    for probe in probes:
-        word, bit = divmod(probe, _WORD_BITS)
-        masks[word] = masks.get(word, 0) | 1 << bit
-    return masks

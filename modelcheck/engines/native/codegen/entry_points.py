@@ -23,7 +23,7 @@ from modelcheck.engines.native.abi import claim_bits
 from modelcheck.engines.native.abi.bailouts import Unsupported
 from modelcheck.engines.native.abi.kernel_structs import MAX_ACTIONS
 from modelcheck.engines.native.abi.state_layout import state_layout
-from modelcheck.engines.native.codegen import actions, compilation_unit
+from modelcheck.engines.native.codegen import actions, compilation_unit, coverage_probes
 from modelcheck.engines.native.codegen.binding_loops import TableLocation
 from modelcheck.engines.native.codegen.claims import ClaimEmitter
 from modelcheck.engines.native.llvm.emitter import I64, LLVMObject
@@ -61,7 +61,7 @@ def compile_claims(
     bits = claim_bits.assign_claim_bits(spec)
     claims = ClaimEmitter(_new_action_emitter(spec, sites, is_thorough=is_thorough))
     module, first = claims.actions.unit.module, len(claims.instrumented.clauses)
-    compilation_unit.declare_coverage_bitmap(module, first + len(claim_bits.abstract_actions(spec)))
+    coverage_probes.declare_coverage_bitmap(module, first + len(claim_bits.abstract_actions(spec)))
     skipped = module.add_global_array(claim_bits.SKIPPED_CLAIMS_SYMBOL, llvm.array(I64, 1), [0])
     claims.emit_claim_checker(
         "judge", bits.states, bits.overflow_states, over_steps=False, skipped=skipped

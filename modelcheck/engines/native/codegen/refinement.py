@@ -4,7 +4,7 @@
     i32 @"NAME/matches"(i64* from, i64* to)     whether an abstract action takes this step
 
 Both may bail out to the Python engine.  Coverage probes record which abstract actions are matched
-(see `compilation_unit`).
+(see `coverage_probes`).
 """
 
 from __future__ import annotations
@@ -16,11 +16,8 @@ from modelcheck.engines.native import llvm
 from modelcheck.engines.native.abi.state_layout import Layout, layout_fields
 from modelcheck.engines.native.codegen.actions import BAILED_OUT, TAKEN, ActionEmitter
 from modelcheck.engines.native.codegen.binding_loops import alloca_choice_vector
-from modelcheck.engines.native.codegen.compilation_unit import (
-    CompilationUnit,
-    any_uncovered,
-    record_probe,
-)
+from modelcheck.engines.native.codegen.compilation_unit import CompilationUnit
+from modelcheck.engines.native.codegen.coverage_probes import any_uncovered, record_probe
 from modelcheck.engines.native.codegen.lowering.context import EmitScope
 from modelcheck.engines.native.codegen.lowering.statements import allocate_locals, emit_body
 from modelcheck.engines.native.codegen.state_access import StateFields, states_equal, store_state

@@ -18,7 +18,7 @@ from support.manual_kernels import ACTIONS, CLAIM, CLAIM_MASKS, COVER, FINAL, OU
 from modelcheck.engines.native import llvm
 from modelcheck.engines.native.abi.claim_bits import SKIPPED_CLAIMS_SYMBOL
 from modelcheck.engines.native.abi.kernel_structs import DEADLOCK
-from modelcheck.engines.native.codegen.compilation_unit import declare_coverage_bitmap
+from modelcheck.engines.native.codegen.coverage_probes import declare_coverage_bitmap
 from modelcheck.engines.native.llvm.dsl import U64, Array, FunctionBuilder, define_function
 from modelcheck.engines.options import OptLevel
 from modelcheck.engines.sharded import frontier, stored_levels, worker
