@@ -2,38 +2,30 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable, Sequence
+from collections.abc import Generator, Iterable
 from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import dataclass, replace
-from typing import Final, TypeVar
+from typing import Final
 
 from modelcheck.compiler.checks.call_graph import CallGraph
 from modelcheck.compiler.tiers import require_compiled
 from modelcheck.engines.claim_hits import Hit, HitLog, LocatedHit
 from modelcheck.engines.options import EngineOptions, Options
-from modelcheck.engines.python.choice_enumeration import InternedState, use_context
 from modelcheck.engines.python.claims import check_assumptions
 from modelcheck.engines.python.spec_model import module_signature, spec_model
-from modelcheck.engines.python.temporal_claims import FairnessEvaluator, PropositionError
-from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.engines.replay import complete_by_replay
 from modelcheck.host.interrupts import current_latch, latch_interrupts
 from modelcheck.host.overrun import postpone_deadline
 from modelcheck.host.supervisor import keep
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Possible
-from modelcheck.ir.module import Module, Refinement
-from modelcheck.ir.monotonic import has_monotonic_parameter
-from modelcheck.ir.temporal import Temporal
+from modelcheck.ir.module import Module
 from modelcheck.limits import CancelledError, Deadline, Progress, ProgressObserver
-from modelcheck.liveness import lasso_validation
 from modelcheck.liveness.checker import inconclusive_liveness
 from modelcheck.liveness.result import LivenessResult, merge_results
-from modelcheck.liveness.vacuity import VacuityCheck
 from modelcheck.passes.fallible_searches import run_searches_to_end
 from modelcheck.passes.normal_form import normalise
-from modelcheck.passes.temporal_analysis import witness_claim
-from modelcheck.proofs.bmc.liveness import LassoSearch, LtlQuery
+from modelcheck.proofs.bmc.liveness import check_temporal_claims
 from modelcheck.proofs.bmc.safety import BmcOptions, BmcResult, Counterexample
 from modelcheck.proofs.bmc.safety import run_bmc as run_safety_bmc
 from modelcheck.proofs.encoding import encoder
@@ -49,23 +41,17 @@ from modelcheck.proofs.prove.smt_encoding import not_encodable
 from modelcheck.proofs.smt import cancellation
 from modelcheck.proofs.smt.cancellation import memory_watchdog, translate_z3_errors
 from modelcheck.proofs.smt.integers import BitVectorEncoding, TooWideError
-from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.runner.engine_selection import explore
 from modelcheck.runner.iteration_limits import explain_iteration_limits, table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.vacuity import VacuousPass
 from modelcheck.semantics.results.verdict import (
-    Completeness,
-    Holds,
     Inconclusive,
     Method,
     PropertyResult,
     Reason,
     Result,
     Statistics,
-    Verdict,
-    Violated,
 )
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import InternalError
@@ -73,8 +59,6 @@ from modelcheck.source.diagnostic import InternalError
 _DEFAULT_MAX_DEPTH: Final = 20
 _WIND_DOWN_S: Final = 10.0
 """The time for the replays and the cross-check, which bound their work but have no deadline."""
-
-_Answer = TypeVar("_Answer")
 
 
 def run_bmc(
@@ -285,8 +269,9 @@ def _check_liveness(
     ):
         reason = Reason.EVALUATION if safety.is_empty else safety.stopped or Reason.STOPPED
         return LivenessResult(inconclusive_liveness(spec.loaded.module, options.properties, reason))
+    bounds = BmcOptions(_max_depth(options), options.properties, options.keep_going)
     with current_latch().deferred():
-        return _check_liveness_bounded(spec, steps, options, progress)
+        return check_temporal_claims(spec, steps, bounds, progress.deadline, progress.start_length)
 
 
 def _build_result(
@@ -346,199 +331,3 @@ def _solver_note(spec: PreparedSpec, result: BmcResult) -> str | None:
         for name in result.unchecked
     ]
     return "; ".join(notes) or None
-
-
-# --- Bounded liveness checking: find lassos with z3, adding fairness constraints lazily.
-#
-# When a candidate lasso violates a fairness constraint, that constraint is added and the query
-# repeated. A bad prefix is reported for a claim that has no lasso within the bound.
-
-
-def _check_liveness_bounded(
-    spec: PreparedSpec,
-    steps: encoder.SpecialisedTransitions,
-    options: Options,
-    progress: _BmcProgress,
-) -> LivenessResult:
-    """Check the temporal claims up to the depth limit; `steps` is the encoded relation."""
-    module, names, clock = spec.loaded.module, options.properties, progress.deadline
-    selected = [claim.name for claim in module.temporal if names is None or claim.name in names]
-    verdicts: dict[str, Verdict] = {
-        claim.name: Inconclusive(Reason.NOT_ENCODABLE)
-        for claim in module.temporal
-        if claim.name in selected and has_monotonic_parameter(claim)
-    }
-    names = frozenset(selected).difference(verdicts)
-    if not names:
-        return LivenessResult(
-            tuple(PropertyResult(name, ClaimKind.TEMPORAL, verdicts[name]) for name in selected)
-        )
-    prefixes: dict[str, Violated] = {}
-    untested: tuple[VacuousPass, ...] = ()
-    try:
-        with translate_z3_errors(clock.is_out_of_memory):
-            lassos = LassoSearch(steps, module, names, clock)
-            default_verdict = _search_lassos(spec, options, lassos, progress, verdicts, prefixes)
-            is_constrained = default_verdict == Inconclusive(Reason.CONSTRAINT)
-            if isinstance(default_verdict, Holds) or is_constrained:
-                remaining = {*selected} - {*verdicts, *prefixes}
-                claims = [claim for claim in module.temporal if claim.name in remaining]
-                untested = _vacuous_claims(spec, steps, claims, clock, is_cut=lassos.may_prune)
-    except (EncodingError, TooWideError):
-        default_verdict = Inconclusive(Reason.NOT_ENCODABLE)
-    except cancellation.CANCELLATIONS as error:
-        default_verdict = Inconclusive(cancellation.cancellation_reason(error))
-    errors = [
-        PropertyResult(name, ClaimKind.EVALUATION, verdict)
-        for name, verdict in verdicts.items()
-        if name not in selected
-    ]
-    decided = prefixes | verdicts
-    results = (
-        PropertyResult(name, ClaimKind.TEMPORAL, decided.get(name, default_verdict))
-        for name in selected
-    )
-    return LivenessResult((*results, *errors), untested)
-
-
-def _search_lassos(
-    spec: PreparedSpec,
-    options: Options,
-    lassos: LassoSearch,
-    progress: _BmcProgress,
-    verdicts: dict[str, Verdict],
-    prefixes: dict[str, Violated],
-) -> Verdict:
-    """Fill in `verdicts` and `prefixes`, and return the verdict of all remaining claims."""
-    queries: tuple[LtlQuery, ...] = lassos.queries
-    depth = _max_depth(options)
-    for length in range(depth + 1):
-        progress.start_length(length)
-        can_extend = (
-            _add_bad_prefixes(spec, lassos, queries, prefixes) or lassos.apply_constraints()
-        )
-        if isinstance(can_extend, Unknown):
-            return Inconclusive(can_extend.reason)
-        if not can_extend:
-            cutoff = Reason.CONSTRAINT if lassos.may_prune else None
-            return Completeness(Method.BOUNDED, cutoff).verdict()
-        while queries:
-            candidate = lassos.find_lasso(queries) or lassos.find_evaluation_error(queries)
-            if candidate is None:
-                break
-            if isinstance(candidate, Unknown):
-                return Inconclusive(candidate.reason)
-            try:
-                outcome = lasso_validation.validate_lasso(
-                    spec.program, candidate.name, candidate.binding, candidate.trace, candidate.loop
-                )
-            except PropositionError as error:
-                verdict = Violated(candidate.trace, (), error.message, error.name)
-                verdicts.setdefault(ClaimKind.EVALUATION.value, verdict)
-                outcome = Inconclusive(Reason.EVALUATION)
-            if isinstance(outcome, tuple):
-                lassos.add_fairness(outcome)
-                continue
-            verdicts[candidate.name] = outcome
-            queries = tuple(query for query in queries if query.name != candidate.name)
-            if isinstance(outcome, Violated) and not options.keep_going:
-                return Inconclusive(Reason.STOPPED)
-        if not queries:
-            break
-        if length < depth:
-            lassos.add_step()
-    return Inconclusive(Reason.DEPTH)
-
-
-def _add_bad_prefixes(
-    spec: PreparedSpec,
-    lassos: LassoSearch,
-    queries: tuple[LtlQuery, ...],
-    prefixes: dict[str, Violated],
-) -> Unknown | None:
-    """Add a bad prefix of the current length for each claim that has none yet."""
-    while True:
-        prefix = lassos.find_bad_prefix([query for query in queries if query.name not in prefixes])
-        if prefix is None or isinstance(prefix, Unknown):
-            return prefix
-        name = prefix.name
-        prefixes[name] = lasso_validation.confirm_bad_prefix(
-            spec.program, name, prefix.binding, prefix.trace
-        )
-
-
-def _vacuous_claims(
-    spec: PreparedSpec,
-    steps: encoder.SpecialisedTransitions,
-    claims: Sequence[Temporal],
-    clock: Deadline,
-    *,
-    is_cut: bool,
-) -> tuple[VacuousPass, ...]:
-    """Return why each of these claims, which have no counterexample, is vacuous, if it is.
-
-    Requires: the behaviours within the constraints have a bounded length.
-    Raises: `CancelledError` at a limit.
-    """
-    system, vacuous = TransitionSystem(spec.program), list[VacuousPass]()
-    with use_context(system.context):
-        fairness = FairnessEvaluator(system, system.predicates)
-        behaviours = _BoundedBehaviours(system, fairness, steps, clock)
-        check = VacuityCheck(system, fairness, behaviours, is_cut=is_cut)
-        for claim in claims:
-            # A query that cannot be encoded leaves the verdict unchanged.
-            with suppress(EncodingError, TooWideError):
-                if (reason := check.explain(claim, fairness.kinds)) is not None:
-                    vacuous.append(VacuousPass(claim.name, reason))
-    return tuple(vacuous)
-
-
-@dataclass(eq=False)
-class _BoundedBehaviours:
-    """Implements `Behaviours` by unrolling until no longer trace exists."""
-
-    _system: TransitionSystem
-    _fairness: FairnessEvaluator
-    _steps: encoder.SpecialisedTransitions
-    _clock: Deadline
-
-    def has_fair_witness(self, claim: Temporal, premise: int | None) -> bool:
-        return self.violating_cycle(witness_claim(claim, premise), self._fairness) is not None
-
-    def witness_prefix(
-        self, claim: Temporal, premise: int | None
-    ) -> Sequence[InternedState] | None:
-        lassos = self._new_lasso_search(witness_claim(claim, premise), self._fairness)
-        while (prefix := _unwrap_or_cancel(lassos.find_bad_prefix(lassos.queries))) is None:
-            if not _unwrap_or_cancel(lassos.apply_constraints()):
-                return None
-            lassos.add_step()
-        return lasso_validation.trace_states(self._system, prefix.trace)
-
-    def violating_cycle(
-        self, claim: Temporal | Refinement, fairness: FairnessEvaluator
-    ) -> Sequence[InternedState] | None:
-        if not isinstance(claim, Temporal):
-            return None
-        lassos = self._new_lasso_search(claim, fairness)
-        while _unwrap_or_cancel(lassos.apply_constraints()):
-            while (lasso := _unwrap_or_cancel(lassos.find_lasso(lassos.queries))) is not None:
-                # Every behaviour ends, so its cycle is stuttering in the last state.
-                last = lasso_validation.trace_states(self._system, lasso.trace)[-1:]
-                violated = lasso_validation.violated_fairness(fairness, last, 0)
-                if not violated:
-                    return last
-                lassos.add_fairness(violated)
-            lassos.add_step()
-        return None
-
-    def _new_lasso_search(self, claim: Temporal, fairness: FairnessEvaluator) -> LassoSearch:
-        module = replace(self._system.program.module, temporal=(claim,))
-        excludes_faults = fairness.excludes_faults
-        return LassoSearch(self._steps, module, None, self._clock, excludes_faults=excludes_faults)
-
-
-def _unwrap_or_cancel(answer: _Answer | Unknown) -> _Answer:
-    if isinstance(answer, Unknown):
-        raise CancelledError(answer.reason)
-    return answer

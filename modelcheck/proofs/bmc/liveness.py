@@ -3,6 +3,10 @@
 A lasso's last state equals an earlier one, or the trace stutters there forever.  An LTL formula
 over a lasso unrolls to a propositional formula over its states.
 
+Fairness is added lazily: when a candidate lasso violates a fairness constraint, that constraint is
+added and the query repeated.  A bad prefix is reported for a claim that has no lasso within the
+bound.
+
 Source: A. Biere, A. Cimatti, E. Clarke and Y. Zhu, "Symbolic model checking without BDDs", TACAS
 1999.
 """
@@ -10,32 +14,66 @@ Source: A. Biere, A. Cimatti, E. Clarke and Y. Zhu, "Symbolic model checking wit
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import chain
-from typing import TypeAlias, assert_never
+from typing import TypeAlias, TypeVar, assert_never
 
+from modelcheck.engines.python.choice_enumeration import InternedState, use_context
+from modelcheck.engines.python.temporal_claims import FairnessEvaluator, PropositionError
+from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.module import Module, Typed
+from modelcheck.ir.module import Module, Refinement, Typed
+from modelcheck.ir.monotonic import has_monotonic_parameter
+from modelcheck.ir.temporal import Temporal
 from modelcheck.ir.values import Value
-from modelcheck.limits import Deadline
+from modelcheck.limits import CancelledError, Deadline
+from modelcheck.liveness import lasso_validation
+from modelcheck.liveness.result import LivenessResult
+from modelcheck.liveness.vacuity import VacuityCheck
 from modelcheck.passes.normal_form import normalise
-from modelcheck.passes.temporal_analysis import ground_proposition_claims, taken_predicates
+from modelcheck.passes.temporal_analysis import (
+    ground_proposition_claims,
+    taken_predicates,
+    witness_claim,
+)
+from modelcheck.proofs.bmc.safety import BmcOptions
 from modelcheck.proofs.encoding.action_predicates import ActionPredicates
 from modelcheck.proofs.encoding.encoder import SpecialisedTransitions
-from modelcheck.proofs.encoding.transition_system import ClaimInstance
+from modelcheck.proofs.encoding.transition_system import (
+    ClaimInstance,
+)
 from modelcheck.proofs.encoding.unrolling import Unrolling
+from modelcheck.proofs.smt import cancellation
 from modelcheck.proofs.smt import terms as smt
+from modelcheck.proofs.smt.cancellation import translate_z3_errors
+from modelcheck.proofs.smt.integers import TooWideError
 from modelcheck.proofs.smt.solver import Sat, Solver, Unknown
 from modelcheck.proofs.smt.terms import Formula
+from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.proofs.values.types import lift
+from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics import ltl
 from modelcheck.semantics.interpreter.environment import Env
 from modelcheck.semantics.interpreter.transition_system import DomainError, enumerate_bindings
 from modelcheck.semantics.ltl import ground_claim, has_bad_prefix, refuted_positions
+from modelcheck.semantics.results.vacuity import VacuousPass
+from modelcheck.semantics.results.verdict import (
+    Completeness,
+    Holds,
+    Inconclusive,
+    Method,
+    PropertyResult,
+    Reason,
+    Verdict,
+    Violated,
+)
 from modelcheck.semantics.trace import Binding, Trace
 
 FairnessKey: TypeAlias = tuple[str, tuple[Value, ...]]
 """The action or method, with its arguments, that a fairness constraint applies to."""
+
+_T = TypeVar("_T")
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -320,3 +358,196 @@ def encode_ltl(
             return [join(part[position] for part in encoded) for position in range(position_count)]
         case _:
             assert_never(formula)
+
+
+def check_temporal_claims(
+    spec: PreparedSpec,
+    steps: SpecialisedTransitions,
+    options: BmcOptions,
+    clock: Deadline,
+    on_depth: Callable[[int], None],
+) -> LivenessResult:
+    """Check the temporal claims up to the depth limit; `steps` is the encoded relation.
+
+    `on_depth` is called before each length is searched.
+    """
+    module, names = spec.loaded.module, options.names
+    selected = [claim.name for claim in module.temporal if names is None or claim.name in names]
+    verdicts: dict[str, Verdict] = {
+        claim.name: Inconclusive(Reason.NOT_ENCODABLE)
+        for claim in module.temporal
+        if claim.name in selected and has_monotonic_parameter(claim)
+    }
+    names = frozenset(selected).difference(verdicts)
+    if not names:
+        return LivenessResult(
+            tuple(PropertyResult(name, ClaimKind.TEMPORAL, verdicts[name]) for name in selected)
+        )
+    prefixes: dict[str, Violated] = {}
+    untested: tuple[VacuousPass, ...] = ()
+    try:
+        with translate_z3_errors(clock.is_out_of_memory):
+            lassos = LassoSearch(steps, module, names, clock)
+            default_verdict = _search_lassos(spec, options, lassos, on_depth, verdicts, prefixes)
+            is_constrained = default_verdict == Inconclusive(Reason.CONSTRAINT)
+            if isinstance(default_verdict, Holds) or is_constrained:
+                remaining = {*selected} - {*verdicts, *prefixes}
+                claims = [claim for claim in module.temporal if claim.name in remaining]
+                untested = _vacuous_claims(spec, steps, claims, clock, is_cut=lassos.may_prune)
+    except (EncodingError, TooWideError):
+        default_verdict = Inconclusive(Reason.NOT_ENCODABLE)
+    except cancellation.CANCELLATIONS as error:
+        default_verdict = Inconclusive(cancellation.cancellation_reason(error))
+    errors = [
+        PropertyResult(name, ClaimKind.EVALUATION, verdict)
+        for name, verdict in verdicts.items()
+        if name not in selected
+    ]
+    decided = prefixes | verdicts
+    results = (
+        PropertyResult(name, ClaimKind.TEMPORAL, decided.get(name, default_verdict))
+        for name in selected
+    )
+    return LivenessResult((*results, *errors), untested)
+
+
+def _search_lassos(
+    spec: PreparedSpec,
+    options: BmcOptions,
+    lassos: LassoSearch,
+    on_depth: Callable[[int], None],
+    verdicts: dict[str, Verdict],
+    prefixes: dict[str, Violated],
+) -> Verdict:
+    """Fill in `verdicts` and `prefixes`, and return the verdict of all remaining claims."""
+    queries: tuple[LtlQuery, ...] = lassos.queries
+    for length in range(options.depth + 1):
+        on_depth(length)
+        can_extend = (
+            _add_bad_prefixes(spec, lassos, queries, prefixes) or lassos.apply_constraints()
+        )
+        if isinstance(can_extend, Unknown):
+            return Inconclusive(can_extend.reason)
+        if not can_extend:
+            cutoff = Reason.CONSTRAINT if lassos.may_prune else None
+            return Completeness(Method.BOUNDED, cutoff).verdict()
+        while queries:
+            candidate = lassos.find_lasso(queries) or lassos.find_evaluation_error(queries)
+            if candidate is None:
+                break
+            if isinstance(candidate, Unknown):
+                return Inconclusive(candidate.reason)
+            try:
+                outcome = lasso_validation.validate_lasso(
+                    spec.program, candidate.name, candidate.binding, candidate.trace, candidate.loop
+                )
+            except PropositionError as error:
+                verdict = Violated(candidate.trace, (), error.message, error.name)
+                verdicts.setdefault(ClaimKind.EVALUATION.value, verdict)
+                outcome = Inconclusive(Reason.EVALUATION)
+            if isinstance(outcome, tuple):
+                lassos.add_fairness(outcome)
+                continue
+            verdicts[candidate.name] = outcome
+            queries = tuple(query for query in queries if query.name != candidate.name)
+            if isinstance(outcome, Violated) and not options.keep_going:
+                return Inconclusive(Reason.STOPPED)
+        if not queries:
+            break
+        if length < options.depth:
+            lassos.add_step()
+    return Inconclusive(Reason.DEPTH)
+
+
+def _add_bad_prefixes(
+    spec: PreparedSpec,
+    lassos: LassoSearch,
+    queries: tuple[LtlQuery, ...],
+    prefixes: dict[str, Violated],
+) -> Unknown | None:
+    """Add a bad prefix of the current length for each claim that has none yet."""
+    while True:
+        prefix = lassos.find_bad_prefix([query for query in queries if query.name not in prefixes])
+        if prefix is None or isinstance(prefix, Unknown):
+            return prefix
+        name = prefix.name
+        prefixes[name] = lasso_validation.confirm_bad_prefix(
+            spec.program, name, prefix.binding, prefix.trace
+        )
+
+
+def _vacuous_claims(
+    spec: PreparedSpec,
+    steps: SpecialisedTransitions,
+    claims: Sequence[Temporal],
+    clock: Deadline,
+    *,
+    is_cut: bool,
+) -> tuple[VacuousPass, ...]:
+    """Return why each of these claims, which have no counterexample, is vacuous, if it is.
+
+    Requires: the behaviours within the constraints have a bounded length.
+    Raises: `CancelledError` at a limit.
+    """
+    system, vacuous = TransitionSystem(spec.program), list[VacuousPass]()
+    with use_context(system.context):
+        fairness = FairnessEvaluator(system, system.predicates)
+        behaviours = _BoundedBehaviours(system, fairness, steps, clock)
+        check = VacuityCheck(system, fairness, behaviours, is_cut=is_cut)
+        for claim in claims:
+            # A query that cannot be encoded leaves the verdict unchanged.
+            with suppress(EncodingError, TooWideError):
+                if (reason := check.explain(claim, fairness.kinds)) is not None:
+                    vacuous.append(VacuousPass(claim.name, reason))
+    return tuple(vacuous)
+
+
+@dataclass(eq=False)
+class _BoundedBehaviours:
+    """Implements `Behaviours` by unrolling until no longer trace exists."""
+
+    _system: TransitionSystem
+    _fairness: FairnessEvaluator
+    _steps: SpecialisedTransitions
+    _clock: Deadline
+
+    def has_fair_witness(self, claim: Temporal, premise: int | None) -> bool:
+        return self.violating_cycle(witness_claim(claim, premise), self._fairness) is not None
+
+    def witness_prefix(
+        self, claim: Temporal, premise: int | None
+    ) -> Sequence[InternedState] | None:
+        lassos = self._new_lasso_search(witness_claim(claim, premise), self._fairness)
+        while (prefix := _unwrap_or_cancel(lassos.find_bad_prefix(lassos.queries))) is None:
+            if not _unwrap_or_cancel(lassos.apply_constraints()):
+                return None
+            lassos.add_step()
+        return lasso_validation.trace_states(self._system, prefix.trace)
+
+    def violating_cycle(
+        self, claim: Temporal | Refinement, fairness: FairnessEvaluator
+    ) -> Sequence[InternedState] | None:
+        if not isinstance(claim, Temporal):
+            return None
+        lassos = self._new_lasso_search(claim, fairness)
+        while _unwrap_or_cancel(lassos.apply_constraints()):
+            while (lasso := _unwrap_or_cancel(lassos.find_lasso(lassos.queries))) is not None:
+                # Every behaviour ends, so its cycle is stuttering in the last state.
+                last = lasso_validation.trace_states(self._system, lasso.trace)[-1:]
+                violated = lasso_validation.violated_fairness(fairness, last, 0)
+                if not violated:
+                    return last
+                lassos.add_fairness(violated)
+            lassos.add_step()
+        return None
+
+    def _new_lasso_search(self, claim: Temporal, fairness: FairnessEvaluator) -> LassoSearch:
+        module = replace(self._system.program.module, temporal=(claim,))
+        excludes_faults = fairness.excludes_faults
+        return LassoSearch(self._steps, module, None, self._clock, excludes_faults=excludes_faults)
+
+
+def _unwrap_or_cancel(answer: _T | Unknown) -> _T:
+    if isinstance(answer, Unknown):
+        raise CancelledError(answer.reason)
+    return answer

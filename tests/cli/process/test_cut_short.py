@@ -257,7 +257,7 @@ def test_bmc_is_inconclusive_when_the_memory_limit_cancels_z3_during_a_lasso_sea
         message = "canceled"
         raise z3.Z3Exception(message)
 
-    monkeypatch.setattr("modelcheck.proofs.bmc.command.LassoSearch", cancel)
+    monkeypatch.setattr("modelcheck.proofs.bmc.liveness.LassoSearch", cancel)
     monkeypatch.setattr(
         "modelcheck.proofs.bmc.command.memory_watchdog", lambda _: nullcontext(lambda: is_full)
     )
