@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from typing import Final, TypeAlias
 
 from modelcheck.limits import Deadline
-from modelcheck.proofs.chc import spacer
+from modelcheck.proofs.chc import preprocessing, spacer
 from modelcheck.proofs.chc.formula_to_python import SourceNames, source_names, to_python
 from modelcheck.proofs.chc.spacer import solve_chc
 from modelcheck.proofs.induction import k_induction
@@ -50,7 +50,7 @@ class InferenceContext:
     """The goal-independent preprocessing of a system for invariant inference."""
 
     context: ProofContext
-    rules: spacer.RuleSystem
+    rules: preprocessing.RuleSystem
     names: SourceNames
 
 
@@ -60,9 +60,9 @@ def prepare_inference(context: ProofContext) -> InferenceContext:
     Raises: `EncodingError` unless the state consists of integers, Booleans and enums.
     """
     names = source_names(context.system)
-    auxiliary = spacer.auxiliary_invariants(context)
-    rules = spacer.simplify_system(context, auxiliary)
-    candidates = list(spacer.candidate_invariants(rules))
+    auxiliary = preprocessing.auxiliary_invariants(context)
+    rules = preprocessing.simplify_system(context, auxiliary)
+    candidates = list(preprocessing.candidate_invariants(rules))
     inductive, _ = k_induction.houdini(context, [*auxiliary.all, *candidates])
     others = tuple(candidate for candidate in candidates if candidate in inductive)
     return InferenceContext(context, rules.with_invariants(others), names)
@@ -130,7 +130,7 @@ def _validate_and_minimise(
 
 
 def _printable_conjuncts(
-    inference: InferenceContext, auxiliary: spacer.AuxiliaryInvariants, invariant: Formula
+    inference: InferenceContext, auxiliary: preprocessing.AuxiliaryInvariants, invariant: Formula
 ) -> list[Goal]:
     """Return the conjuncts as goals named by their Python source, likeliest redundant first."""
     inferred = linear_arithmetic.junction_operands(

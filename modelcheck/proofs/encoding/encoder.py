@@ -26,6 +26,7 @@ from modelcheck.proofs.smt.cancellation import CancellationCheck, never_cancel
 from modelcheck.proofs.smt.integers import IntEncoding, SymbolicInt, concrete
 from modelcheck.proofs.smt.terms import Formula, Term, as_term, conj, conj_all, disj, neg, z3
 from modelcheck.proofs.values.algebra import MAX_UNROLLED, Algebra, EncodingError, located_at
+from modelcheck.proofs.values.bound_inference import infer_bounds
 from modelcheck.proofs.values.case_splitting import case_split
 from modelcheck.proofs.values.flattening import (
     NO_ORIGINS,
@@ -35,7 +36,6 @@ from modelcheck.proofs.values.flattening import (
     LeafTerm,
     Origins,
     flatten,
-    infer_bounds,
     key_domain,
     type_leaves,
     unflatten,

@@ -23,7 +23,7 @@ from modelcheck.proofs.smt.integers import BitVectorEncoding, UnboundedIntEncodi
 from modelcheck.proofs.smt.solver import Sat, Solver, Unknown
 from modelcheck.proofs.smt.terms import conj, disj_all, neg
 from modelcheck.proofs.values.algebra import EncodingError, check_unrollable
-from modelcheck.proofs.values.flattening import infer_bounds
+from modelcheck.proofs.values.bound_inference import infer_bounds
 from modelcheck.semantics.interpreter.transition_system import (
     normal_initial_states,
     normal_successors,

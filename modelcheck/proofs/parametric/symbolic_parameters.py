@@ -345,7 +345,7 @@ def _is_sort(annotation: object) -> bool:
     return isinstance(annotation, type) and issubclass(annotation, Sort)
 
 
-# --- Check that a spec is uniform in the sizes of its `--for-all` sorts.
+# --- Make sorts symbolic: find what depends on their sizes.
 #
 # A spec is lowered at concrete sizes, so anything that depends on them must be rejected. Constants
 # are traced as for symbolic integers, and `uniformity` compares lowerings at different sizes.

@@ -8,35 +8,18 @@ history's relational form, each step is also taken in the list form, which judge
 
 from __future__ import annotations
 
-import sys
-from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
-from copy import deepcopy
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import cache, lru_cache, partial
-from itertools import islice, product
-from math import inf, prod
-from random import Random
+from itertools import islice
+from math import inf
 from typing import Final, NamedTuple, TypeAlias, cast
 
-from modelcheck.crosscheck.instance import Call, LiveInstance, LiveModule, Move, Undecidable
-from modelcheck.crosscheck.values import OPAQUE, format_plain
-from modelcheck.crosscheck.work_limit import NO_VALUE, WorkMeter
+from modelcheck.crosscheck.instance import Undecidable
 from modelcheck.engines.options import ALL_TRANSITIONS
-from modelcheck.engines.python.value_conversion import (
-    describe_exception,
-    to_declared_value,
-    to_value,
-)
 from modelcheck.host.interrupts import InterruptLatch, latch_interrupts
-from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.expr import Range
-from modelcheck.ir.module import Action, Claim
-from modelcheck.ir.stmt import Parameter
-from modelcheck.ir.types import IntType, RecordType, SetType, Type, UnionType
-from modelcheck.ir.values import Record, Value, format_value
+from modelcheck.ir.module import Claim
+from modelcheck.ir.values import format_value
 from modelcheck.limits import STOP_EXCEPTIONS, CancelledError, stop_reason
 from modelcheck.proofs.encoding.concrete_steps import ConcreteSteps, Encoding
 from modelcheck.proofs.encoding.transition_system import SymbolicSystem
@@ -47,21 +30,12 @@ from modelcheck.proofs.first_order.verification_conditions import VerificationCo
 from modelcheck.proofs.induction.k_induction import EVALUATION
 from modelcheck.proofs.induction.model_minimisation import smallest_values
 from modelcheck.proofs.prove import counterexamples
+from modelcheck.proofs.prove.live_walk import LiveWalk, format_claim
 from modelcheck.proofs.prove.relational_form import list_form
 from modelcheck.proofs.smt.cancellation import translate_z3_errors
 from modelcheck.proofs.smt.terms import Term
-from modelcheck.runner.cross_check import cross_check, silenced, spec_file, withdraw
-from modelcheck.runner.drivers.cross_check_views import to_plain
+from modelcheck.runner.cross_check import cross_check, silenced, withdraw
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.interpreter import domains
-from modelcheck.semantics.interpreter.environment import Env, EvaluationError
-from modelcheck.semantics.interpreter.evaluation import evaluate
-from modelcheck.semantics.interpreter.transition_system import (
-    DomainError,
-    enumerate_bindings,
-    first_ordinary_step,
-    named_fields,
-)
 from modelcheck.semantics.results.proof import ClaimProof
 from modelcheck.semantics.results.verdict import (
     NO_LIMITS,
@@ -90,9 +64,6 @@ _MAX_BINDINGS: Final = 8
 _MAX_CONSTRAINT_BINDINGS: Final = 256
 _SIZING_EFFORT: Final = 2_000_000
 """z3's budget for a query about sizes.  Only nonlinear assumptions can need so much."""
-
-_GUESSES: Final = 12
-"""The bindings that are tried for an action in a state."""
 
 
 class _Model(NamedTuple):
@@ -408,7 +379,7 @@ class _Comparison:
     ) -> None:
         for encoding in self._encodings if self.summary.disagreement is None else ():
             if encoding.admits_value(before, step, claim, binding, value=value) is False:
-                self._record(claim.name, _format_claim(claim, binding), str(not value), str(value))
+                self._record(claim.name, format_claim(claim, binding), str(not value), str(value))
 
     def _record(self, method: str | None, subject: str, checker: str, python: str) -> None:
         module, state = self._walk.module, self._walk.steps[-1].state or ()
@@ -426,247 +397,3 @@ class _Comparison:
         )
         if self.summary.refuted is None and self.summary.disagreement is None:
             self.summary = replace(self.summary, disagreement=disagreement)
-
-
-# --- Seeded random walks of a live instance that never list the steps of a state.
-#
-# A model may be too large for that, so arguments are guessed.  A disabled call is not rolled back:
-# guesses are therefore tried on a scout, and only enabled moves on the instance that is observed.
-
-
-class LiveWalk:
-    """Walks one model.  `steps` and `moves` are the current walk."""
-
-    def __init__(self, spec: PreparedSpec, listed: PreparedSpec | None, *, is_large: bool) -> None:
-        """With `is_large`, timeouts are not taken: they need every other step to be ruled out.
-
-        `listed` is the list form of a spec in relational form.  It follows every step.
-        """
-        self.module, self._is_large = spec.loaded.module, is_large
-        self.random = Random(0)  # noqa: S311  # for reproducible samples
-        self.meter = WorkMeter()
-        self.steps: list[Step] = []
-        self.moves: list[Move] = []
-        self._live = LiveModule(self.meter.instrument(spec_file(spec)))
-        self.is_expanded = self._live.is_expanded
-        self._observed = self._scout = LiveInstance(self._live)
-        self._list_meter = WorkMeter()  # its own, so that both forms get walks of one length
-        file = None if listed is None else self._list_meter.instrument(spec_file(listed))
-        self._list_form = None if file is None else LiveModule(file)
-        self._follower: LiveInstance | None = None
-        self.difference: tuple[str, str, str] | None = None
-        """The first thing in which the forms differ, and its value in the relation and the list."""
-        self._values = cache(domains.enumerate_type)
-        self._to_plain = lru_cache(None, typed=True)(partial(to_plain, classes=self._live.classes))
-        self._taken = Counter[str]()
-        self._postponed: set[str] = set()
-        """Actions that this walk avoids, since one such as an abort can preclude all others."""
-        self._recent: dict[Type, Value] = {}
-
-    def walk(self, moves: Sequence[Move] | None = None) -> Iterator[Step]:
-        """Start again, and yield random steps, or those of `moves` while they are enabled."""
-        live, self._scout = LiveInstance(self._live), LiveInstance(self._live)
-        self._observed, self._follower = live, None
-        if self._list_form is not None:
-            self._follower = LiveInstance(self._list_form)
-        self.steps, self.moves, pending = list[Step](), list[Move](), iter(moves or ())
-        self._postponed = {name for name in self._taken if self.random.getrandbits(1)}
-        with suppress(Undecidable):
-            while move := self._find_move() if moves is None else next(pending, None):
-                step = self._observe(live, move)
-                if step is None:
-                    return
-                if moves is None and self._scout.fields != live.fields and step.error is None:
-                    if self._live.spec.layouts:  # a generator cannot be copied
-                        self._scout = self._live.replay(live.moves)
-                    else:
-                        self._scout.root, self._scout.fields = deepcopy(live.root), live.fields
-                    self.meter.work += 4 * len(live.parts)
-                self.steps.append(step)
-                self.moves.append(move)
-                yield step
-                if step.error is not None:
-                    return
-
-    def _observe(self, live: LiveInstance, move: Move) -> Step | None:
-        self.meter.start_call()
-        old, call, fields = live.fields, live.call(move), self.module.fields
-        self.meter.work += 40 + 2 * len(live.parts)
-        if not call.is_enabled:
-            return None
-        self._follow(call)
-        parameters = self.module.action(move.action).function.parameters if move.action else ()
-        pairs = zip(parameters, call.arguments, strict=True)
-        binding = tuple((slot.name, to_declared_value(obj, slot.type)) for slot, obj in pairs)
-        if call.error is not None:
-            message = describe_exception(call.error, live.method(move.action))
-            return Step(move.action, binding, _choices(call.chosen), None, message)
-        state, error = [*(self._state or [None] * len(fields))], None
-        for n, field in enumerate(fields):
-            if not old or old[n] != live.fields[n] or old[n] == OPAQUE:
-                state[n] = to_declared_value(live.field(field.name), field.type)
-                error = error or domains.bounds_violation(state[n], field.type, field.name)
-        return Step(move.action, binding, _choices(call.chosen), tuple(state), error)
-
-    def _follow(self, call: Call) -> None:
-        """Make the same move in the list form, and compare the fields that both forms have."""
-        if (follower := self._follower) is None:
-            return
-        self._list_meter.start_call()
-        own = follower.call(call.move)
-        self._compare_forms("the last step", _describe_call(call), _describe_call(own))
-        if own.error or call.error or not own.is_enabled:
-            self._follower = None
-            return
-        listed = dict(zip(follower.module.spec.fields, follower.fields, strict=True))
-        for name, value in zip(self._live.spec.fields, self._observed.fields, strict=True):
-            if listed.get(name, value) != value:
-                self._compare_forms(name, format_plain(value), format_plain(listed[name]))
-
-    def _compare_forms(self, subject: str, relation: str, listed: str) -> None:
-        if relation != listed and self.difference is None:
-            self.difference = subject, f"{relation} (`History.order=relation`)", listed
-
-    def unknown_location(self) -> str | None:
-        """Return a place where a process waits, and which the expansion does not have."""
-        return self._live.processes.unknown_location(self._observed.root)
-
-    @property
-    def _state(self) -> State:
-        return (self.steps[-1].state or ()) if self.steps else ()
-
-    def _find_move(self) -> Move | None:
-        """Let the scout make a move; prefer rare actions, and steps that change the state."""
-        if not self.steps:
-            for _ in range(_GUESSES):
-                self._scout = LiveInstance(self._live)
-                self.meter.start_call()
-                if (call := self._scout.call(Move(None), self.random)).is_enabled:
-                    return call.move
-            return None
-        state, scout, stutter = self._state, self._scout, None
-        before, random = scout.fields, self.random.random
-        for action in sorted(self.module.actions, key=lambda a: random() * self._delay(a)):
-            for arguments, is_declared in self._guesses(action, state):
-                self.meter.start_call()
-                move = Move(action.name, tuple(map(self._to_plain, arguments)))
-                call = scout.call(move, self.random)
-                if not call.is_enabled or not (is_declared or call.error is None):
-                    continue
-                self.meter.work += len(scout.parts)
-                if call.error is not None or scout.fields != before or random() < 1 / _GUESSES:
-                    self._taken[action.name] += 1
-                    types = (parameter.type for parameter in action.function.parameters)
-                    self._recent.update(zip(types, arguments, strict=True))
-                    return call.move
-                stutter = call.move
-        return None if stutter is None or random() < 1 / 2 else stutter  # or it would never end
-
-    def _delay(self, action: Action) -> float:
-        is_avoided = action.fault or action.name in self._postponed
-        return (1 + self._taken[action.name]) ** 0.5 * (20 if is_avoided else 1)
-
-    def _guesses(self, action: Action, state: State) -> Iterator[tuple[tuple[Value, ...], bool]]:
-        """Yield distinct arguments, and whether the guards that declare parameters admit them."""
-        fields, parameters = named_fields(self.module, state), action.function.parameters
-        if action.timeout and (self._is_large or first_ordinary_step(self.module, fields)):
-            return
-
-        @cache
-        def domain(prefix: Binding) -> Sequence[Value]:
-            return self._domain(parameters[len(prefix)], Env(fields, dict(prefix)))
-
-        seen: set[Binding] = set()
-        for _ in range(_GUESSES):
-            row: list[tuple[str, Value]] = []
-            is_declared = True
-            for parameter in parameters:
-                binding = tuple(row)
-                # Thresholds are reached by repeating an argument, such as a ballot.
-                repeats = parameter.type in self._recent and self.random.random() < 1 / 3
-                if repeats:  # it may also show a value that the domain has lost
-                    value = self._recent[parameter.type]
-                    is_declared &= parameter.domain is None or value in domain(binding)
-                elif parameter.domain is None:
-                    value = self._random_value(parameter.type)
-                elif values := domain(binding):
-                    value = self.random.choice(values)
-                else:
-                    break
-                if domains.is_excluded_integer(value, parameter.type):
-                    break
-                row.append((parameter.name, value))
-            if len(row) == len(parameters) and tuple(row) not in seen:
-                seen.add(tuple(row))
-                yield tuple(value for _, value in row), is_declared
-
-    def _domain(self, parameter: Parameter, env: Env) -> Sequence[Value]:
-        if isinstance(domain := parameter.domain, Range):  # it may be too long to list
-            with suppress(EvaluationError, ValueError):
-                bounds = [evaluate(end, env) for end in (domain.start, domain.stop, domain.step)]
-                return range(*cast("list[int]", bounds))[: sys.maxsize]
-            return ()
-        rows = [*enumerate_bindings((parameter,), env)]
-        self.meter.work += 10 + 4 * len(rows)
-        return [row[0][1] for row in rows if not isinstance(row, DomainError)]
-
-    def _random_value(self, type_: Type) -> Value:
-        match type_:
-            case RecordType(name, fields):
-                parts = tuple(self._random_value(part) for _, part in fields)
-                return Record(name, tuple(key for key, _ in fields), parts)
-            case IntType(int(low), int(high)):
-                return self.random.randint(low, high)
-            case UnionType(options):
-                return self._random_value(self.random.choice(options))
-            case SetType(element):
-                density = self.random.random()
-                return frozenset(v for v in self._values(element) if self.random.random() < density)
-            case _:
-                return self.random.choice(self._values(type_))
-
-    def bindings(self, claim: Claim, limit: int) -> tuple[list[Binding], bool]:
-        """Return up to `limit` bindings of a claim's parameters, and whether that is all."""
-        names = [parameter.name for parameter in claim.function.parameters]
-        types = [parameter.type for parameter in claim.function.parameters]
-        is_all = prod(map(cardinality, types)) <= limit
-        sample = (map(self._random_value, types) for _ in range(limit))
-        rows = product(*map(self._values, types)) if is_all else sample
-        return [tuple(zip(names, row, strict=True)) for row in rows], is_all
-
-    def evaluate(self, claim: Claim, binding: Binding) -> bool | str | None:
-        """Return a claim's value after the last step, or its error; `None` if it has neither."""
-        self.meter.start_call()
-        value = self._evaluate(self._observed, claim, binding)
-        if self._follower is None or value is None:
-            return value
-        self._list_meter.start_call()
-        listed = self._evaluate(self._follower, claim, binding)
-        if listed is not None and bool in {type(value), type(listed)}:
-            self._compare_forms(_format_claim(claim, binding), str(value), str(listed))
-        return value if listed is None else listed
-
-    def _evaluate(self, live: LiveInstance, claim: Claim, binding: Binding) -> bool | str | None:
-        try:
-            return live.evaluate(claim.name, [self._to_plain(v) for _, v in binding])
-        except NO_VALUE:
-            return None
-        except MemoryError:
-            raise
-        except Exception as error:  # noqa: BLE001  # user code may raise anything
-            return describe_exception(error, live.method(claim.name))
-
-
-def _describe_call(call: Call) -> str:
-    return "fails" if call.error else "enabled" if call.is_enabled else "disabled"
-
-
-def _format_claim(claim: Claim, binding: Binding) -> str:
-    return f"{claim.name}({', '.join(format_value(value) for _, value in binding)})"
-
-
-def _choices(objects: Iterable[object]) -> tuple[Value, ...]:
-    try:
-        return tuple(map(to_value, objects))
-    except TypeError:  # an instance of a plain class; choices are only displayed
-        return ()

@@ -58,7 +58,8 @@ from modelcheck.proofs.smt.cancellation import (
 )
 from modelcheck.proofs.smt.integers import TooWideError
 from modelcheck.proofs.smt.solver import Unknown
-from modelcheck.proofs.strengthening.atoms import AtomTable, instantiate_templates, make_evaluator
+from modelcheck.proofs.strengthening.atoms import AtomTable, instantiate_templates
+from modelcheck.proofs.strengthening.bit_slicing import make_evaluator
 from modelcheck.proofs.strengthening.ic3_search import build_proof_graph, strengthen
 from modelcheck.proofs.strengthening.lemma_printer import print_lemmas
 from modelcheck.proofs.strengthening.predicate_templates import mine_templates, templates_as_claims

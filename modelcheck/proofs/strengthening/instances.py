@@ -28,7 +28,7 @@ from modelcheck.proofs.strengthening import vocabulary
 from modelcheck.proofs.strengthening.predicate_templates import Template
 from modelcheck.proofs.strengthening.samples import Samples
 from modelcheck.proofs.values.algebra import EncodingError
-from modelcheck.proofs.values.flattening import infer_bounds
+from modelcheck.proofs.values.bound_inference import infer_bounds
 from modelcheck.semantics.interpreter.domains import enumerate_type
 from modelcheck.semantics.trace import State
 

@@ -1,4 +1,4 @@
-"""Flatten typed values to canonical vectors of variables, and infer the bounds that this needs.
+"""Flatten typed values to canonical vectors of variables.
 
 Each value has exactly one encoding: unused leaves (under an absent key, past the end of a list, in
 an inactive union member) are padded with their least value.
@@ -7,7 +7,7 @@ an inactive union member) are padded with their least value.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cache
 from itertools import islice, product
@@ -15,7 +15,7 @@ from math import isqrt
 from typing import Final, TypeAlias, TypeVar
 
 from modelcheck.ir import types as ty
-from modelcheck.ir.bit_width import cardinality, is_bounded
+from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import BagValue, MapValue, Record, Value, format_value, sorted_canonically
 from modelcheck.proofs.smt.integers import SymbolicInt, concrete, less_or_equal
@@ -29,7 +29,7 @@ from modelcheck.proofs.values.algebra import (
     guarded_alternatives,
 )
 from modelcheck.proofs.values.types import ByLength, Entries, Symbolic
-from modelcheck.semantics.interpreter.domains import enumerate_type, is_instance
+from modelcheck.semantics.interpreter.domains import enumerate_type
 
 MAX_KEYS: Final = 4096
 """The largest domain allowed for set elements and map keys."""
@@ -487,94 +487,3 @@ def decode_leaves(
             return BagValue([(key, int(next(parts))) for key in key_domain(element)])
         case _:
             raise _unsupported_field(type_)
-
-
-# --- Infer finite types for values whose declared types have no bounds.
-#
-#     dict[int, list[int]]   with   {0: [7], 2: []}   gives   dict[0..2, list[int, at most 1]]
-#
-# The encoding needs a bound on every list, and on every integer in a set element or a dict key.
-
-
-def infer_bounds(
-    type_: Type, values: Sequence[Value], *, bounds_integers: bool, is_exact: bool = False
-) -> Type:
-    """Return `type_` with each missing bound replaced by one that `values` respect.
-
-    Integers outside set elements and keys get bounds only with `bounds_integers`.  Unless
-    `is_exact`, bounds are rounded up to a power of two; those inside keys never are, since the size
-    of the encoding is exponential in them.
-    """
-    if is_bounded(type_):
-        return type_
-
-    def part(inner: Type, parts: Sequence[Value]) -> Type:
-        return infer_bounds(inner, parts, bounds_integers=bounds_integers, is_exact=is_exact)
-
-    def key(inner: Type, keys: Sequence[Value]) -> Type:
-        return infer_bounds(inner, keys, bounds_integers=True, is_exact=True)
-
-    match type_:
-        case ty.IntType() if bounds_integers:
-            numbers = [value for value in values if isinstance(value, int)]
-            return _integer_bounds(type_, numbers, is_exact=is_exact)
-        case ty.RecordType(fields=fields):
-            records = [value for value in values if isinstance(value, Record)]
-            inferred = (
-                (name, part(inner, [record.values[index] for record in records]))
-                for index, (name, inner) in enumerate(fields)
-            )
-            return replace(type_, fields=tuple(inferred))
-        case ty.UnionType(options):
-            return ty.UnionType(
-                tuple(
-                    part(of, [value for value in values if is_instance(value, of)])
-                    for of in options
-                )
-            )
-        case ty.SetType(element):
-            members = [
-                member for value in values if isinstance(value, frozenset) for member in value
-            ]
-            return replace(type_, element=key(element, members))
-        case ty.MapType():
-            items = [
-                item for value in values if isinstance(value, MapValue) for item in value.items
-            ]
-            return replace(
-                type_,
-                key=key(type_.key, [at for at, _ in items]),
-                value=part(type_.value, [item for _, item in items]),
-            )
-        case ty.BagType(element):
-            counts = [
-                item for value in values if isinstance(value, BagValue) for item in value.counts
-            ]
-            return replace(type_, element=key(element, [at for at, _ in counts]))
-        case ty.ListType(element, max_length):
-            lists = [value for value in values if isinstance(value, tuple)]
-            if max_length is None:
-                max_length = max(map(len, lists), default=0)
-                max_length = max_length if is_exact else _round_up(max_length)
-            elements = [item for list_ in lists for item in list_]
-            return replace(type_, element=part(element, elements), max_length=max_length)
-        case _:
-            return type_
-
-
-def _integer_bounds(type_: ty.IntType, numbers: Sequence[int], *, is_exact: bool) -> ty.IntType:
-    default = next((end for end in (type_.low, type_.high) if end is not None), 0)
-    low, high = min(numbers, default=default), max(numbers, default=default)
-    if not is_exact:
-        low, high = -_round_up(-low), _round_up(high + 1) - 1
-    low = low if type_.low is None else type_.low
-    high = high if type_.high is None else type_.high
-    # A value that violates the declared bound must not make the range empty.
-    return (
-        ty.IntType(min(low, high), high) if type_.low is None else ty.IntType(low, max(low, high))
-    )
-
-
-def _round_up(number: int) -> int:
-    """Return the least power of two that is at least `number`, or 0 if that is not positive."""
-    return 1 << (number - 1).bit_length() if number > 0 else 0

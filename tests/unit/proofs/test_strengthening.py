@@ -33,7 +33,7 @@ from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.smt.cancellation import never_cancel
 from modelcheck.proofs.smt.integers import BitVectorEncoding
 from modelcheck.proofs.smt.terms import z3
-from modelcheck.proofs.strengthening.atoms import make_evaluator
+from modelcheck.proofs.strengthening.bit_slicing import make_evaluator
 from modelcheck.proofs.strengthening.generalisation import minimal_hitting_sets
 from modelcheck.proofs.values.algebra import Algebra
 from modelcheck.proofs.values.flattening import BoolLeaf, IntLeaf, flatten, type_leaves
