@@ -141,7 +141,8 @@ def _create_context(
     helpers = HelperNames(module, normal)
     others = [member.name for member in (*module.actions, *module.claims, *module.temporal)]
     others += [key for one in module.refinements for key in (instance_name(one, module), one.name)]
-    others += [state_machine.TIMEOUT_KEY] if module.timeouts() else []
+    if module.timeouts():
+        others.append(state_machine.TIMEOUT_KEY)
     steps = (claims.step_formula_key(claim) for claim in module.invariants() if claim.over_steps)
     values = build_value_encoding(module, [*others, *helpers.names, *steps], encoding)
     scope = TlaScope(

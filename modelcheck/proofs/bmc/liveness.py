@@ -221,10 +221,11 @@ class LassoSearch:
 
         def raises(query: LtlQuery) -> Formula:
             at_end = smt.disj_all(at(instance.raises, last) for instance in query.at_stutter)
-            frame, stepping = last - self._is_step_dependent, query.after_step if last else ()
-            return smt.disj(
-                at_end, smt.disj_all(at(instance.raises, frame) for instance in stepping)
-            )
+            if not last:
+                return at_end
+            frame = last - self._is_step_dependent
+            in_step = smt.disj_all(at(instance.raises, frame) for instance in query.after_step)
+            return smt.disj(at_end, in_step)
 
         return self._find_trace([(query, last, raises(query)) for query in queries])
 

@@ -135,7 +135,7 @@ def candidate_invariants(rules: RuleSystem) -> Iterator[Goal]:
                 )
             for now, _ in changed:
                 first = start[now.get_id()]
-                if not choices & set(linear.linearise(first).summands if z3.is_int(first) else ()):
+                if not z3.is_int(first) or choices.isdisjoint(linear.linearise(first).summands):
                     yield Goal(
                         "guess",
                         smt.disj(smt.fold_bool_constant(z3.simplify(now == first)), subformula),
@@ -147,7 +147,8 @@ def _guard_subformulas(enabled: Formula) -> Iterator[Formula]:
         if not isinstance(part, bool):
             yield part
             options = linear.junction_operands(part, conjunction=False)
-            yield from options if len(options) > 1 else ()
+            if len(options) > 1:
+                yield from options
 
 
 def _pre_image(now: Term, after: Term) -> Term | None:

@@ -443,7 +443,9 @@ class FiniteStructure:
         They read only variables that are bound earlier.
         """
         body, limits = quantifier.body(), dict[int, Term]()
-        for test in body.children() if quantifier.is_exists() and z3.is_and(body) else ():
+        if not (quantifier.is_exists() and z3.is_and(body)):
+            return []
+        for test in body.children():
             if z3.is_ge(test) or z3.is_lt(test):
                 variable, limit = test.children()
                 if z3.is_var(variable) and z3.get_var_index(variable) == index:

@@ -175,7 +175,8 @@ class InductionProver:
                 stale = [query for query, core in cores.items() if name in core.names]
                 for query in stale:
                     del cores[query]
-                pending += [other] if stale else []
+                if stale:
+                    pending.append(other)
 
     def _prove_claim(self, name: str) -> bool:
         """Discharge the remaining queries of a claim, up to the first that fails."""

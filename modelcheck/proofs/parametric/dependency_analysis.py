@@ -468,7 +468,8 @@ def field_defaults(loaded: LoadedFile, spec: LoadedSpec) -> set[Span]:
     for node in _classes_with_fields(loaded):
         cls = cast("type", loaded.namespace[node.name])
         prefixes = [f"{x.path}." for x in spec.components if issubclass(x.cls, cls)]
-        prefixes += [""] if issubclass(spec.spec_class, cls) else []
+        if issubclass(spec.spec_class, cls):
+            prefixes.append("")
         for _, target, value in named_assignments(node.body):
             # A component, or a constant that shares its name with a field, is computed at import.
             is_field = all(f"{prefix}{target.id}" in fields for prefix in prefixes)

@@ -49,8 +49,9 @@ def _declarations(name: str, spec: LoadedSpec) -> Iterator[Span]:
     """Yield the annotations of, and assignments to, an attribute in the classes of the spec."""
     classes = {cls.__name__ for cls in spec.spec_class.__mro__}
     for source in spec.sources.values():
-        for cls in module_classes(parse(source)):
-            for node in ast.walk(cls) if cls.name in classes else ():
+        own = (cls for cls in module_classes(parse(source)) if cls.name in classes)
+        for cls in own:
+            for node in ast.walk(cls):
                 match node:
                     case ast.AnnAssign(target) | ast.Assign([target]) if (
                         unqualified_name(target) == name

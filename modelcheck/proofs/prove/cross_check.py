@@ -129,7 +129,8 @@ def cross_check_result(
             continue
         kind = properties[name].kind if name in properties else ClaimKind.EVALUATION
         properties[name] = PropertyResult(name, kind, verdict)
-        proofs |= {} if is_bounded else {name: proof}
+        if not is_bounded:
+            proofs[name] = proof
     return replace(result, properties=(*properties.values(),), proofs=(*proofs.values(),))
 
 
@@ -207,8 +208,10 @@ def _models(spec: PreparedSpec, formulas: Formulas) -> Iterator[_Model]:
         return
     values = {parameter.name: parameter.value for parameter in spec.loaded.file.parameters}
     declared = {name: cast("int", values[name]) for name in terms}
-    seen = [declared] if counterexamples.assumptions_hold(spec) else []
-    yield from (_Model(spec, sizes, 0.25) for sizes in seen)
+    seen: list[dict[str, int]] = []
+    if counterexamples.assumptions_hold(spec):
+        seen.append(declared)
+        yield _Model(spec, declared, 0.25)
     for is_large in (False, True):
         goal = {name: 3 * abs(size) + 7 if is_large else 0 for name, size in declared.items()}
         excess = {name: term - goal[name] for name, term in terms.items()}
@@ -303,7 +306,8 @@ class _Comparison:
                 if claim.kind.is_safety and value not in {True, None}:
                     self._check_failure(before, step, claim, binding, raises=value is not False)
                     break
-                values += [(claim, binding, value)] if isinstance(value, bool) else []
+                if isinstance(value, bool):
+                    values.append((claim, binding, value))
                 is_all &= value is True
             is_exempt = claim.over_steps and before == step.state
             goes_on &= is_all or is_exempt or not is_constraint
@@ -354,8 +358,10 @@ class _Comparison:
                 self.summary = replace(self.summary, refuted=name, disagreement=None)
 
     def _compare_step(self, before: State | None, step: Step) -> None:
+        if self.summary.disagreement is not None:
+            return
         answers: list[bool | None] = []
-        for encoding in self._encodings if self.summary.disagreement is None else ():
+        for encoding in self._encodings:
             answers.append(encoding.admits_step(before, step))
             if answers[-1] is False and step.error is not None:
                 self._record(step.action, "the last step", "no error", f"fails: {step.error}")
@@ -377,7 +383,9 @@ class _Comparison:
     def _compare_value(
         self, before: State | None, step: Step, claim: Claim, binding: Binding, *, value: bool
     ) -> None:
-        for encoding in self._encodings if self.summary.disagreement is None else ():
+        if self.summary.disagreement is not None:
+            return
+        for encoding in self._encodings:
             if encoding.admits_value(before, step, claim, binding, value=value) is False:
                 self._record(claim.name, format_claim(claim, binding), str(not value), str(value))
 

@@ -114,10 +114,11 @@ class LemmaTrials:
         self, lemmas: Sequence[InferredLemma], deadline: Deadline
     ) -> list[InferredLemma]:
         """Bisect `lemmas`, of which at least one is refused."""
-        middle = len(lemmas) // 2
+        if not (middle := len(lemmas) // 2):
+            return []
         return [
             lemma
-            for half in ((lemmas[:middle], lemmas[middle:]) if middle else ())
+            for half in (lemmas[:middle], lemmas[middle:])
             for lemma in (half if self._encode(half, deadline) else self._encodable(half, deadline))
         ]
 

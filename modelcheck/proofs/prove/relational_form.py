@@ -195,7 +195,9 @@ def _obstacles(spec: PreparedSpec, history: History) -> Iterator[NotEncodable]:
 def _field_tests(spec: PreparedSpec) -> Iterator[NotEncodable]:
     """Yield the user's questions to a history whose answer may depend on the form."""
     for module in spec.loaded.file.local_modules():
-        for node in () if is_component_module(module.name) else ast.walk(module.tree):
+        if is_component_module(module.name):
+            continue
+        for node in ast.walk(module.tree):
             match node:
                 case ast.Call(ast.Attribute(attr="has_field"), [ast.Constant(str(name))]) if (
                     name in _REPLACED_FIELDS

@@ -193,8 +193,9 @@ class _Templates:
     def _keys(self, table: Table) -> list[str]:
         """Return the ranks of a row: its numbers, also with ties broken by an ordered process."""
         process = self._flattener.process
-        is_ordered = isinstance(process, ty.SortType) and not process.symmetric
-        pairs = product(table.numbers, dict.fromkeys(table.processes) if is_ordered else ())
+        if not isinstance(process, ty.SortType) or process.symmetric:
+            return [*table.numbers]
+        pairs = product(table.numbers, dict.fromkeys(table.processes))
         return [*table.numbers, *(f"({number}, {column})" for number, column in pairs)]
 
     def _key_pairs(self, first: Table, second: Table) -> Iterator[tuple[str, str]]:
@@ -273,8 +274,10 @@ class _Templates:
             waiting = first.given(f"not {self._has_delivered(process, first)}")
             _, *own = second.aligned(first.message, (process,))
             self._add(label, waiting.premises, *(satisfiable(rows.premises) for rows in own))
+        if first.name >= second.name:  # exclusion is symmetric
+            return
         label = "{}_excludes_{}", first.name, second.name
-        for rows in (free, *bound) if first.name < second.name else ():
+        for rows in (free, *bound):
             *premises, last = rows.premises
             if not is_loop(last) and self._add(label, (*first.premises, *premises), negate(last)):
                 return
@@ -402,10 +405,12 @@ class _Templates:
                     tests = [_upper_bounds(*pair) for pair in product(rank.numbers, rows.numbers)]
                     if sum(self._add(label, both, *bounds) for bounds in tests):
                         break
+                    if not at:
+                        continue
                     # A stamp may cover only the other senders, if the own number is stored apart.
                     later = rank.about(rows.message, 4)
                     senders = zip(rank.processes, later.processes, strict=True)
-                    for (one, other), bounds in product(senders, tests if at else ()):
+                    for (one, other), bounds in product(senders, tests):
                         premises = dict.fromkeys((*both, *later.premises, f"{one} != {other}"))
                         self._add(label, premises, *bounds)
 
