@@ -439,19 +439,19 @@ def _search_lassos(
             if isinstance(candidate, Unknown):
                 return Inconclusive(candidate.reason)
             try:
-                outcome = lasso_validation.validate_lasso(
+                validated = lasso_validation.validate_lasso(
                     spec.program, candidate.name, candidate.binding, candidate.trace, candidate.loop
                 )
             except PropositionError as error:
                 verdict = Violated(candidate.trace, (), error.message, error.name)
                 verdicts.setdefault(ClaimKind.EVALUATION.value, verdict)
-                outcome = Inconclusive(Reason.EVALUATION)
-            if isinstance(outcome, tuple):
-                lassos.add_fairness(outcome)
+                validated = Inconclusive(Reason.EVALUATION)
+            if isinstance(validated, tuple):
+                lassos.add_fairness(validated)
                 continue
-            verdicts[candidate.name] = outcome
+            verdicts[candidate.name] = validated
             queries = tuple(query for query in queries if query.name != candidate.name)
-            if isinstance(outcome, Violated) and not options.keep_going:
+            if isinstance(validated, Violated) and not options.keep_going:
                 return Inconclusive(Reason.STOPPED)
         if not queries:
             break

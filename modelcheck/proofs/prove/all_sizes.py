@@ -99,7 +99,7 @@ def prove_for_all_sizes(task: ProofTask) -> Attempt:
         formulas=[prover.conditions],
         unchecked_axioms=prover.unchecked_axioms,
     )
-    outline = proof_outline(prover.conditions, prover.outcomes)
+    outline = proof_outline(prover.conditions, prover.results)
     attempt = task.certify(attempt, outline, partial(build_parameterized_certificate, prover))
     if attempt.certificate is not None:
         methods = [lemma.method for lemma in attempt.lemmas]
@@ -125,7 +125,7 @@ def _find_best_trial(
 ) -> tuple[Attempt, Trial]:
     """Search for the lemmas that the claims lack; the attempt gains what is refuted on the way."""
     task.report("trying the spec's own lemmas")
-    trial = Trial((*task.selected_names,), (), plain.outcomes)
+    trial = Trial((*task.selected_names,), (), plain.results)
     if trial.open_claims and assumptions_hold(task.spec):
         search = find_counterexamples(task.spec, trial.open_claims, task.proof_deadline)
         attempt = replace(attempt, violations={**attempt.violations, **search.violations})
@@ -158,7 +158,7 @@ def _adopt_lemmas(
 ) -> tuple[Attempt, ParameterizedProver]:
     """Return the attempt with the lemmas of `trial` that it needs, and their prover."""
     prover, lemmas = prove_with_lemmas(plain, trial)
-    final = Trial(trial.claims, lemmas, prover.outcomes)
+    final = Trial(trial.claims, lemmas, prover.results)
     invariants: dict[str, tuple[str, ...]] = {}
     for name in trial.claims:
         # The final proof of `evaluation` cites every lemma, to show that it does not raise.

@@ -251,8 +251,8 @@ class EncodingLimits:
         )
         queries = {**conditions.queries, EVALUATION: overflows}
         conditions = replace(conditions, queries=queries, unencoded=None)
-        outcomes = InductionProver(conditions, self.deadline).prove_all()
-        proved = {name for name, x in outcomes.items() if isinstance(x, ProvedForAllSizes)}
+        results = InductionProver(conditions, self.deadline).prove_all()
+        proved = {name for name, x in results.items() if isinstance(x, ProvedForAllSizes)}
         return proved if EVALUATION in proved else set()
 
     def _counterexamples(self, names: Sequence[str]) -> Iterator[tuple[str, k_induction.Refuted]]:
@@ -297,10 +297,10 @@ class EncodingLimits:
         )
         queries = {name: conditions.queries[name] for name in conditions.invariants}
         conditions = replace(conditions, queries={**queries, EVALUATION: misses}, unencoded=None)
-        outcome = InductionProver(conditions, self.deadline).prove_all()[EVALUATION]
-        if isinstance(outcome, NotInductive):
-            return outcome.sizes
-        return {} if isinstance(outcome, Unknown) else None
+        result = InductionProver(conditions, self.deadline).prove_all()[EVALUATION]
+        if isinstance(result, NotInductive):
+            return result.sizes
+        return {} if isinstance(result, Unknown) else None
 
 
 def _bags(type_: Type) -> list[BagType]:

@@ -13,8 +13,8 @@ from dataclasses import dataclass, field, replace
 from modelcheck.limits import Deadline
 from modelcheck.proofs.first_order.induction import (
     InductionProver,
+    InductionResult,
     NotInductive,
-    Outcome,
     ProvedForAllSizes,
 )
 from modelcheck.proofs.first_order.verification_conditions import VerificationConditions
@@ -28,12 +28,12 @@ from modelcheck.source.diagnostic import ConfigError, SpecError
 
 @dataclass(frozen=True, eq=False)
 class Trial:
-    """The outcome of mutual induction over the spec's claims and some candidate lemmas."""
+    """The result of mutual induction over the spec's claims and some candidate lemmas."""
 
     claims: tuple[str, ...]
     lemmas: tuple[InferredLemma, ...]
     """The candidates that could be compiled and encoded."""
-    outcomes: Mapping[str, Outcome]
+    results: Mapping[str, InductionResult]
     """By name, for those candidates and for all claims and lemmas of the spec."""
 
     @property
@@ -49,16 +49,16 @@ class Trial:
     @property
     def counterexample_sizes(self) -> Mapping[str, Mapping[str, int]]:
         """For each claim or candidate with a counterexample to induction, its sizes by sort."""
-        return {name: x.sizes for name, x in self.outcomes.items() if isinstance(x, NotInductive)}
+        return {name: x.sizes for name, x in self.results.items() if isinstance(x, NotInductive)}
 
     def needed_by(self, *claims: str) -> tuple[InferredLemma, ...]:
         """Return the candidates that the proofs of these claims use, transitively."""
-        outcomes = (self.outcomes[name] for name in claims)
-        used = {name for x in outcomes if isinstance(x, ProvedForAllSizes) for name in x.lemmas}
+        results = (self.results[name] for name in claims)
+        used = {name for x in results if isinstance(x, ProvedForAllSizes) for name in x.lemmas}
         return tuple(lemma for lemma in self.lemmas if lemma.name in used)
 
     def _is_proved(self, name: str) -> bool:
-        return isinstance(self.outcomes[name], ProvedForAllSizes)
+        return isinstance(self.results[name], ProvedForAllSizes)
 
 
 @dataclass(eq=False)
@@ -95,8 +95,8 @@ class LemmaTrials:
         errors = tuple(x for x in conditions.queries[EVALUATION] if x.raiser not in names)
         conditions = replace(conditions, queries={**conditions.queries, EVALUATION: errors})
         longest_first = [x.name for x in sorted(lemmas, key=lambda x: -len(x.condition))]
-        outcomes = InductionProver(conditions, deadline).prove_all(longest_first)
-        trial = Trial(self.claims, (*lemmas,), outcomes)
+        results = InductionProver(conditions, deadline).prove_all(longest_first)
+        trial = Trial(self.claims, (*lemmas,), results)
         self.best = min(self.best, trial, key=lambda x: (len(x.open_claims), -len(x.inductive)))
         return trial
 

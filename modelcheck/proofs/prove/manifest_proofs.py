@@ -86,10 +86,10 @@ def _prove_claims(
         proved = prover.proved_names() & {*names}
         # A claim may fail only for lack of a lemma on which the solver gave up.
         undecided = {
-            name: outcome.reason
+            name: result.reason
             for name in {*names} - proved
-            for outcome in map(prover.outcomes.get, (*prover.conditions.invariants, name))
-            if isinstance(outcome, Unknown) and outcome.message != prover.conditions.unencoded
+            for result in map(prover.results.get, (*prover.conditions.invariants, name))
+            if isinstance(result, Unknown) and result.message != prover.conditions.unencoded
         }
         return Reproof(proved, undecided, prover.unchecked_axioms), prover.conditions
     induction = InductionProver(spec, deadline, for_all)

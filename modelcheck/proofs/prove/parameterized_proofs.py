@@ -17,7 +17,7 @@ from modelcheck.limits import Deadline
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.encoding.type_invariants import erase_int_bounds
 from modelcheck.proofs.first_order.induction import InductionProver as FirstOrderProver
-from modelcheck.proofs.first_order.induction import NotInductive, Outcome, ProvedForAllSizes
+from modelcheck.proofs.first_order.induction import InductionResult, NotInductive, ProvedForAllSizes
 from modelcheck.proofs.first_order.transition_system import FirstOrderSystem
 from modelcheck.proofs.first_order.verification_conditions import (
     VerificationConditions,
@@ -93,8 +93,8 @@ class ParameterizedProver:
 
         Raises: as `prove_claims` does.
         """
-        outcomes = self.outcomes.items()
-        return frozenset(name for name, result in outcomes if isinstance(result, ProvedForAllSizes))
+        results = self.results.items()
+        return frozenset(name for name, result in results if isinstance(result, ProvedForAllSizes))
 
     @cached_property
     def _unbounded_sorts(self) -> UnboundedSorts:
@@ -128,8 +128,8 @@ class ParameterizedProver:
         return self._induction.check_consistency()
 
     @cached_property
-    def outcomes(self) -> Mapping[str, Outcome]:
-        """The outcome of each claim."""
+    def results(self) -> Mapping[str, InductionResult]:
+        """The result of each claim."""
         conditions, induction = self.conditions, self._induction
         _ = self.unchecked_axioms  # raises if they are contradictory
         if not counterexamples.assumptions_hold(self.spec):
@@ -153,24 +153,24 @@ class ParameterizedProver:
         unencodable construct (MC356); `CancelledError`; `InternalError` if the encoding is
         inconsistent.
         """
-        outcomes = {name: x for name, x in self.outcomes.items() if name not in omitted}
+        results = {name: x for name, x in self.results.items() if name not in omitted}
         claims = {claim.name: claim for claim in self.spec.loaded.module.claims}
         goals = [
             Goal(name, formula=True, over_steps=name != EVALUATION and claims[name].over_steps)
-            for name in outcomes
+            for name in results
         ]
-        proofs = tuple((goal, self._outcome_to_proof(goal, outcomes[goal.name])) for goal in goals)
-        needs = {name: self._required_assumptions(name, outcomes[name]) for name in outcomes}
+        proofs = tuple((goal, self._result_to_proof(goal, results[goal.name])) for goal in goals)
+        needs = {name: self._required_assumptions(name, results[name]) for name in results}
         return proofs, needs
 
-    def _outcome_to_proof(self, goal: Goal, outcome: Outcome) -> ProofResult:
-        match outcome:
+    def _result_to_proof(self, goal: Goal, result: InductionResult) -> ProofResult:
+        match result:
             case ProvedForAllSizes(lemmas):
                 return Proved(1, tuple(sorted(lemmas)))
             case NotInductive(sizes):
                 return self._explain_induction_failure(goal, sizes)
             case Unknown():
-                return outcome
+                return result
 
     def _explain_induction_failure(self, goal: Goal, sizes: Mapping[str, int]) -> ProofResult:
         """Find a counterexample, or else a counterexample to induction, at these sizes."""
@@ -206,14 +206,16 @@ class ParameterizedProver:
         result = counterexamples.find_counterexamples(spec, [name], deadline).violations.get(name)
         return result.verdict.trace if result and isinstance(result.verdict, Violated) else None
 
-    def _required_assumptions(self, name: str, outcome: Outcome) -> tuple[AssumptionNecessity, ...]:
+    def _required_assumptions(
+        self, name: str, result: InductionResult
+    ) -> tuple[AssumptionNecessity, ...]:
         """Report which assumptions a claim's proof uses, with counterexamples where found."""
         claims = {claim.name: claim for claim in self.spec.loaded.module.claims}
-        if not isinstance(outcome, ProvedForAllSizes) or name not in claims or claims[name].lemma:
+        if not isinstance(result, ProvedForAllSizes) or name not in claims or claims[name].lemma:
             return ()
         needs: list[AssumptionNecessity] = []
         for claim in self.conditions.spec.claims_of_kind(ClaimKind.ASSUME):
-            is_needed, text = claim.name in outcome.assumptions, show_expr(claim.condition)
+            is_needed, text = claim.name in result.assumptions, show_expr(claim.condition)
             found = self._find_necessity_counterexample(name, claim.name) if is_needed else None
             needs.append(
                 AssumptionNecessity(claim.name, text, is_needed=is_needed, counterexample=found)

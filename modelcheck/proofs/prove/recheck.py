@@ -207,7 +207,7 @@ def _with_string_bounds(induction: InductionProof, prover: ParameterizedProver) 
     if any(map(_is_string_bound, queries)) and not any(
         map(_is_string_bound, induction.obligations)
     ):
-        proved = fo_obligations.proof_outline(prover.conditions, prover.outcomes)
+        proved = fo_obligations.proof_outline(prover.conditions, prover.results)
         added = (x for induction in proved for x in induction.obligations if _is_string_bound(x))
         return replace(induction, obligations=(*induction.obligations, *added))
     return induction

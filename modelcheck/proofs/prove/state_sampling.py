@@ -33,8 +33,8 @@ def walk_states(program: Program, steps: int, check_cancelled: CancellationCheck
     """Return the distinct states on and beside seeded random walks of `steps` steps in all."""
     system, random = TransitionSystem(program), Random(0)  # noqa: S311  # reproducible
     with use_context(system.context):
-        outcomes = islice(system.initial_transitions(), _MAX_INITIAL_STATES)
-        initial = [state for *_, state in outcomes if not isinstance(state, StepError)]
+        starts = islice(system.initial_transitions(), _MAX_INITIAL_STATES)
+        initial = [state for *_, state in starts if not isinstance(state, StepError)]
         seen = dict.fromkeys(initial)
         while steps > 0 and initial:
             state = random.choice(random.choice((initial, [*seen])))

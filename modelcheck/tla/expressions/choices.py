@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.types import Type
     from modelcheck.tla.scope import TlaScope
 
-_Outcomes: TypeAlias = "Callable[[Expr, TlaScope], Term]"
+_Translator: TypeAlias = "Callable[[Expr, TlaScope], Term]"
 
 
 def possible_values(expr: Expr, scope: TlaScope) -> Term:
@@ -56,7 +56,7 @@ def possible_values(expr: Expr, scope: TlaScope) -> Term:
             return _split_outcomes(expr, scope, possible_values)
 
 
-def _split_outcomes(expr: Expr, scope: TlaScope, outcomes: _Outcomes) -> Term:
+def _split_outcomes(expr: Expr, scope: TlaScope, outcomes: _Translator) -> Term:
     """Return the outcomes of `expr` from those of its branches, or else of its first choice.
 
     A choice in an operand that is skipped must not be made: it could disable the step.
@@ -182,7 +182,7 @@ def _subset_valued_functions(
     )
 
 
-def _map_over_first_choice(expr: Expr, scope: TlaScope, outcomes: _Outcomes) -> Term:
+def _map_over_first_choice(expr: Expr, scope: TlaScope, outcomes: _Translator) -> Term:
     """Map `expr` over the outcomes of its first nondeterministic operand."""
     choices: list[Expr] = []
     name = syntax.unique_name("chosen", scope.names, scope.aliases, set(used_local_names(expr)))
