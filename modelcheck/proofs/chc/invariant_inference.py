@@ -38,8 +38,6 @@ class InferredInvariant:
 
     conjuncts: tuple[Goal, ...]
     implied: tuple[Goal, ...]
-    options: str | None
-    """The Spacer configuration that found the invariant; `None` if Spacer was not needed."""
 
 
 InferenceResult: TypeAlias = InferredInvariant | k_induction.Refuted | Unknown
@@ -49,7 +47,6 @@ InferenceResult: TypeAlias = InferredInvariant | k_induction.Refuted | Unknown
 class InferenceContext:
     """The goal-independent preprocessing of a system for invariant inference."""
 
-    context: ProofContext
     rules: preprocessing.RuleSystem
     names: SourceNames
 
@@ -65,22 +62,22 @@ def prepare_inference(context: ProofContext) -> InferenceContext:
     candidates = list(preprocessing.candidate_invariants(rules))
     inductive, _ = k_induction.houdini(context, [*auxiliary.all, *candidates])
     others = tuple(candidate for candidate in candidates if candidate in inductive)
-    return InferenceContext(context, rules.with_invariants(others), names)
+    return InferenceContext(rules.with_invariants(others), names)
 
 
 def infer_invariant(inference: InferenceContext, goal: Goal, deadline: Deadline) -> InferenceResult:
     """Find an inductive invariant that implies `goal`, or a counterexample, before the deadline."""
-    context = replace(inference.context, deadline=deadline)
+    context = replace(inference.rules.context, deadline=deadline)
     auxiliary = inference.rules.invariants.all
     proof = prove_by_induction(replace(context, invariants=auxiliary), goal, 1)
     if isinstance(proof, k_induction.Refuted | Unknown):
         return proof
     if isinstance(proof, k_induction.Proved):
-        return _validate_and_minimise(inference, context, goal, conj(), None)
+        return _validate_and_minimise(inference, context, goal, conj())
     answer = solve_chc(spacer.build_chc_query(inference.rules, goal), deadline)
     match answer:
-        case spacer.Safe(invariant, options):
-            return _validate_and_minimise(inference, context, goal, invariant, options)
+        case spacer.Safe(invariant):
+            return _validate_and_minimise(inference, context, goal, invariant)
         case spacer.Unsafe():
             return _find_small_counterexample(context, goal)
         case Unknown():
@@ -102,11 +99,7 @@ def _find_small_counterexample(context: ProofContext, goal: Goal) -> InferenceRe
 
 
 def _validate_and_minimise(
-    inference: InferenceContext,
-    context: ProofContext,
-    goal: Goal,
-    invariant: Formula,
-    options: str | None,
+    inference: InferenceContext, context: ProofContext, goal: Goal, invariant: Formula
 ) -> InferenceResult:
     """Print an invariant as Python, re-prove it by induction and drop redundant conjuncts."""
     auxiliary = inference.rules.invariants
@@ -124,9 +117,7 @@ def _validate_and_minimise(
         if candidate in proved and not context.deadline.has_expired:
             proved = _inductive_subset(context, goal, auxiliary.implied, fewer) or proved
     implied = tuple(lemma for lemma in proved if lemma in auxiliary.implied)
-    return InferredInvariant(
-        tuple(lemma for lemma in proved if lemma not in implied), implied, options
-    )
+    return InferredInvariant(tuple(lemma for lemma in proved if lemma not in implied), implied)
 
 
 def _printable_conjuncts(
@@ -151,9 +142,9 @@ def _tighten_to_equalities(inference: InferenceContext, formula: Formula) -> For
     """Rewrite `x <= 0` as `x == 0` where the field's bounds imply `x >= 0`."""
     if isinstance(formula, bool):
         return formula
-    solver = inference.context.make_solver()
+    solver = inference.rules.context.make_solver()
     solver.add(
-        inference.context.system.domain,
+        inference.rules.context.system.domain,
         *(lemma.formula for lemma in inference.rules.invariants.implied),
     )
     pairs: list[tuple[Term, Term]] = []

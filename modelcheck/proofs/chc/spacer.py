@@ -27,12 +27,8 @@ from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.smt.terms import Formula, Term, as_term, conj, z3
 from modelcheck.semantics.results.verdict import Reason
 
-_PORTFOLIO: Final[Mapping[str, Mapping[str, bool]]] = {
-    "default": {},
-    "ground_pobs=false": {"spacer.ground_pobs": False},
-    "global=true": {"spacer.global": True},
-}
-"""The Spacer configurations that race, by name."""
+_PORTFOLIO: Final = ({}, {"spacer.ground_pobs": False}, {"spacer.global": True})
+"""The options of the Spacer runs that race."""
 
 _POLL_INTERVAL_S: Final = 0.5
 _INTERRUPT_RETRY_S: Final = 0.05
@@ -41,17 +37,14 @@ _INTERRUPT_RETRY_S: Final = 0.05
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Safe:
-    """An invariant over the state and symbolic parameters, and the configuration that found it."""
+    """An invariant over the state and symbolic parameters."""
 
     invariant: Formula
-    options: str
 
 
 @dataclass(frozen=True, slots=True)
 class Unsafe:
     """Spacer reports that a state violating the goal is reachable."""
-
-    options: str
 
 
 ChcResult: TypeAlias = Safe | Unsafe | Unknown
@@ -109,30 +102,14 @@ def solve_chc(query: ChcQuery, deadline: Deadline) -> ChcResult:
 
     Which configuration answers first depends on timing, so the invariant is not deterministic.
     """
-    workers = [_PortfolioWorker(name, _copy_to_context(query, z3.Context())) for name in _PORTFOLIO]
-    with ThreadPoolExecutor(len(workers)) as pool:
-        running = {pool.submit(_run_spacer, worker): worker for worker in workers}
+    copies = [_copy_to_context(query, z3.Context()) for _ in _PORTFOLIO]
+    with ThreadPoolExecutor(len(copies)) as pool:
+        pairs = zip(copies, _PORTFOLIO, strict=True)
+        running = {pool.submit(_run_spacer, copy, options): copy for copy, options in pairs}
         try:
             return _await_first_answer(running, query, deadline)
         finally:
             interrupt_workers(running)
-
-
-@dataclass(frozen=True, slots=True, eq=False)
-class _PortfolioWorker:
-    """A copy of the query in its own z3 context, and the name of a configuration."""
-
-    options: str
-    query: ChcQuery
-
-
-@dataclass(frozen=True, slots=True, eq=False)
-class _SpacerAnswer:
-    """Spacer's raw answer; `invariant` is still in the worker's z3 context."""
-
-    is_reached: bool = False
-    invariant: Term | None = None
-    message: str = ""
 
 
 def _copy_to_context(query: ChcQuery, context: Term) -> ChcQuery:
@@ -147,12 +124,11 @@ def _copy_to_context(query: ChcQuery, context: Term) -> ChcQuery:
     )
 
 
-def _run_spacer(worker: _PortfolioWorker) -> _SpacerAnswer:
-    """Run Spacer.  Called on a worker thread."""
-    query = worker.query
+def _run_spacer(query: ChcQuery, options: Mapping[str, bool]) -> ChcResult:
+    """Run Spacer on a worker thread.  An invariant is still in the z3 context of `query`."""
     engine = z3.Fixedpoint(ctx=query.reachable.ctx)
     # The main thread handles Ctrl-C; z3 would otherwise swallow it.
-    engine.set(engine="spacer", ctrl_c=False, **_PORTFOLIO[worker.options])
+    engine.set(engine="spacer", ctrl_c=False, **options)
     engine.register_relation(query.reachable)
     engine.declare_var(*query.variables)
     for head, body in query.rules:
@@ -160,10 +136,11 @@ def _run_spacer(worker: _PortfolioWorker) -> _SpacerAnswer:
     try:
         result = engine.query(query.bad)
         if result == z3.unsat:
-            return _SpacerAnswer(invariant=_extract_invariant(engine.get_answer(), query))
-        return _SpacerAnswer(is_reached=result == z3.sat, message=str(engine.reason_unknown()))
+            invariant = _extract_invariant(engine.get_answer(), query)
+            return Unknown(Reason.UNKNOWN, "") if invariant is None else Safe(invariant)
+        return Unsafe() if result == z3.sat else Unknown(Reason.UNKNOWN, engine.reason_unknown())
     except smt.Z3Error as error:
-        return _SpacerAnswer(message=str(error))
+        return Unknown(Reason.UNKNOWN, str(error))
 
 
 def _extract_invariant(answer: Term, query: ChcQuery) -> Term | None:
@@ -183,30 +160,29 @@ def _extract_invariant(answer: Term, query: ChcQuery) -> Term | None:
 
 
 def _await_first_answer(
-    running: Mapping[Future[_SpacerAnswer], _PortfolioWorker], query: ChcQuery, deadline: Deadline
+    running: Mapping[Future[ChcResult], ChcQuery], query: ChcQuery, deadline: Deadline
 ) -> ChcResult:
     """Return the first conclusive answer, or why there is none."""
-    pending, message = set(running), ""
+    pending = set(running)
+    answer: ChcResult = Unknown(Reason.UNKNOWN, "")
     while pending:
         if deadline.has_expired:
             return Unknown(Reason.TIME, "")
         seconds = min(deadline.remaining_s, _POLL_INTERVAL_S)
         done, pending = wait(pending, seconds, FIRST_COMPLETED)
         for future in done:
-            answer, options = future.result(), running[future].options
-            if answer.is_reached:
-                return Unsafe(options)
-            if answer.invariant is not None:
-                return Safe(answer.invariant.translate(query.reachable.ctx), options)
-            message = answer.message
-    return Unknown(Reason.UNKNOWN, message)
+            if isinstance(answer := future.result(), Safe):
+                return Safe(answer.invariant.translate(query.reachable.ctx))
+            if isinstance(answer, Unsafe):
+                return answer
+    return answer
 
 
-def interrupt_workers(running: Mapping[Future[_SpacerAnswer], _PortfolioWorker]) -> None:
+def interrupt_workers(running: Mapping[Future[ChcResult], ChcQuery]) -> None:
     """Interrupt the remaining workers until they have all finished."""
     pending = set(running)
     while pending:
         for future in pending:
             with suppress(smt.Z3Error):  # the interrupted context's last error
-                running[future].query.reachable.ctx.interrupt()
+                running[future].reachable.ctx.interrupt()
         _, pending = wait(pending, _INTERRUPT_RETRY_S)

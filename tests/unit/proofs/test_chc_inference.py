@@ -185,7 +185,7 @@ def test_a_wrong_invariant_from_the_chc_solver_proves_nothing(
     wrong: object, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def fake_search(_query: ChcQuery, _clock: Deadline) -> Safe:
-        return Safe(wrong, "fake")
+        return Safe(wrong)
 
     monkeypatch.setattr(invariant_inference, "solve_chc", fake_search)
     verdicts, proofs = prove_with_inference("srikanth_toueg.py", "unforgeability")
@@ -317,6 +317,6 @@ def test_stopping_other_searches_ignores_their_errors() -> None:
             message = "canceled"
             raise z3.Z3Exception(message)
 
-    search = SimpleNamespace(query=SimpleNamespace(reachable=SimpleNamespace(ctx=Context())))
+    search = SimpleNamespace(reachable=SimpleNamespace(ctx=Context()))
     spacer.interrupt_workers({running: search})  # type: ignore[dict-item]
     assert running.done()
