@@ -30,7 +30,6 @@ class Unrolling:
 
     system: SymbolicSystem
     _frames: dict[int, _TimeFrame] = field(default_factory=dict)
-    _states: dict[int, tuple[Term, ...]] = field(default_factory=dict)
     _cache: dict[tuple[int, int], tuple[Term, Term]] = field(default_factory=dict)
     """A cache by z3 id and frame.  It holds on to the formula so that the id is not reused."""
 
@@ -143,8 +142,9 @@ class Unrolling:
             chosen = system.selector
             pairs = [(chosen, _copy_for_frame(chosen, frame))]
             pairs.append((system.next_selector, _copy_for_frame(chosen, frame + 1)))
-            pairs += zip(system.current, self._state_variables_at(frame), strict=True)
-            pairs += zip(system.primed, self._state_variables_at(frame + 1), strict=True)
+            for variables, at in ((system.current, frame), (system.primed, frame + 1)):
+                copies = (_copy_for_frame(term, at) for term in system.current)
+                pairs += zip(variables, copies, strict=True)
             for transition in (system.init_transition, *system.transitions):
                 pairs += [
                     (input_.term, _copy_for_frame(input_.term, frame))
@@ -153,13 +153,6 @@ class Unrolling:
             by_id = {constant.get_id(): copy for constant, copy in pairs}
             self._frames[frame] = _TimeFrame(Substitution(pairs), by_id)
         return self._frames[frame]
-
-    def _state_variables_at(self, frame: int) -> tuple[Term, ...]:
-        if frame not in self._states:
-            self._states[frame] = tuple(
-                _copy_for_frame(term, frame) for term in self.system.current
-            )
-        return self._states[frame]
 
 
 def _copy_for_frame(term: Term, frame: int) -> Term:

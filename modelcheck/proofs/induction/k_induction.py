@@ -17,6 +17,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cached_property
+from operator import is_
 from typing import TypeAlias
 
 from modelcheck.ir.claims import SEARCHED_KINDS, ClaimKind
@@ -84,6 +85,7 @@ class InductionFailure:
 
 
 ProofResult: TypeAlias = Proved | Refuted | InductionFailure | Unknown
+Proofs: TypeAlias = Sequence[tuple[Goal, ProofResult]]
 
 
 def is_decided(proof: ProofResult | None) -> bool:
@@ -95,19 +97,18 @@ def is_decided(proof: ProofResult | None) -> bool:
 class ProofContext:
     """A system, the assumptions on its parameters, and the invariants proved so far."""
 
-    system: SymbolicSystem
+    unrolling: Unrolling
+    """The system.  Contexts that are derived from this one share the cache of its formulas."""
     assumptions: Formula
     deadline: Deadline
     invariants: tuple[Goal, ...] = ()
-    shared_unrolling: Unrolling | None = None
-    """An unrolling to reuse, so that contexts for one system share its cache."""
     incremental: IncrementalInduction | None = None
     """Solvers to reuse from one goal to the next."""
 
     @property
-    def unrolling(self) -> Unrolling:
-        """The shared unrolling, or a new one."""
-        return self.shared_unrolling or Unrolling(self.system)
+    def system(self) -> SymbolicSystem:
+        """The system that is unrolled."""
+        return self.unrolling.system
 
     @property
     def state_invariants(self) -> list[Formula]:
@@ -132,22 +133,12 @@ class ProofContext:
 
     def with_shared_solvers(self) -> ProofContext:
         """Return a context for proving many goals, while invariants are only added."""
-        shared = IncrementalInduction(
-            self.unrolling, self.assumptions, self.deadline, self.is_finite
-        )
-        return replace(self, incremental=shared)
+        return replace(self, incremental=IncrementalInduction(self))
 
     def is_one_step_inductive(self, goal: Goal) -> bool:
         """Return whether the shared solvers prove `goal`; they never try `evaluation`."""
         shared, known = self.incremental, self.state_invariants
-        if (
-            shared is None
-            or goal.name == EVALUATION
-            or shared.unrolling.system is not self.system
-            or shared.assumptions is not self.assumptions
-            or shared.deadline is not self.deadline
-            or not shared.assumes_only(known)
-        ):
+        if shared is None or goal.name == EVALUATION or not shared.is_valid_for(self):
             return False
         check = shared.check_step_goal if goal.over_steps else shared.check_state_goal
         return isinstance(check(goal.formula, known), Unsat)
@@ -252,7 +243,7 @@ def _drop_violated(
     if steps == 0:
         solver.add(at(context.system.init, 0))
     else:
-        _assert_step(solver, context, context.unrolling, 0)
+        _assert_step(solver, context, 0)
         solver.add(*(at(goal.formula, 0) for goal in goals))
         for goal in goals:
             changes = context.system.frame_rule.may_change(goal.formula)
@@ -284,19 +275,19 @@ def prove_by_induction(context: ProofContext, goal: Goal, max_k: int) -> ProofRe
         return Proved(1, tuple(invariant.name for invariant in context.invariants))
     system, unrolling = context.system, context.unrolling
     base, step = context.make_solver(), context.make_solver()
-    if goal.name == EVALUATION and (refuted := _check_init(base, unrolling, context)):
+    if goal.name == EVALUATION and (refuted := _check_init(base, context)):
         return refuted
     base.add(unrolling.at_frame(system.init, 0))
     for k in range(1, max_k + 1):
         frame = k - 1
-        if refuted := _check_base_case(base, unrolling, goal, frame, context):
+        if refuted := _check_base_case(base, goal, frame, context):
             return refuted
-        _assert_step(step, context, unrolling, frame)
+        _assert_step(step, context, frame)
         step.add(unrolling.at_frame(goal.formula, frame))
         if goal.over_steps:
             # A step claim is proved for the step that follows the `k` assumed ones.
-            _assert_step(base, context, unrolling, frame)
-            _assert_step(step, context, unrolling, k)
+            _assert_step(base, context, frame)
+            _assert_step(step, context, k)
         answer = step.check(neg(unrolling.at_frame(goal.formula, k)))
         if isinstance(answer, Unsat):
             return Proved(k, tuple(invariant.name for invariant in context.invariants))
@@ -305,7 +296,7 @@ def prove_by_induction(context: ProofContext, goal: Goal, max_k: int) -> ProofRe
         if k == max_k:
             break
         if not goal.over_steps:
-            _assert_step(base, context, unrolling, frame)
+            _assert_step(base, context, frame)
     else:
         message = "k is at least 1"
         raise ValueError(message)
@@ -342,7 +333,7 @@ def find_cti(context: ProofContext, goal: Goal, assumed: Iterable[Goal]) -> Indu
     Requires: `goal` is a state predicate.
     """
     unrolling, step = context.unrolling, context.make_solver()
-    _assert_step(step, context, unrolling, 0)
+    _assert_step(step, context, 0)
     step.add(*(unrolling.at_frame(lemma.formula, 0) for lemma in (goal, *assumed)))
     violation = neg(unrolling.at_frame(goal.formula, 1))
     answer = step.check(violation)
@@ -359,7 +350,7 @@ def find_counterexample(context: ProofContext, goal: Goal, max_length: int) -> R
     for frame in range(max_length + 1):
         if context.deadline.has_expired:
             return None
-        result = _check_base_case(base, unrolling, goal, frame, context)
+        result = _check_base_case(base, goal, frame, context)
         if isinstance(result, Refuted):
             return result
         if result is not None and result.reason is not Reason.CONSTRAINT:
@@ -368,12 +359,10 @@ def find_counterexample(context: ProofContext, goal: Goal, max_length: int) -> R
     return None
 
 
-def _check_init(
-    base: Solver, unrolling: Unrolling, context: ProofContext
-) -> Refuted | Unknown | None:
+def _check_init(base: Solver, context: ProofContext) -> Refuted | Unknown | None:
     """Search for an evaluation error in `@init`, or parameters with no initial state."""
-    system = unrolling.system
-    answer = base.check(unrolling.at_frame(system.init_transition.raises, 0))
+    system = context.system
+    answer = base.check(context.unrolling.at_frame(system.init_transition.raises, 0))
     if isinstance(answer, Sat):
         error = Step(None, (), (), None, "an evaluation error")
         return Refuted(Trace((error,)), parameter_values(answer.model, system))
@@ -381,10 +370,10 @@ def _check_init(
 
 
 def _check_base_case(
-    base: Solver, unrolling: Unrolling, goal: Goal, frame: int, context: ProofContext
+    base: Solver, goal: Goal, frame: int, context: ProofContext
 ) -> Refuted | Unknown | None:
     """Search for a trace from an initial state that violates `goal` at `frame`."""
-    system, at = context.system, unrolling.at_frame
+    system, unrolling, at = context.system, context.unrolling, context.unrolling.at_frame
     violation = neg(goal.formula)
     length = frame + 1 if goal.over_steps else frame
     end = at(conj(system.step, violation) if goal.over_steps else violation, frame)
@@ -420,11 +409,11 @@ def _encode_trace_constraints(unrolling: Unrolling, goal: Goal, length: int) -> 
     )
 
 
-def _assert_step(solver: Solver, context: ProofContext, unrolling: Unrolling, frame: int) -> None:
+def _assert_step(solver: Solver, context: ProofContext, frame: int) -> None:
     """Assert a step from state `frame`, and the known invariants in both of its states."""
     system, known = context.system, conj_all(context.state_invariants)
-    solver.add(unrolling.at_frame(conj(system.domain, known, system.step), frame))
-    solver.add(unrolling.at_frame(conj(system.domain, known), frame + 1))
+    solver.add(context.unrolling.at_frame(conj(system.domain, known, system.step), frame))
+    solver.add(context.unrolling.at_frame(conj(system.domain, known), frame + 1))
 
 
 def find_size_without_init(context: ProofContext) -> Refuted | Unknown | None:
@@ -464,29 +453,32 @@ class IncrementalInduction:
     Nothing is encoded before the first query.
     """
 
-    unrolling: Unrolling
-    assumptions: Formula
-    deadline: Deadline
-    is_finite: bool
+    context: ProofContext
     asserted: tuple[Formula, ...] = ()
     """The invariants that the solver of the step assumes in both of its states."""
 
-    def assumes_only(self, invariants: Sequence[Formula]) -> bool:
-        """Return whether the invariants asserted so far are a prefix of these."""
-        pairs = zip(self.asserted, invariants, strict=False)
-        return len(self.asserted) <= len(invariants) and all(own is other for own, other in pairs)
+    def is_valid_for(self, other: ProofContext) -> bool:
+        """Return whether the solvers assume nothing that `other` does not."""
+        own, invariants = self.context, other.state_invariants
+        return (
+            own.system is other.system
+            and own.assumptions is other.assumptions
+            and own.deadline is other.deadline
+            and len(self.asserted) <= len(invariants)
+            and all(map(is_, self.asserted, invariants))
+        )
 
     def check_state_goal(self, goal: Formula, invariants: Sequence[Formula]) -> SolverAnswer:
         """Search for an initial state that violates `goal`, or a step that falsifies it.
 
         Only the transitions that write one of its variables are tried.
-        Requires: `assumes_only(invariants)`.
+        Requires: `invariants` are those of a context for which the solvers are valid.
         """
-        at = self.unrolling.at_frame
+        at = self.context.unrolling.at_frame
         initially = self._base.check(neg(at(goal, 0)))
         if not isinstance(initially, Unsat):
             return initially
-        changes = self.unrolling.system.frame_rule.may_change(goal)
+        changes = self.context.system.frame_rule.may_change(goal)
         if changes is False:
             return Unsat()
         return self._step_solver(invariants).check(at(conj(changes, goal), 0), neg(at(goal, 1)))
@@ -494,26 +486,25 @@ class IncrementalInduction:
     def check_step_goal(self, goal: Formula, invariants: Sequence[Formula]) -> SolverAnswer:
         """Search all transitions for a step that violates `goal`.
 
-        Requires: `assumes_only(invariants)`.
+        Requires: `invariants` are those of a context for which the solvers are valid.
         """
-        return self._step_solver(invariants).check(neg(self.unrolling.at_frame(goal, 0)))
+        return self._step_solver(invariants).check(neg(self.context.unrolling.at_frame(goal, 0)))
 
     @cached_property
     def _base(self) -> Solver:
-        solver = Solver(self.deadline, finite=self.is_finite)
-        solver.add(self.assumptions, self.unrolling.at_frame(self.unrolling.system.init, 0))
+        solver = self.context.make_solver()
+        solver.add(self.context.unrolling.at_frame(self.context.system.init, 0))
         return solver
 
     @cached_property
     def _step(self) -> Solver:
-        solver = Solver(self.deadline, finite=self.is_finite)
-        system, at = self.unrolling.system, self.unrolling.at_frame
-        solver.add(self.assumptions, at(system.step, 0), at(system.domain, 0), at(system.domain, 1))
+        system, at = self.context.system, self.context.unrolling.at_frame
+        solver = self.context.make_solver()
+        solver.add(at(system.step, 0), at(system.domain, 0), at(system.domain, 1))
         return solver
 
     def _step_solver(self, invariants: Sequence[Formula]) -> Solver:
         new, self.asserted = invariants[len(self.asserted) :], tuple(invariants)
-        self._step.add(
-            *(self.unrolling.at_frame(known, frame) for known in new for frame in (0, 1))
-        )
+        at = self.context.unrolling.at_frame
+        self._step.add(*(at(known, frame) for known in new for frame in (0, 1)))
         return self._step

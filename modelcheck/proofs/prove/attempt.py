@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
-from typing import Final, TypeAlias
+from typing import Final
 
 from modelcheck.limits import CancelledError, Deadline
 from modelcheck.proofs.induction.k_induction import (
     EVALUATION,
     Goal,
-    ProofResult,
+    Proofs,
 )
 from modelcheck.proofs.prove.assumption_analysis import AssumptionAnalysis
 from modelcheck.proofs.prove.counterexamples import (
@@ -38,8 +38,6 @@ from modelcheck.semantics.results.verdict import PropertyResult, Reason
 
 TIME_SHARE_DIVISOR: Final = 4
 """The inverse of the share of the time that is reserved for a secondary search."""
-
-Proofs: TypeAlias = Sequence[tuple[Goal, ProofResult]]
 
 
 @dataclass(frozen=True, eq=False)

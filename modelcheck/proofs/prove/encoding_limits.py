@@ -31,6 +31,7 @@ from modelcheck.ir.types import BagType, Type
 from modelcheck.limits import CancelledError, Deadline
 from modelcheck.passes.fallible_searches import fallible_loops, run_searches_to_end
 from modelcheck.proofs.encoding.encoder import NO_SYMBOLIC_PARAMETERS, encode_system
+from modelcheck.proofs.encoding.unrolling import Unrolling
 from modelcheck.proofs.first_order.induction import InductionProver, NotInductive, ProvedForAllSizes
 from modelcheck.proofs.first_order.transition_system import bounds_invariant
 from modelcheck.proofs.first_order.verification_conditions import Query
@@ -93,9 +94,7 @@ class EncodingLimits:
             return inductions
         return [*takewhile(lambda x: not self.needing_evaluation(x.claims), inductions)]
 
-    def withdraw(
-        self, proofs: list[tuple[Goal, k_induction.ProofResult]]
-    ) -> list[tuple[Goal, k_induction.ProofResult]]:
+    def withdraw(self, proofs: k_induction.Proofs) -> k_induction.Proofs:
         """Replace the proofs that may overlook a step, with a counterexample if one is found."""
         proofs = [
             (goal, self.hidden_error or proof)
@@ -155,7 +154,9 @@ class EncodingLimits:
         except (ConfigError, EncodingError, TooWideError):
             return False
         known = (k_induction.no_error_goal(context.system),)
-        context = k_induction.ProofContext(system, context.assumptions, self.deadline, known)
+        context = k_induction.ProofContext(
+            Unrolling(system), context.assumptions, self.deadline, known
+        )
         return isinstance(_prove_side_goal(context, k_induction.no_error_goal(system)), Proved)
 
     def _explores_without_error(self) -> bool:

@@ -34,7 +34,7 @@ class InductionProver:
         lemma_names: Sequence[str] | None = None,
         open_goal: str | None = None,
         stopped: Reason | None = None,
-    ) -> tuple[tuple[Goal, ProofResult], ...]:
+    ) -> k_induction.Proofs:
         """Prove the claims `names` with the help of `lemma_names`, or else of the spec's lemmas.
 
         `open_goal` is a claim or lemma that is known not to be inductive.

@@ -27,6 +27,7 @@ from modelcheck.limits import CancelledError, Deadline
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.chc import invariant_inference
 from modelcheck.proofs.chc.formula_to_python import is_counter_system
+from modelcheck.proofs.encoding.unrolling import Unrolling
 from modelcheck.proofs.induction import k_induction
 from modelcheck.proofs.induction.k_induction import (
     EVALUATION,
@@ -279,8 +280,7 @@ def _prepare_strengthening(
     terms = context.system.claims[count:]
     # Templates are not claims: they may raise, and most are false.
     system = replace(context.system, claims=context.system.claims[:count])
-    context = replace(context, system=system, shared_unrolling=None)
-    context = replace(context, shared_unrolling=context.unrolling)
+    context = replace(context, unrolling=Unrolling(system))
     evaluator = make_evaluator(system.current, states)
     totality = {name for name, _ in system.totality_invariants}
     plausible = [

@@ -28,6 +28,7 @@ from modelcheck.proofs.induction.k_induction import (
     Goal,
     InductionFailure,
     ProofResult,
+    Proofs,
     Proved,
     Refuted,
 )
@@ -146,7 +147,7 @@ class ParameterizedProver:
 
     def prove_claims(
         self, omitted: Collection[str] = ()
-    ) -> tuple[tuple[tuple[Goal, ProofResult], ...], Mapping[str, tuple[AssumptionNecessity, ...]]]:
+    ) -> tuple[Proofs, Mapping[str, tuple[AssumptionNecessity, ...]]]:
         """Prove every claim; report those that are not `omitted`, and the assumptions they need.
 
         Raises: `ConfigError` for an unsupported dependence on a size (MC340 to MC343, MC347) or an

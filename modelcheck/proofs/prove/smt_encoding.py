@@ -67,7 +67,7 @@ def encode_spec(
         raise not_encodable(error, spec) from None
     # With concrete constants the assumptions hold, or this is a variant that may break them.
     assumptions = system.assumption if for_all else True
-    context = ProofContext(system, assumptions, deadline, shared_unrolling=Unrolling(system))
+    context = ProofContext(Unrolling(system), assumptions, deadline)
     if not for_all:
         return context
     answer = context.make_solver().check()

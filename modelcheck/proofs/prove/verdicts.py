@@ -67,7 +67,7 @@ def build_result(task: ProofTask, attempt: Attempt) -> Result:
     proofs = attempt.proofs
     if attempt.is_abandoned and attempt.stopped is not None:
         proofs = [(goal, Unknown(attempt.stopped, "")) for goal in task.placeholder_goals]
-    proofs = (attempt.limits or task.limits).withdraw([*proofs])
+    proofs = (attempt.limits or task.limits).withdraw(proofs)
     wanted = {*request.properties} or {*violations, *(goal.name for goal, _ in proofs)}
     if any(proof == VACUOUS for goal, proof in proofs if goal.name in wanted):
         wanted.add(EVALUATION)  # its counterexample shows that there is no initial state

@@ -112,8 +112,7 @@ class Instance:
             is_fine = conj(step.completes, conj_all(step.fits.get(name, True) for name in declared))
             transitions.append(replace(step, raises=conj(step.raises, neg(is_fine))))
         plain = replace(system, claims=system.claims[:count], transitions=tuple(transitions))
-        context = ProofContext(plain, True, self.deadline, shared_unrolling=Unrolling(plain))
-        return context, system.claims[count:]
+        return ProofContext(Unrolling(plain), True, self.deadline), system.claims[count:]
 
 
 def _magnitude(value: Value) -> int:
