@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable
-from contextlib import contextmanager, nullcontext, suppress
+from collections.abc import Iterable
+from contextlib import nullcontext, suppress
 from dataclasses import dataclass, replace
 from typing import Final
 
@@ -37,11 +37,10 @@ from modelcheck.proofs.prove.encoding_limits import (
     describe_table_miss,
     search_loops,
 )
-from modelcheck.proofs.prove.smt_encoding import not_encodable
+from modelcheck.proofs.prove.smt_encoding import reporting_encoding_errors
 from modelcheck.proofs.smt import cancellation
 from modelcheck.proofs.smt.cancellation import memory_watchdog, translate_z3_errors
-from modelcheck.proofs.smt.integers import BitVectorEncoding, TooWideError
-from modelcheck.proofs.values.algebra import EncodingError
+from modelcheck.proofs.smt.integers import BitVectorEncoding
 from modelcheck.runner.engine_selection import explore
 from modelcheck.runner.iteration_limits import explain_iteration_limits, table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec
@@ -81,7 +80,7 @@ def run_bmc(
         return _search_without_solver(spec, options, options.limits.seconds, cross_check, why)
     memory_limit = options.limits.memory_bytes
     with (
-        _reporting_encoding_errors(spec),
+        reporting_encoding_errors(spec),
         latch_interrupts() as interrupts,
         memory_watchdog(memory_limit) as is_full,
     ):
@@ -139,18 +138,9 @@ def smt_text(spec: PreparedSpec) -> str:
 
     Raises: `ConfigError` (MC356) if the spec cannot be encoded.
     """
-    with _reporting_encoding_errors(spec):
+    with reporting_encoding_errors(spec):
         normal = normalise(spec.loaded.module)
         return format_system(encode_with_inferred_bounds(normal, Deadline(None)))
-
-
-@contextmanager
-def _reporting_encoding_errors(spec: PreparedSpec) -> Generator[None]:
-    """Convert an encoding failure into a `ConfigError` that names the spec."""
-    try:
-        yield
-    except (EncodingError, TooWideError) as error:
-        raise not_encodable(error, spec) from None
 
 
 @dataclass(eq=False)
@@ -279,12 +269,9 @@ def _build_result(
 ) -> Result:
     program, module, names = spec.program, spec.loaded.module, options.properties
     hits: HitLog[Trace] = HitLog()
-    for violation in safety.counterexamples:
-        hit = Hit(violation.name, violation.kind, violation.binding, raiser=violation.raiser)
-        hits.add(hit, violation.trace.depth, violation.trace)
-    for reached in safety.witnesses:
-        hit = Hit(reached.name, ClaimKind.COVER, reached.binding)
-        hits.add(hit, reached.trace.depth, reached.trace)
+    for found in (*safety.counterexamples, *safety.witnesses):
+        hit = Hit(found.name, found.kind, found.binding, raiser=found.raiser)
+        hits.add(hit, found.trace.depth, found.trace)
 
     def replay_hit(located: LocatedHit[Trace]) -> tuple[Trace, Hit]:
         is_error = located.hit.kind is ClaimKind.EVALUATION

@@ -47,7 +47,7 @@ class BmcOptions:
 
 @dataclass(frozen=True, slots=True)
 class Counterexample:
-    """A shortest trace that violates a claim, for this binding of its parameters."""
+    """A shortest trace that violates a claim or reaches a cover, for this binding."""
 
     name: str
     kind: ClaimKind
@@ -55,15 +55,6 @@ class Counterexample:
     binding: Binding
     raiser: str | None = None
     """The claim that raises, if the evaluation error is not in an action."""
-
-
-@dataclass(frozen=True, slots=True)
-class CoverWitness:
-    """A shortest trace that reaches a cover."""
-
-    name: str
-    trace: Trace
-    binding: Binding
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,7 +72,7 @@ class BmcResult:
     is_empty: bool = False
     solver_message: str = ""
     counterexamples: tuple[Counterexample, ...] = ()
-    witnesses: tuple[CoverWitness, ...] = ()
+    witnesses: tuple[Counterexample, ...] = ()
     unchecked: tuple[str, ...] = ()
 
     @property
@@ -114,7 +105,7 @@ class _BmcSearch:
     pending: list[_Query]
     options: BmcOptions
     counterexamples: list[Counterexample] = field(default_factory=list[Counterexample])
-    witnesses: list[CoverWitness] = field(default_factory=list[CoverWitness])
+    witnesses: list[Counterexample] = field(default_factory=list[Counterexample])
     depth: int = 0
     """The greatest trace length that has been fully checked."""
     is_empty: bool = False
@@ -224,13 +215,14 @@ class _BmcSearch:
 
     def _record_trace(self, query: _Query, trace: Trace, binding: Binding) -> None:
         self.pending.remove(query)
+        found = Counterexample(query.name, query.kind, trace, binding)
         if query.kind is ClaimKind.COVER:
-            self.witnesses.append(CoverWitness(query.name, trace, binding))
+            self.witnesses.append(found)
             # A reached cover is no longer evaluated, so its errors no longer count.
             self.pending = [other for other in self.pending if other.raiser != query.name]
         elif query.raiser is None:
-            self.counterexamples.append(Counterexample(query.name, query.kind, trace, binding))
-            self.options.on_counterexample(self.counterexamples[-1])
+            self.counterexamples.append(found)
+            self.options.on_counterexample(found)
         else:
             self._record_error(trace, query.raiser, binding)
 

@@ -13,6 +13,7 @@ from itertools import product
 from math import prod
 from typing import Final, TypeAlias
 
+from modelcheck.ir.graph_search import depth_first
 from modelcheck.limits import Deadline
 from modelcheck.proofs.first_order import model_finding
 from modelcheck.proofs.first_order.index_instantiation import IndexModelFinder
@@ -291,13 +292,11 @@ class InductionProver:
 
     def _used_by(self, claims: Sequence[str]) -> set[str]:
         """Return the lemmas and assumptions that the proofs of the claims use, transitively."""
-        used: set[str] = set()
-        worklist = [*claims]
-        while worklist:
-            for core in self.cores.get(worklist.pop(), {}).values():
-                worklist += core.names - used
-                used |= core.names
-        return used
+
+        def direct(name: str) -> set[str]:
+            return {used for core in self.cores.get(name, {}).values() for used in core.names}
+
+        return {*depth_first((used for name in claims for used in direct(name)), direct)}
 
     def _summarise_proof(self, name: str) -> ProvedForAllSizes:
         """Collect the lemmas and assumptions that a proof uses, transitively."""

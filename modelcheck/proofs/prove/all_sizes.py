@@ -26,6 +26,7 @@ from modelcheck.proofs.prove.attempt import TIME_SHARE_DIVISOR, Attempt, ProofTa
 from modelcheck.proofs.prove.counterexamples import (
     assumptions_hold,
     find_counterexamples,
+    format_sizes,
     try_instantiate_spec,
 )
 from modelcheck.proofs.prove.encoding_limits import EncodingLimits
@@ -229,7 +230,7 @@ class _Growth:
             self._add_samples(search, sizes)
             if self._is_finished:
                 return
-            trials.report(f"inferring lemmas with {_format(sizes)}")
+            trials.report(f"inferring lemmas with {format_sizes(sizes)}")
             try:
                 self._hopeless |= search.strengthen(self._sample(sizes), self._claims)
             except CancelledError as error:
@@ -269,7 +270,7 @@ class _Growth:
         return self._trials.try_lemmas((*self._known, *lemmas)).counterexample_sizes
 
     def _load(self, sizes: _Sizes) -> PreparedSpec | None:
-        if (key := _format(sizes)) not in self._specs:
+        if (key := format_sizes(sizes)) not in self._specs:
             self._trials.deadline.check_cancelled()
             self._specs[key] = try_instantiate_spec(self._spec, sizes)
         return self._specs[key]
@@ -292,7 +293,7 @@ class _Growth:
 
     def _sample(self, sizes: _Sizes) -> Instance:
         """Sample a size that loads, and look for a trace to each claim that a sample violates."""
-        key, spec, deadline = _format(sizes), self._load(sizes), self._deadline
+        key, spec, deadline = format_sizes(sizes), self._load(sizes), self._deadline
         if spec is not None and key not in self._instances:
             self._trials.report(f"sampling states with {key}")
             self._instances[key] = sample_instance(spec.program, deadline)
@@ -303,7 +304,3 @@ class _Growth:
                 if isinstance(result.verdict, Violated):
                     self._refuted[name] = Refuted(result.verdict.trace, sizes)
         return self._instances[key]
-
-
-def _format(sizes: _Sizes) -> str:
-    return ", ".join(f"{name} = {size}" for name, size in sizes.items())

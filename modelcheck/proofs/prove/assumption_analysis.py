@@ -19,13 +19,12 @@ from modelcheck.proofs.encoding.transition_system import SymbolicSystem
 from modelcheck.proofs.induction import k_induction
 from modelcheck.proofs.induction.k_induction import prove_by_induction
 from modelcheck.proofs.induction.model_minimisation import SMALL_PARAMETER_RANGES, parameter_range
-from modelcheck.proofs.prove.counterexamples import confirm_violation, instantiate_spec
+from modelcheck.proofs.prove.counterexamples import confirm_violation, instantiate_if_valid
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.smt.terms import Formula, conj, conj_all, neg
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.proof import AssumptionNecessity, ParameterCounterexample
 from modelcheck.semantics.results.verdict import Reason
-from modelcheck.source.diagnostic import ConfigError, SpecError
 
 _MAX_TRACE_LENGTH: Final = 8
 
@@ -130,11 +129,8 @@ def _find_necessity_counterexample(
         assumed = conj_all((others, neg(assumption.formula), weakened))
         context = replace(analysis.context, assumptions=assumed, invariants=())
         for refuted in small_counterexamples(context, goal):
-            try:
-                spec = instantiate_spec(analysis.spec, refuted.values)
-            except (SpecError, ConfigError):
-                continue
-            if violation := confirm_violation(spec, goal.name, refuted.trace):
+            spec = instantiate_if_valid(analysis.spec, refuted.values)
+            if spec and (violation := confirm_violation(spec, goal.name, refuted.trace)):
                 return ParameterCounterexample(text, tuple(refuted.values.items()), violation.trace)
     return None
 

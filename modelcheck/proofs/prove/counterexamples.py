@@ -41,13 +41,23 @@ def instantiate_spec(spec: PreparedSpec, values: Mapping[str, int]) -> PreparedS
     return prepare_spec(target, tuple(parameters.items()), file, cls)
 
 
-def try_instantiate_spec(spec: PreparedSpec, values: Mapping[str, int]) -> PreparedSpec | None:
-    """Like `instantiate_spec`, but `None` if the spec or an assumption rejects the values."""
+def instantiate_if_valid(spec: PreparedSpec, values: Mapping[str, int]) -> PreparedSpec | None:
+    """Like `instantiate_spec`, but `None` if the spec is invalid with these values."""
     try:
-        instance = instantiate_spec(spec, values)
+        return instantiate_spec(spec, values)
     except (SpecError, ConfigError):
         return None
-    return instance if assumptions_hold(instance) else None
+
+
+def try_instantiate_spec(spec: PreparedSpec, values: Mapping[str, int]) -> PreparedSpec | None:
+    """Like `instantiate_spec`, but `None` if the spec or an assumption rejects the values."""
+    instance = instantiate_if_valid(spec, values)
+    return instance if instance and assumptions_hold(instance) else None
+
+
+def format_sizes(sizes: Mapping[str, int]) -> str:
+    """Return the values of parameters, as in `N = 4, F = 1`."""
+    return ", ".join(f"{name} = {size}" for name, size in sizes.items())
 
 
 def assumptions_hold(spec: PreparedSpec) -> bool:

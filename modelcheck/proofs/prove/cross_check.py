@@ -393,7 +393,7 @@ class _Comparison:
         module, state = self._walk.module, self._walk.steps[-1].state or ()
         functions = [member.function for member in (*module.actions, *module.claims)]
         spans = (function.span for function in functions if function.name == method)
-        sizes = ", ".join(f"{name} = {size}" for name, size in self._model.sizes.items())
+        sizes = counterexamples.format_sizes(self._model.sizes)
         fields = zip(module.fields, state, strict=False)
         disagreement = Disagreement(
             f"{subject} with {sizes}" if sizes else subject,

@@ -37,15 +37,14 @@ from modelcheck.proofs.prove import counterexamples
 from modelcheck.proofs.prove.errors import ContradictoryAssumptions
 from modelcheck.proofs.prove.induction import InductionProver
 from modelcheck.proofs.prove.short_lists import only_overflows, with_short_lists
-from modelcheck.proofs.prove.smt_encoding import not_encodable
+from modelcheck.proofs.prove.smt_encoding import reporting_encoding_errors
 from modelcheck.proofs.prove.uniformity import check_uniform
 from modelcheck.proofs.smt.solver import Unknown, Unsat
-from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.proof import AssumptionNecessity, ParameterCounterexample
 from modelcheck.semantics.results.verdict import Reason, Violated
 from modelcheck.semantics.trace import Trace
-from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.quoting import quote_names
 
 _MAX_COUNTEREXAMPLE_SIZE: Final = 4
@@ -105,7 +104,7 @@ class ParameterizedProver:
     def conditions(self) -> VerificationConditions:
         """The verification conditions of the spec."""
         unbounded = self._unbounded_sorts
-        try:
+        with reporting_encoding_errors(self.spec):
             spec = FirstOrderSystem.encode(
                 self.normal,
                 unbounded.sorts,
@@ -116,8 +115,6 @@ class ParameterizedProver:
             return verification_conditions(
                 spec, self.deadline.check_cancelled, for_certificate=self.for_certificate
             )
-        except EncodingError as error:
-            raise not_encodable(error, self.spec) from None
 
     @cached_property
     def _induction(self) -> FirstOrderProver:
@@ -181,7 +178,8 @@ class ParameterizedProver:
         if (trace := self._search(spec, goal.name, _REFUTATION_TIMEOUT_S)) is not None:
             return Refuted(trace, sizes)
         short = with_short_lists(spec)
-        unexplained = Unknown(Reason.UNKNOWN, f"not inductive with {_format_sizes(sizes)}")
+        model = counterexamples.format_sizes(sizes) or "the declared sizes"
+        unexplained = Unknown(Reason.UNKNOWN, f"not inductive with {model}")
         try:
             ((_, proof),) = InductionProver(short, self.deadline).prove_claims([goal.name])
         except ConfigError:  # sets of unbounded integers have no encoding at a fixed size
@@ -198,7 +196,6 @@ class ParameterizedProver:
             case Unknown():
                 return proof
             case Proved():
-                model = _format_sizes(sizes)
                 return Unknown(Reason.UNKNOWN, f"proved with {model}, but not for every size")
 
     def _search(self, spec: PreparedSpec, name: str, timeout_s: float) -> Trace | None:
@@ -230,9 +227,7 @@ class ParameterizedProver:
         for sizes in _small_instances(self._unbounded_sorts):
             if self.deadline.has_expired:
                 return None
-            try:
-                spec = counterexamples.instantiate_spec(self.spec, sizes)
-            except (SpecError, ConfigError):
+            if (spec := counterexamples.instantiate_if_valid(self.spec, sizes)) is None:
                 continue
             false = [result.name for result in check_assumptions(spec.program) if not result.holds]
             if false != [assumed]:
@@ -240,10 +235,6 @@ class ParameterizedProver:
             if (trace := self._search(spec, name, _TIMEOUT_PER_SIZE_S)) is not None:
                 return ParameterCounterexample(None, tuple(sizes.items()), trace)
         return None
-
-
-def _format_sizes(sizes: Mapping[str, int]) -> str:
-    return ", ".join(f"{name} = {size}" for name, size in sizes.items()) or "the declared sizes"
 
 
 def _small_instances(unbounded: UnboundedSorts) -> Iterator[Mapping[str, int]]:

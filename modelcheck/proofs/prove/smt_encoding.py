@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Generator
+from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import Final
@@ -59,12 +61,9 @@ def encode_spec(
     (MC356), or a constant cannot be symbolic (MC340 to MC346); `CancelledError` and
     `KeyboardInterrupt` from `deadline`.
     """
-    try:
-        # A `KeyboardInterrupt` raised in a z3 destructor is lost, so the deadline reports it.
-        with current_latch().deferred():
-            system = _encode_transition_system(spec, for_all, deadline, as_counters=as_counters)
-    except (EncodingError, TooWideError) as error:
-        raise not_encodable(error, spec) from None
+    # A `KeyboardInterrupt` raised in a z3 destructor is lost, so the deadline reports it.
+    with reporting_encoding_errors(spec), current_latch().deferred():
+        system = _encode_transition_system(spec, for_all, deadline, as_counters=as_counters)
     # With concrete constants the assumptions hold, or this is a variant that may break them.
     assumptions = system.assumption if for_all else True
     context = ProofContext(Unrolling(system), assumptions, deadline)
@@ -80,7 +79,16 @@ def encode_spec(
     return context
 
 
-def not_encodable(error: EncodingError | TooWideError, spec: PreparedSpec) -> ConfigError:
+@contextmanager
+def reporting_encoding_errors(spec: PreparedSpec) -> Generator[None]:
+    """Convert an encoding failure into a `ConfigError` that names the spec."""
+    try:
+        yield
+    except (EncodingError, TooWideError) as error:
+        raise _not_encodable(error, spec) from None
+
+
+def _not_encodable(error: EncodingError | TooWideError, spec: PreparedSpec) -> ConfigError:
     """Return the error MC356 for a failure to encode `spec`."""
     span = error.span if isinstance(error, EncodingError) else NO_SPAN
     why = f"{error}, in {Path(span.path).name}:{span.line}" if is_bundled(span) else str(error)

@@ -196,11 +196,8 @@ class _VerdictBuilder:
         *_, last = proof.trace.steps
         if last.error is None:
             return proof.trace
-        try:
-            spec = counterexamples.instantiate_spec(self.spec, proof.values)
-        except (SpecError, ConfigError):
-            return proof.trace
-        return counterexamples.with_error_message(spec, proof.trace)
+        spec = counterexamples.instantiate_if_valid(self.spec, proof.values)
+        return counterexamples.with_error_message(spec, proof.trace) if spec else proof.trace
 
     @cached_property
     def _explicit_search(self) -> counterexamples.CounterexampleSearch:
