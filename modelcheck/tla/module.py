@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Final
 
@@ -339,14 +339,6 @@ class TlcConfig:
     constraints: tuple[str, ...] = ()
     step_constraints: tuple[str, ...] = ()
     has_symmetry: bool = False
-
-    def restricted_to(self, claims: Collection[str]) -> TlcConfig:
-        """Return a copy that checks only `claims`."""
-        return replace(
-            self,
-            invariants=tuple(invariant for invariant in self.invariants if invariant in claims),
-            properties=tuple(claim for claim in self.properties if claim in claims),
-        )
 
     @property
     def text(self) -> str:

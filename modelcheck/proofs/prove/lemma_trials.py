@@ -74,20 +74,17 @@ class LemmaTrials:
     best: Trial = field(kw_only=True)
     """The trial with the fewest open claims, and then with the most inductive lemmas."""
 
-    def try_lemmas(
-        self, lemmas: Sequence[InferredLemma], deadline: Deadline | None = None
-    ) -> Trial:
+    def try_lemmas(self, lemmas: Sequence[InferredLemma]) -> Trial:
         """Run Houdini on `lemmas`, without those that cannot be compiled or encoded.
 
         Requires: their names are distinct.
         Raises: `CancelledError`; `KeyboardInterrupt`.
         """
-        deadline = deadline or self.deadline
         self.report(f"trying {len(lemmas)} lemmas for every size")
-        conditions = self._encode(lemmas, deadline)
+        conditions = self._encode(lemmas)
         if conditions is None:
-            lemmas = self._encodable(lemmas, deadline)
-            conditions = self._encode(lemmas, deadline)
+            lemmas = self._encodable(lemmas)
+            conditions = self._encode(lemmas)
         if conditions is None:
             return self.best
         # Only inductive candidates are kept, and those do not raise.
@@ -95,31 +92,27 @@ class LemmaTrials:
         errors = tuple(x for x in conditions.queries[EVALUATION] if x.raiser not in names)
         conditions = replace(conditions, queries={**conditions.queries, EVALUATION: errors})
         longest_first = [x.name for x in sorted(lemmas, key=lambda x: -len(x.condition))]
-        results = InductionProver(conditions, deadline).prove_all(longest_first)
+        results = InductionProver(conditions, self.deadline).prove_all(longest_first)
         trial = Trial(self.claims, (*lemmas,), results)
         self.best = min(self.best, trial, key=lambda x: (len(x.open_claims), -len(x.inductive)))
         return trial
 
-    def _encode(
-        self, lemmas: Sequence[InferredLemma], deadline: Deadline
-    ) -> VerificationConditions | None:
-        deadline.check_cancelled()
+    def _encode(self, lemmas: Sequence[InferredLemma]) -> VerificationConditions | None:
+        self.deadline.check_cancelled()
         with suppress(InvalidLemmaError, ConfigError, SpecError):
             spec = add_lemmas(self.spec, [lemma.method for lemma in lemmas])
-            prover = ParameterizedProver(spec, self.for_all, deadline, for_certificate=False)
+            prover = ParameterizedProver(spec, self.for_all, self.deadline, for_certificate=False)
             return replace(prover, is_trial=True).conditions
         return None
 
-    def _encodable(
-        self, lemmas: Sequence[InferredLemma], deadline: Deadline
-    ) -> list[InferredLemma]:
+    def _encodable(self, lemmas: Sequence[InferredLemma]) -> list[InferredLemma]:
         """Bisect `lemmas`, of which at least one is refused."""
         if not (middle := len(lemmas) // 2):
             return []
         return [
             lemma
             for half in (lemmas[:middle], lemmas[middle:])
-            for lemma in (half if self._encode(half, deadline) else self._encodable(half, deadline))
+            for lemma in (half if self._encode(half) else self._encodable(half))
         ]
 
 

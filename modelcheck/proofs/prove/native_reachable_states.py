@@ -7,12 +7,11 @@ from typing import Final
 from modelcheck.engines.native.abi.bailouts import Unsupported
 from modelcheck.engines.native.abi.packing import to_packed_states
 from modelcheck.engines.native.capacities.widening import Capacities
-from modelcheck.engines.native.search.python_fallback import SymmetryUnsound
 from modelcheck.engines.options import EngineOptions, Options
 from modelcheck.engines.python.choice_enumeration import use_context
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.transition_system import TransitionSystem
-from modelcheck.engines.symmetry_group import TRIVIAL_GROUP, SymmetryGroup, symmetry_group
+from modelcheck.engines.symmetry_group import TRIVIAL_GROUP
 from modelcheck.limits import Deadline, MemoryLimitExceeded, TimeLimitExceeded
 from modelcheck.runner.drivers.native_search import NativeSearch
 from modelcheck.semantics.packed_states import PackedStates
@@ -24,23 +23,13 @@ _NO_CLAIMS: Final = frozenset[str]()
 def native_reachable_states(
     program: Program, limits: Limits, native: EngineOptions
 ) -> PackedStates:
-    """Return the states reachable within the limits, one per orbit under symmetry reduction.
+    """Return the states reachable within the limits, without symmetry reduction.
 
     Raises: `Unsupported` if the spec cannot be compiled or an initial state raises.
     """
-    group = symmetry_group(program.module) if native.uses_symmetry else TRIVIAL_GROUP
-    try:
-        return _search_states(program, limits, native, group)
-    except SymmetryUnsound:
-        return _search_states(program, limits, native, TRIVIAL_GROUP)
-
-
-def _search_states(
-    program: Program, limits: Limits, native: EngineOptions, group: SymmetryGroup
-) -> PackedStates:
     options = Options(limits, keep_going=True, properties=_NO_CLAIMS)
     system = TransitionSystem(program)
-    search = NativeSearch(system, group, options, native, Deadline.start(limits))
+    search = NativeSearch(system, TRIVIAL_GROUP, options, native, Deadline.start(limits))
     with use_context(system.context):
         try:
             safety = search.run(Capacities(program, limits.depth))

@@ -98,28 +98,28 @@ class _LemmaSearch:
     def search(self) -> StrengtheningResult:
         """Search until all goals are inductive or no lemma blocks a counterexample."""
         try:
-            return self._search_loop()
+            why = self._block_counterexamples()
         except KeyboardInterrupt:
             why = Unknown(Reason.INTERRUPTED, "")
-            return StrengtheningResult(tuple(self._lemmas), self._pending[0], why)
+        return StrengtheningResult(tuple(self._lemmas), next(iter(self._pending), None), why)
 
-    def _search_loop(self) -> StrengtheningResult:
+    def _block_counterexamples(self) -> Unknown | None:
+        """Empty `_pending`, or stop at its first goal; return why, if the solver gave up."""
         while self._pending:
             goal = self._pending[0]
-            answer = self._find_cti(goal)
-            match answer:
+            match self._find_cti(goal):
                 case Unsat():
                     self._pending.popleft()
-                case Unknown():
-                    return StrengtheningResult(tuple(self._lemmas), goal, answer)
+                case Unknown() as unknown:
+                    return unknown
                 case Sat(model):
                     lemma = self._find_blocking_lemma(CounterexampleToInduction(goal, model))
                     if isinstance(lemma, Unknown | None):
-                        return StrengtheningResult(tuple(self._lemmas), goal, lemma)
+                        return lemma
                     self._lemmas.append(lemma)
                     self._assume_invariant(lemma.goal)
                     self._pending.append(lemma.goal)
-        return StrengtheningResult(tuple(self._lemmas))
+        return None
 
     def _find_cti(self, goal: Goal) -> SolverAnswer:
         """Search for a counterexample to induction, relative to all known invariants."""

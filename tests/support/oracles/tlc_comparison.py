@@ -189,7 +189,11 @@ def _check_with_tlc(
     assert unknown <= {"NoDeadlock"}, (
         unknown
     )  # TLC's own check, if the spec declares no final states
-    config = module.config.restricted_to(claims)
+    config = replace(
+        module.config,
+        invariants=tuple(name for name in module.config.invariants if name in claims),
+        properties=tuple(name for name in module.config.properties if name in claims),
+    )
     name, watching = module.name, [f"Watched{n + 1}" for n in range(len(watched))]
     if watched:
         config = replace(config, invariants=(*config.invariants, *watching))
