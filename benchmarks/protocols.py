@@ -25,7 +25,7 @@ from modelcheck.manifests.discovery import find_specs
 from modelcheck.manifests.manifest import Expectation, Manifest
 from modelcheck.manifests.parser import DEFAULT_MODEL, get_model, manifest_path, read_manifest
 from modelcheck.proofs.prove.command import prove_all
-from modelcheck.proofs.prove.manifest_proofs import reprove_claims
+from modelcheck.proofs.prove.manifest_proofs import reprove
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.report.phrases import first_paragraph
 from modelcheck.report.results.outcome import Outcome
@@ -194,7 +194,7 @@ def time_proof(name: str) -> str:
     if expected.proved:
         names, for_all = expected.proved, expected.for_all
         spec = prepare_single_spec(str(path), ())
-        if {*names} - reprove_claims(spec, names, _PROOF_TIMEOUT_S, for_all):
+        if {*names} - reprove(spec, names, _PROOF_TIMEOUT_S, for_all).proved:
             message = f"{name} is not proved, though its manifest says so"
             raise ValueError(message)
         return f"{time.process_time() - start:.1f} s"

@@ -40,7 +40,7 @@ from modelcheck.manifests.parameters import RawParameters
 from modelcheck.proofs.first_order import induction
 from modelcheck.proofs.induction.k_induction import EVALUATION
 from modelcheck.proofs.prove.command import prove_all
-from modelcheck.proofs.prove.manifest_proofs import reprove_claims
+from modelcheck.proofs.prove.manifest_proofs import reprove
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.runner.request import CheckRequest
@@ -209,8 +209,11 @@ def check_proof_soundness(
     ]
     names = {*(each.name for each in claims), EVALUATION}
     try:
-        proved = proved_with_lemmas | reprove_claims(
-            prepare_single_spec(spec, size), sorted(names), _TIMEOUT_S, family.for_all
+        proved = (
+            proved_with_lemmas
+            | reprove(
+                prepare_single_spec(spec, size), sorted(names), _TIMEOUT_S, family.for_all
+            ).proved
         )
     except ConfigError as error:
         if [each.code for each in error.diagnostics] != ["MC356"]:

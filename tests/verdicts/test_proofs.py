@@ -12,7 +12,7 @@ from modelcheck.proofs.first_order.transition_system import FirstOrderSystem
 from modelcheck.proofs.prove import counterexamples, encoding_limits
 from modelcheck.proofs.prove.certificates import read_certificate
 from modelcheck.proofs.prove.encoding_limits import EncodingLimits
-from modelcheck.proofs.prove.manifest_proofs import reprove_claims
+from modelcheck.proofs.prove.manifest_proofs import reprove
 from modelcheck.runner.spec_loading import load_target, prepare_spec, resolve_single_target
 
 CASES = Path(__file__).parent / "cases"
@@ -232,7 +232,7 @@ def test_no_certificate_proves_a_claim_that_a_missing_entry_hides(tmp_path, monk
 def test_the_gate_does_not_prove_a_claim_that_a_missing_entry_hides():
     target = resolve_single_target(str(case("table_of_one_size")))
     file, (cls,) = load_target(target, ())
-    assert reprove_claims(prepare_spec(target, (), file, cls), ["one_shard"], 60, ("N",)) == set()
+    assert reprove(prepare_spec(target, (), file, cls), ["one_shard"], 60, ("N",)).proved == set()
 
 
 # Searches of dicts
@@ -400,7 +400,7 @@ def test_neither_the_gate_nor_a_recheck_overlooks_a_hidden_error(shares, tmp_pat
     target = resolve_single_target(path)
     file, (cls,) = load_target(target, ())
     spec = prepare_spec(target, (), file, cls)
-    assert reprove_claims(spec, ["first_is_kept", "evaluation"], 60) == {"first_is_kept"}
+    assert reprove(spec, ["first_is_kept", "evaluation"], 60).proved == {"first_is_kept"}
     with monkeypatch.context() as patch:
         patch.setattr(EncodingLimits, "hidden_error", None)
         assert run(["prove", path, *UNCHECKED, "--certificate", certificate]) == 0

@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import chain
-from typing import TypeAlias, TypeVar, assert_never
+from typing import TypeAlias, assert_never
 
 from modelcheck.engines.python.choice_enumeration import InternedState, use_context
 from modelcheck.engines.python.temporal_claims import FairnessEvaluator, PropositionError
@@ -27,7 +27,7 @@ from modelcheck.ir.module import Module, Refinement, Typed
 from modelcheck.ir.monotonic import has_monotonic_parameter
 from modelcheck.ir.temporal import Temporal
 from modelcheck.ir.values import Value
-from modelcheck.limits import CancelledError, Deadline
+from modelcheck.limits import Deadline
 from modelcheck.liveness import lasso_validation
 from modelcheck.liveness.result import LivenessResult
 from modelcheck.liveness.vacuity import VacuityCheck
@@ -48,7 +48,7 @@ from modelcheck.proofs.smt import cancellation
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.cancellation import translate_z3_errors
 from modelcheck.proofs.smt.integers import TooWideError
-from modelcheck.proofs.smt.solver import Sat, Solver, Unknown
+from modelcheck.proofs.smt.solver import Sat, Solver, Unknown, unwrap_or_cancel
 from modelcheck.proofs.smt.terms import Formula
 from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.proofs.values.types import lift
@@ -72,8 +72,6 @@ from modelcheck.semantics.trace import Binding, Trace
 
 FairnessKey: TypeAlias = tuple[str, tuple[Value, ...]]
 """The action or method, with its arguments, that a fairness constraint applies to."""
-
-_T = TypeVar("_T")
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -519,8 +517,8 @@ class _BoundedBehaviours:
         self, claim: Temporal, premise: int | None
     ) -> Sequence[InternedState] | None:
         lassos = self._new_lasso_search(witness_claim(claim, premise), self._fairness)
-        while (prefix := _unwrap_or_cancel(lassos.find_bad_prefix(lassos.queries))) is None:
-            if not _unwrap_or_cancel(lassos.apply_constraints()):
+        while (prefix := unwrap_or_cancel(lassos.find_bad_prefix(lassos.queries))) is None:
+            if not unwrap_or_cancel(lassos.apply_constraints()):
                 return None
             lassos.add_step()
         return lasso_validation.trace_states(self._system, prefix.trace)
@@ -531,8 +529,8 @@ class _BoundedBehaviours:
         if not isinstance(claim, Temporal):
             return None
         lassos = self._new_lasso_search(claim, fairness)
-        while _unwrap_or_cancel(lassos.apply_constraints()):
-            while (lasso := _unwrap_or_cancel(lassos.find_lasso(lassos.queries))) is not None:
+        while unwrap_or_cancel(lassos.apply_constraints()):
+            while (lasso := unwrap_or_cancel(lassos.find_lasso(lassos.queries))) is not None:
                 # Every behaviour ends, so its cycle is stuttering in the last state.
                 last = lasso_validation.trace_states(self._system, lasso.trace)[-1:]
                 violated = lasso_validation.violated_fairness(fairness, last, 0)
@@ -546,9 +544,3 @@ class _BoundedBehaviours:
         module = replace(self._system.program.module, temporal=(claim,))
         excludes_faults = fairness.excludes_faults
         return LassoSearch(self._steps, module, None, self._clock, excludes_faults=excludes_faults)
-
-
-def _unwrap_or_cancel(answer: _T | Unknown) -> _T:
-    if isinstance(answer, Unknown):
-        raise CancelledError(answer.reason)
-    return answer

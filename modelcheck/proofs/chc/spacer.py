@@ -27,7 +27,7 @@ from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.smt.terms import Formula, Term, as_term, conj, z3
 from modelcheck.semantics.results.verdict import Reason
 
-_PORTFOLIO: Final = ({}, {"spacer.ground_pobs": False}, {"spacer.global": True})
+_PORTFOLIO: Final = (dict[str, bool](), {"spacer.ground_pobs": False}, {"spacer.global": True})
 """The options of the Spacer runs that race."""
 
 _POLL_INTERVAL_S: Final = 0.5

@@ -13,14 +13,14 @@ from typing import Final
 
 from modelcheck.ir.bit_width import is_bounded
 from modelcheck.ir.module import Field, NormalModule, Typed
-from modelcheck.limits import CancelledError, Deadline
+from modelcheck.limits import Deadline
 from modelcheck.proofs.encoding.encoder import encode_system
 from modelcheck.proofs.encoding.operators import constant_ranges
 from modelcheck.proofs.encoding.transition_system import SymbolicSystem
 from modelcheck.proofs.encoding.unrolling import Unrolling
 from modelcheck.proofs.smt.cancellation import CancellationCheck
 from modelcheck.proofs.smt.integers import BitVectorEncoding, UnboundedIntEncoding
-from modelcheck.proofs.smt.solver import Sat, Solver, Unknown
+from modelcheck.proofs.smt.solver import Sat, Solver, unwrap_or_cancel
 from modelcheck.proofs.smt.terms import conj, disj_all, neg
 from modelcheck.proofs.values.algebra import EncodingError, check_unrollable
 from modelcheck.proofs.values.bound_inference import infer_bounds
@@ -187,9 +187,7 @@ def _find_overflow(
             conj(transition.completes, neg(transition.fits.get(field.name, True)))
             for transition in system.transitions
         )
-        answer = solver.check(unrolling.at_frame(exceeds, 0))
-        if isinstance(answer, Unknown):
-            raise CancelledError(answer.reason)
+        answer = unwrap_or_cancel(solver.check(unrolling.at_frame(exceeds, 0)))
         if isinstance(answer, Sat):
             return field, unrolling.decode_state(answer.model, 0)
     return None

@@ -31,19 +31,12 @@ class Reproof(NamedTuple):
     unchecked_axioms: tuple[str, ...] = ()
 
 
-def reprove_claims(
-    spec: PreparedSpec, names: Sequence[str], timeout_s: float, for_all: tuple[str, ...] = ()
-) -> frozenset[str]:
-    """Return those of the named claims that `reprove` proves."""
-    return reprove(spec, names, timeout_s, for_all, None).proved
-
-
 def reprove(
     spec: PreparedSpec,
     names: Sequence[str],
     timeout_s: float | None,
-    for_all: tuple[str, ...],
-    cross_check: int | None,
+    for_all: tuple[str, ...] = (),
+    cross_check: int | None = None,
 ) -> Reproof:
     """Decide which of the named claims are inductive with the spec's lemmas.
 

@@ -213,9 +213,7 @@ class _VerdictBuilder:
     def _required_assumptions(self, goal: Goal) -> tuple[AssumptionNecessity, ...]:
         """Report the assumptions that a selected claim needs; only with `--for-all`."""
         claim_names = {claim.name for claim in self.spec.loaded.module.claims if not claim.lemma}
-        wanted = self.request.properties
-        is_wanted = goal.name in claim_names and (not wanted or goal.name in wanted)
-        if not (self.request.for_all and is_wanted):
+        if not (self.request.for_all and goal.name in claim_names):
             return ()
         if (analysis := self.attempt.assumption_analysis) is None:
             return self.attempt.needs.get(goal.name, ())

@@ -9,11 +9,11 @@ from collections.abc import Generator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from threading import Lock, current_thread, main_thread
-from typing import Final, TypeAlias
+from typing import Final, TypeAlias, TypeVar
 
 from modelcheck.host.interrupts import latch_interrupts
 from modelcheck.host.watchdog import start_daemon_thread
-from modelcheck.limits import Deadline
+from modelcheck.limits import CancelledError, Deadline
 from modelcheck.proofs.smt.terms import Formula, Term, Z3Error, as_term, z3
 from modelcheck.semantics.results.verdict import Reason
 
@@ -22,6 +22,8 @@ _NO_LIMIT_MS: Final = 2**32 - 1
 
 _INTERRUPT_RETRY_S: Final = 0.02
 """How long to wait for z3 to react to an interrupt before repeating it."""
+
+_T = TypeVar("_T")
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -45,6 +47,13 @@ class Unknown:
 
 
 SolverAnswer: TypeAlias = Sat | Unsat | Unknown
+
+
+def unwrap_or_cancel(answer: _T | Unknown) -> _T:
+    """Return the answer, or raise `CancelledError` if the solver gave up."""
+    if isinstance(answer, Unknown):
+        raise CancelledError(answer.reason)
+    return answer
 
 
 def _timeout_ms(deadline: Deadline) -> int:

@@ -123,10 +123,10 @@ class _LemmaSearch:
 
     def _find_cti(self, goal: Goal) -> SolverAnswer:
         """Search for a counterexample to induction, relative to all known invariants."""
-        at = self._unrolling.at_frame
-        if goal.name == EVALUATION:
-            return self._states.check(at(neg(goal.formula), 0))
-        return self._steps.check(at(neg(goal.formula), 0 if goal.over_steps else 1))
+        solver = self._states if goal.name == EVALUATION else self._steps
+        return solver.check(
+            self._unrolling.at_frame(neg(goal.formula), int(_is_state_predicate(goal)))
+        )
 
     def _find_blocking_lemma(self, cti: CounterexampleToInduction) -> Lemma | Unknown | None:
         """Return a cheap lemma that excludes the pre-state, preferring an inductive one."""
@@ -339,11 +339,8 @@ class _SupportFinder:
 
     def _minimal_support(self, goal: Goal, taken: Sequence[int]) -> list[tuple[int, str | None]]:
         """Return a minimal support of `goal`, preferring lemmas that are already `taken`."""
-        is_error = goal.name == EVALUATION
-        solver, violation = self._steps, self._unrolling.at_frame(neg(goal.formula), 1)
-        if not _is_state_predicate(goal):
-            solver = self._states if is_error else self._steps
-            violation = self._unrolling.at_frame(neg(goal.formula), 0)
+        solver = self._states if goal.name == EVALUATION else self._steps
+        violation = self._unrolling.at_frame(neg(goal.formula), int(_is_state_predicate(goal)))
         query = z3.FreshConst(z3.BoolSort(), "question")
         solver.add(disj(neg(query), violation))
         rest = [index for index, _ in enumerate(self._lemmas) if index not in taken]

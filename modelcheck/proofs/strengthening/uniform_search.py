@@ -23,10 +23,9 @@ from modelcheck.ir import types as ty
 from modelcheck.ir.graph_search import depth_first
 from modelcheck.ir.stmt import Function, Parameter
 from modelcheck.ir.traversal import rename
-from modelcheck.limits import CancelledError
 from modelcheck.proofs.induction import k_induction
 from modelcheck.proofs.induction.k_induction import EVALUATION, Goal
-from modelcheck.proofs.smt.solver import Sat, Unknown
+from modelcheck.proofs.smt.solver import Sat, unwrap_or_cancel
 from modelcheck.proofs.smt.terms import (
     Formula,
     Term,
@@ -283,9 +282,7 @@ class _Round:
         solver.add(disj(neg(query), self._at(neg(goal.formula), int(is_assumed))))
 
         def solve(names: Sequence[Cube | str]) -> list[Cube | str] | Sat:
-            answer = solver.unsat_core(query, [self._switches[x] for x in names])
-            if isinstance(answer, Unknown):
-                raise CancelledError(answer.reason)
+            answer = unwrap_or_cancel(solver.unsat_core(query, [self._switches[x] for x in names]))
             return answer if isinstance(answer, Sat) else [names[at] for at in answer]
 
         core = solve([*self._switches])
@@ -397,9 +394,8 @@ class _Atoms:
 
     def separate(self, cti: CounterexampleToInduction) -> list[Cube]:
         """Return cubes that contain the pre-state and no sample, cheapest first."""
-        truth, lifted = int_value_in(cti.model, self._truth), self._lifter.lift(cti)
-        if isinstance(lifted, Unknown):
-            raise CancelledError(lifted.reason)
+        truth = int_value_in(cti.model, self._truth)
+        lifted = unwrap_or_cancel(self._lifter.lift(cti))
         allowed = self._rigid | sum(1 << self._indexes[atom] for atom, _ in lifted)
         everything = (1 << len(self._costs)) - 1
         found = self._cubes(truth, allowed, _MAX_LITERALS)

@@ -14,7 +14,7 @@ from support.oracles.first_order_comparison import load_finite_instance
 
 from modelcheck.commands.check.command import check
 from modelcheck.engines.options import Engine, EngineOptions, Options
-from modelcheck.proofs.prove.manifest_proofs import reprove_claims
+from modelcheck.proofs.prove.manifest_proofs import reprove
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.runner.request import CheckRequest
 from modelcheck.runner.spec_loading import prepare_single_spec
@@ -183,9 +183,9 @@ def violated_claims(path: Path) -> set[str]:
 
 
 def proved_for_all(path: Path) -> frozenset[str]:
-    return reprove_claims(
+    return reprove(
         prepare_single_spec(str(path), ()), ["never", "evaluation"], 600, ("Process",)
-    )
+    ).proved
 
 
 @pytest.mark.parametrize("name", [*FALSE_INVARIANTS, *FAILURES])

@@ -25,7 +25,7 @@ from modelcheck.proofs.induction.k_induction import (
 )
 from modelcheck.proofs.prove import command, fixed_size
 from modelcheck.proofs.prove.certificates import serialize_certificate
-from modelcheck.proofs.prove.manifest_proofs import reprove_claims
+from modelcheck.proofs.prove.manifest_proofs import reprove
 from modelcheck.proofs.prove.recheck import recheck_certificate
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.prove.smt_encoding import encode_spec
@@ -409,7 +409,7 @@ def test_the_shortcuts_for_many_invariants_prove_no_false_claim(
         monkeypatch.setattr(f"modelcheck.proofs.first_order.{module}.MANY_INVARIANTS", 0)
     spec = prepare_single_spec(write_spec(tmp_path, ANY_SIZE), ())
     names = [*(each.name for each in spec.loaded.module.claims), "evaluation"]
-    assert reprove_claims(spec, names, 3600, ("Node",)) == {"was_asked", "few", "evaluation"}
+    assert reprove(spec, names, 3600, ("Node",)).proved == {"was_asked", "few", "evaluation"}
 
 
 @pytest.mark.parametrize("number", range(fuzz_spec_count(6)))

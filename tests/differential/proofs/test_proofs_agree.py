@@ -10,6 +10,8 @@ from compare_proofs import REFUTED, compare_all, compare_one_spec
 from support.fuzzing import fuzz_spec_count
 from support.oracles.method_comparison import limited_z3
 
+from modelcheck.proofs.prove.manifest_proofs import Reproof
+
 pytestmark = pytest.mark.thorough
 
 
@@ -28,11 +30,9 @@ def test_inferred_lemmas_are_valid_python(number: int, tmp_path: Path) -> None:
 
 
 def test_an_unsound_proof_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
-    def prove_everything(
-        _target: object, _given: object, names: list[str], *_: object
-    ) -> frozenset[str]:
-        return frozenset(names)
+    def prove_everything(_target: object, _given: object, names: list[str], *_: object) -> Reproof:
+        return Reproof(frozenset(names), {})
 
-    monkeypatch.setattr(compare_proofs, "reprove_claims", prove_everything)
+    monkeypatch.setattr(compare_proofs, "reprove", prove_everything)
     tallies = compare_all(seed=0, count=1)
     assert any(each[REFUTED] for each in tallies.values())

@@ -8,7 +8,7 @@ import pytest
 from support.oracles.first_order_comparison import load_finite_instance
 
 from modelcheck.cli.main import run
-from modelcheck.proofs.prove.manifest_proofs import reprove_claims
+from modelcheck.proofs.prove.manifest_proofs import reprove
 from modelcheck.proofs.prove.relational_form import form_for_proof
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.source.diagnostic import ConfigError
@@ -110,7 +110,7 @@ def write(folder: Path, changes: dict[str, str], text: str = SEQUENCER) -> str:
 def unproved(path: str, for_all: tuple[str, ...] = SORTS) -> set[str]:
     spec = prepare_single_spec(path, ())
     names = [claim.name for claim in spec.loaded.module.claims if claim.kind.is_safety]
-    return {*names, "evaluation"} - reprove_claims(spec, [*names, "evaluation"], 600, for_all)
+    return {*names, "evaluation"} - reprove(spec, [*names, "evaluation"], 600, for_all).proved
 
 
 def test_total_order_is_proved_for_every_size(tmp_path: Path) -> None:

@@ -9,7 +9,7 @@ import pytest
 
 from modelcheck.limits import Deadline
 from modelcheck.proofs.prove.command import prove_all
-from modelcheck.proofs.prove.manifest_proofs import reprove_claims
+from modelcheck.proofs.prove.manifest_proofs import reprove
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.prove.smt_encoding import encode_spec
 from modelcheck.report.results.outcome import Outcome
@@ -158,7 +158,7 @@ def test_a_claim_is_not_proved_beyond_the_iteration_limit_of_a_loop(
     else:
         assert isinstance(outcome, Outcome)
         assert not any(isinstance(each.verdict, Holds) for each in outcome.result.properties)
-    assert not reprove_claims(prepare_single_spec(spec, ()), ["small"], 60, for_all)
+    assert not reprove(prepare_single_spec(spec, ()), ["small"], 60, for_all).proved
 
 
 @pytest.mark.usefixtures("untimed_loading")
@@ -176,4 +176,4 @@ def test_a_claim_is_not_proved_while_the_iteration_limit_is_undecided(tmp_path: 
 
 def test_a_claim_is_proved_if_no_loop_exceeds_its_iteration_limit(tmp_path: Path) -> None:
     spec = write_spec(tmp_path, COUNT_TO.format(5))
-    assert reprove_claims(prepare_single_spec(spec, ()), ["small"], 60) == {"small"}
+    assert reprove(prepare_single_spec(spec, ()), ["small"], 60).proved == {"small"}
