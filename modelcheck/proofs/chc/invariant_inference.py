@@ -110,6 +110,9 @@ def _validate_and_minimise(
     proved = _inductive_subset(context, goal, auxiliary.implied, candidates)
     if proved is None:
         return Unknown(Reason.UNKNOWN, "the inferred invariant failed the induction recheck")
+    # Houdini runs again on each smaller set, so it also drops the conjuncts that relied on the
+    # candidate.  A set is adopted only with a proof of the goal, so the deadline may end the
+    # minimisation at any point.
     for candidate in candidates:
         fewer = [
             other for other in proved if other is not candidate and other not in auxiliary.implied

@@ -167,6 +167,10 @@ class InductionProver:
 
     def _prove_invariants(self) -> None:
         """Compute the largest mutually inductive set of invariants."""
+        # A discharged query stays valid as long as every hypothesis in its unsat core does.  So a
+        # failure reopens only the queries that cite it, where plain Houdini would repeat them all.
+        # `failures` only grows, which bounds the loop.  At the end no core of a surviving invariant
+        # cites a failed one.
         pending = [*self.conditions.invariants]
         while pending:
             name = pending.pop(0)
@@ -186,6 +190,7 @@ class InductionProver:
             if query in cores:
                 continue
             if query.is_framed:
+                # The step cannot change the claim, which is therefore its own only hypothesis.
                 cores[query] = _Core(frozenset({name}))
                 continue
             result = self._solve_error(query) if name == EVALUATION else self._solve_claim(query)
@@ -227,6 +232,8 @@ class InductionProver:
             unrelated = {name for name, own in self._symbols.items() if own.isdisjoint(symbols)}
             related = {name: nnf for name, nnf in hypotheses.items() if name not in unrelated}
             result = self._search(formulas, related, schedule)
+            # A proof from fewer hypotheses is still a proof, but a model of them may violate one
+            # that was left out.
             if isinstance(result, _Core) or len(related) == len(hypotheses):
                 return result
         return self._search(formulas, hypotheses, schedule)
@@ -244,6 +251,7 @@ class InductionProver:
         finder = self._make_finder(formulas, hypotheses, self.attempt)
         answer = finder.solve(schedule[0])
         for limit in schedule[1:]:
+            # Another order cannot help against the time or memory limit.
             if not isinstance(answer, Unknown) or answer.reason is not Reason.UNKNOWN:
                 break
             self.attempt += 1
@@ -288,6 +296,7 @@ class InductionProver:
                 assumed = others if query.has_pre_state else ()
                 if (core := refuter.unsat_core(formulas, assumed)) is None:
                     break
+                # The new core is a proof by itself, so it may stay if a later query fails.
                 own[query] = _Core(core - {_DOMAIN})
 
     def _used_by(self, claims: Sequence[str]) -> set[str]:

@@ -222,6 +222,9 @@ def houdini(
     # Dropping a goal weakens only the hypotheses of the step, so the initial states need one pass.
     for frame in (0, 1):
         while surviving:
+            # No inductive subset contains a dropped goal: the step that broke it started in a state
+            # that satisfies every survivor, and so every subset.  Hence the fixpoint is the largest
+            # one, whichever counterexamples z3 returns (Flanagan and Leino).
             kept = _drop_violated(context, surviving, frame)
             if isinstance(kept, Unknown):
                 return (), kept
@@ -246,6 +249,8 @@ def _drop_violated(
         _assert_step(solver, context, 0)
         solver.add(*(at(goal.formula, 0) for goal in goals))
         for goal in goals:
+            # The goal holds before the step, so only a step that writes one of its variables can
+            # break it.
             changes = context.system.frame_rule.may_change(goal.formula)
             queries[goal] = conj(at(changes, 0), queries[goal])
     # A SAT solver is much faster on the separate queries than on their disjunction.
@@ -256,11 +261,13 @@ def _drop_violated(
         if isinstance(answer, Unknown):
             return answer
         if isinstance(answer, Sat):
+            # One model usually refutes more goals than were asked about, which saves their queries.
             queries = {
                 goal: query
                 for goal, query in queries.items()
                 if is_true_in(answer.model, at(goal.formula, steps))
             }
+            # To the caller, dropping nothing means that the goals are inductive.
             if all(goal in queries for goal in asked):
                 return Unknown(Reason.UNKNOWN, "a model that violates none of the lemmas")
     return tuple(queries)
@@ -278,6 +285,10 @@ def prove_by_induction(context: ProofContext, goal: Goal, max_k: int) -> ProofRe
     if goal.name == EVALUATION and (refuted := _check_init(base, context)):
         return refuted
     base.add(unrolling.at_frame(system.init, 0))
+    # Both solvers only grow.  At the top of each round, `base` has the paths of `k - 1` steps from
+    # an initial state.  `step` has no initial state: it gets the paths of `k` steps from anywhere,
+    # with the goal assumed in every frame but the last.  The states of a path need not be distinct,
+    # so a true goal may fail for every `k`.
     for k in range(1, max_k + 1):
         frame = k - 1
         if refuted := _check_base_case(base, goal, frame, context):
@@ -300,8 +311,10 @@ def prove_by_induction(context: ProofContext, goal: Goal, max_k: int) -> ProofRe
     else:
         message = "k is at least 1"
         raise ValueError(message)
+    # `check` forgets its query, but minimisation asks again and must keep the violation.
     step.add(neg(unrolling.at_frame(goal.formula, max_k)))
     if goal.name == EVALUATION:
+        # The last state only enables the error.  If an action raises there, show that step.
         raises = unrolling.at_frame(system.raises, max_k)
         raising = step.check(raises)
         if isinstance(raising, Sat):
@@ -428,6 +441,8 @@ def find_size_without_init(context: ProofContext) -> Refuted | Unknown | None:
         return None
     if isinstance(sizes, Unknown):
         return sizes
+    # These values are only a candidate.  A query with them fixed decides whether there is an
+    # initial state; if there is one, the other values remain open.
     values = parameter_values(minimise_parameters(solver, system, sizes.model), system)
     fixed_parameters = conj_all(term == values[name] for name, term in system.parameters.items())
     result = _refute_if_no_init(context.make_solver().check(fixed_parameters, system.init), values)
@@ -459,6 +474,8 @@ class IncrementalInduction:
 
     def is_valid_for(self, other: ProofContext) -> bool:
         """Return whether the solvers assume nothing that `other` does not."""
+        # Assertions cannot be withdrawn.  A context with weaker assumptions, as in the analysis of
+        # assumptions, would get a false proof from these solvers.
         own, invariants = self.context, other.state_invariants
         return (
             own.system is other.system

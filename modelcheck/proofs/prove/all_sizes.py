@@ -226,6 +226,10 @@ class _Growth:
             return
         search = UniformSearch([*self._instances.values()])
         failures: Mapping[str, _Sizes] = {}
+        # Lemmas that are inductive at one size can fail for all sizes in two ways.  A lemma may be
+        # false at a larger size: samples of the size of its counterexample may show that, and
+        # retract it.  Or the lemmas are true but too weak, and only a larger instance has the
+        # counterexamples to induction that lead to the missing ones.
         for is_later in (False, *[True] * _MAX_ROUNDS):
             self._add_samples(search, sizes)
             if self._is_finished:
@@ -236,6 +240,7 @@ class _Growth:
             except CancelledError as error:
                 if error.reason not in {Reason.TIME, Reason.UNKNOWN}:
                     raise
+                # The lemmas so far may suffice, and the rounds leave time to try them.
                 self._try(search.print_lemmas())
                 if error.reason is Reason.TIME:
                     raise

@@ -117,10 +117,13 @@ class _Prover:
             context = self._prove_in_bulk(context, candidates, all_goals)
         known = context.known_names
         lemmas_need_claims = unknown is None and any(goal.name not in known for goal in candidates)
+        # A lemma that Houdini dropped may be inductive together with the claims.  Try that first,
+        # since the claims may need the lemma in turn.
         if lemmas_need_claims:
             self._prove_mutually(context, candidates, all_goals)
         context = self._prove_sequentially(context, wanted, unknown)
         if not all(isinstance(self.proofs[goal.name], Proved) for goal in wanted):
+            # Claims that were not selected are proved only now, to serve as lemmas.
             context = self._prove_sequentially(context, all_goals, unknown)
             if unknown is None and not lemmas_need_claims:
                 self._prove_mutually(context, candidates, all_goals)
@@ -182,6 +185,9 @@ class _Prover:
         """Prove goals one at a time until no progress is made, assuming each once proved."""
         results, context = self.proofs, context.with_shared_solvers()
         known = context.known_names
+        # A goal is assumed only after its own proof, so no argument is circular.  Each proof
+        # strengthens the hypotheses of the goals that failed before it, hence the repetition.  A
+        # refuted goal is not tried again: a timeout would overwrite its counterexample.
         while True:
             undecided = [goal for goal in wanted if not is_decided(results.get(goal.name))]
             for goal in undecided:
@@ -200,6 +206,7 @@ class _Prover:
                     context = replace(context, invariants=(*context.invariants, goal))
                     known.add(goal.name)
             unproved = [goal for goal in undecided if not isinstance(results[goal.name], Proved)]
+            # A round without a new proof leaves the hypotheses as they were.
             if not unproved or len(unproved) == len(undecided) or context.deadline.has_expired:
                 return context
 

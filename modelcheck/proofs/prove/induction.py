@@ -49,6 +49,8 @@ class InductionProver:
         if lemma_names is None:
             lemma_names = [name for name, is_lemma in declared.items() if is_lemma]
         built_in = [x.name for x in k_induction.candidate_lemmas(system) if x.name not in declared]
+        # The claims join the lemmas as candidates, since each may need the others.  Step claims and
+        # `evaluation` are never hypotheses: they are proved below, from the survivors.
         candidates = [
             goals_by_name[name]
             for name in dict.fromkeys((*built_in, *lemma_names, *names))

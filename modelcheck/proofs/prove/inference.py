@@ -163,7 +163,10 @@ def prove_with_inferred_lemmas(
     )
     wanted = named_goals(context.system, names)
     hints = [hint for hint in hints if hint.name not in names]
+    # The search trusts the samples, which may be incomplete, and checks no base case.  The verdicts
+    # come from `prove_claims` below, which proves the printed lemmas from scratch.
     result = strengthen(context, table, wanted, hints)
+    # The search may have used up its share; the rest is for what it has found.
     context = replace(context, deadline=deadline)
     stopped = None if result.why is None else result.why.reason
     if stopped in {Reason.INTERRUPTED, Reason.MEMORY}:
@@ -318,6 +321,7 @@ def _prove_with_spacer(task: ProofTask, deadline: Deadline) -> Attempt:
             else:
                 inference = invariant_inference.prepare_inference(context)
                 for index, goal in enumerate(wanted):
+                    # Time that one claim does not use goes to the later ones.
                     time_slice = _time_slice(deadline, len(wanted) - index)
                     result = invariant_inference.infer_invariant(inference, goal, time_slice)
                     if isinstance(result, invariant_inference.InferredInvariant):

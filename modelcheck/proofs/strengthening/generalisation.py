@@ -204,6 +204,7 @@ class _ReachabilityOracle:
         """Greedily pick one of `states` that satisfies many literals; return their truth in it."""
         truths: list[bool] = []
         for literal in self._literals:
+            # Each false literal is a branch of the hitting-set search, so keep them few.
             fewer = states & self._satisfying_states(literal, values)
             states = fewer or states
             truths.append(bool(fewer))
@@ -310,12 +311,15 @@ def minimal_hitting_sets(
         if not heap:
             return
         lower_bound, _, chosen = heappop(heap)
+        # A superset of a solution is not minimal.
         if any(other.issubset(chosen) for other in solutions):
             continue
         unhit = reduce(
             int.__and__, (satisfied_by[index] for index in chosen), (1 << len(conflict_sets)) - 1
         )
         cost = sum(costs[index] for index in chosen)
+        # An example that was found after this set was queued satisfies it, so it needs another
+        # literal.  Queue it again with that bound, to keep the order of cost.
         if unhit and lower_bound < cost + min_cost:
             heappush(heap, (cost + min_cost, next(tiebreak), chosen))
             continue
@@ -332,6 +336,7 @@ def minimal_hitting_sets(
                 for mask, is_true in zip(satisfied_by, new, strict=True)
             ]
         # Branch on the unhit example that falsifies the fewest literals.
+        # Any solution that extends `chosen` has one of those, so none is lost.
         examples = (
             conflict_sets[index] for index in range(len(conflict_sets)) if unhit >> index & 1
         )

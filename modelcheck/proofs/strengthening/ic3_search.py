@@ -105,6 +105,11 @@ class _LemmaSearch:
 
     def _block_counterexamples(self) -> Unknown | None:
         """Empty `_pending`, or stop at its first goal; return why, if the solver gave up."""
+        # Every goal that is a state predicate, and every lemma, is assumed in the pre-state from
+        # the moment it is known.  Hypotheses are only added, so a goal that has left the queue
+        # stays relatively inductive, and an empty queue means that all are inductive together.  IC3
+        # has a frame for each depth to show that a clause excludes no reachable state.  Here the
+        # sampled states take that role, so the caller must prove the result again.
         while self._pending:
             goal = self._pending[0]
             match self._find_cti(goal):
@@ -118,6 +123,7 @@ class _LemmaSearch:
                         return lemma
                     self._lemmas.append(lemma)
                     self._assume_invariant(lemma.goal)
+                    # The goal stays in front: it may have other counterexamples.
                     self._pending.append(lemma.goal)
         return None
 
@@ -131,6 +137,7 @@ class _LemmaSearch:
     def _find_blocking_lemma(self, cti: CounterexampleToInduction) -> Lemma | Unknown | None:
         """Return a cheap lemma that excludes the pre-state, preferring an inductive one."""
         claim, action = cti.goal.name, cti.violating_action(self._unrolling)
+        # A lemma that the user wrote is easier to read than an inferred one.
         for hint in self._hints:
             if not is_true_in(cti.model, self._unrolling.at_frame(hint.formula, 0)):
                 self._hints.remove(hint)
@@ -139,6 +146,8 @@ class _LemmaSearch:
         if isinstance(cube, Unknown):
             return cube
         clauses = generalise(cube, self._table)
+        # A clause that is already inductive relative to the hypotheses needs no lemmas of its own.
+        # That is worth a slightly higher cost.
         for clause in clauses:
             if clause.cost > clauses[0].cost + _INDUCTIVE_COST_SLACK:
                 break
@@ -213,6 +222,9 @@ class Lifter:
         model, at = cti.model, self._unrolling.at_frame
         truths = [is_true_in(model, at(atom.formula, 0)) for atom in self._atoms]
         query = z3.FreshConst(z3.BoolSort(), "question")
+        # With the transition and its inputs fixed, the post-state is a function of the pre-state.
+        # The query says that this step does not violate the goal, so an unsat core is a set of
+        # literals under which it always does.
         fixed = [input_ == model.eval(input_, model_completion=True) for input_ in self._inputs]
         self.solver.add(
             *(disj(neg(query), formula) for formula in (self._encode_goal_preserved(cti), *fixed))
@@ -220,6 +232,7 @@ class Lifter:
         try:
             needed = self._minimal_core(query, truths)
         finally:
+            # The solver is shared by all counterexamples; this retires the query for good.
             self.solver.add(neg(query))
         if isinstance(needed, Unknown):
             return needed
@@ -346,6 +359,8 @@ class _SupportFinder:
         rest = [index for index, _ in enumerate(self._lemmas) if index not in taken]
         core = self._shrink_to_core(solver, query, [*taken, *rest])
         support: list[tuple[int, str | None]] = []
+        # z3's cores are not minimal.  A lemma is needed if the goal has a counterexample without
+        # it, and that counterexample names the action to show the user.
         for dropped in reversed(core):
             fewer = [other for other in core if other != dropped]
             answer = solver.unsat_core(query, [self._names[index] for index in fewer])

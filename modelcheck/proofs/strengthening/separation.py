@@ -95,6 +95,7 @@ class Separator:
         All three are bit masks over the atoms.
         """
         self._truth, self._work = truth, 0
+        # Iterative deepening, so that the first cubes found are the shortest.
         for length in range(1, max_length + 1):
             conflicts = sorted({(row ^ truth) & allowed for row in self._rows}, key=int.bit_count)
             cubes = self._extend(0, conflicts, len(self._rows), allowed, length)
@@ -107,20 +108,28 @@ class Separator:
     ) -> Iterator[int]:
         """Add up to `left` atoms; `conflicts` are the unhit ones of the first `seen` rows."""
         while self._work < _MAX_WORK:
+            # A conflict is the set of atoms in which a row differs from the state.  Deeper calls
+            # add rows, so catch up with them on every pass.
             fresh = (row ^ self._truth for row in self._rows[seen:])
             conflicts += [conflict for conflict in fresh if not conflict & chosen]
             seen = len(self._rows)
             self._work += _NODE_WORK
             if not conflicts:
+                # `chosen` hits every known row.  Either no sample agrees with it, or the one that
+                # does becomes a row and the search goes on.
                 if not self._add_row(chosen, allowed):
                     yield chosen
                     return
                 continue
             candidates = allowed if left else 0
+            # Every solution hits the first conflict, so it suffices to branch on that.  The last
+            # atom must hit all that remain.
             for conflict in conflicts if left == 1 else conflicts[:1]:
                 candidates &= conflict
                 if not candidates:
                     return
+            # The lowest bit is the cheapest atom.  Its branch covers every set that contains it, so
+            # the later branches leave it out.
             bit = candidates & -candidates
             allowed ^= bit
             self._work += len(conflicts)

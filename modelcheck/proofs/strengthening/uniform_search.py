@@ -121,6 +121,8 @@ class UniformSearch:
         Raises: as `Instance.encode` does; `KeyboardInterrupt`.
         """
         templates = self.tables[instance].templates
+        # The plain predicates are a prefix of the templates, so the cubes found with them keep
+        # their indexes when the rest is added.
         if not self._is_rich:
             if not _Round(self, instance, templates[: self._plain_count]).run(claims):
                 return set()
@@ -229,6 +231,8 @@ class _Round:
     def _assume(self, name: Cube | str, goal: Goal) -> None:
         self._goals[name] = goal
         if name != EVALUATION and not goal.over_steps:
+            # A hypothesis may be retracted, and an assertion cannot.  So each is guarded by a
+            # literal, which also identifies it in unsat cores.
             switch = self._switches[name] = z3.FreshBool("the lemma")
             for solver in (self._states, self._steps):
                 solver.add(disj(neg(switch), self._at(goal.formula, 0)))
@@ -238,6 +242,7 @@ class _Round:
         self._switches.pop(name, None)
         if isinstance(name, Cube):
             del self._search.candidates[name]
+        # A proof that used the hypothesis is void, which makes its goal pending again.
         supports = self._supports.items()
         self._supports = {x: used for x, used in supports if x != name and name not in used}
 
@@ -261,7 +266,12 @@ class _Round:
     def run(self, claims: Sequence[str]) -> set[str]:
         budget = _MAX_COUNTEREXAMPLES
         try:
+            # `_supports` has the unsat core of each hypothesis that is relatively inductive.  Only
+            # what the claims reach through these cores needs a proof, so a poor guess that no core
+            # cites costs no further query.  When nothing is pending, that set is closed under
+            # support, and therefore inductive.
             while pending := [x for x in self._needed(claims) if x not in self._supports]:
+                # Only counterexamples count against the budget.
                 budget -= not self._prove(pending[0])
                 if not budget:
                     return {*claims}
@@ -289,11 +299,14 @@ class _Round:
         if isinstance(core, Sat):
             self._block(name, CounterexampleToInduction(goal, core.model))
             return False
+        # The step is proved, but the samples need not contain every initial state.
         if is_assumed and isinstance(
             start := self._initial.check(self._at(neg(goal.formula), 0)), Sat
         ):
             self._give_up(name, start.model, 0)
             return False
+        # What other proofs already use is free.  Each other member of the core would need a proof
+        # of its own, so try to do without it, newest first.
         taken = [*self._needed(self._supports), name]
         for dropped in reversed([x for x in core if x not in taken]):
             if dropped in core:
@@ -307,6 +320,8 @@ class _Round:
     def _block(self, name: Cube | str, cti: CounterexampleToInduction) -> None:
         cubes = self._atoms.separate(cti)
         if not cubes:
+            # No clause was found that tells the pre-state from the samples, so treat it as
+            # reachable.  Then its successor is too: an implication, in the terms of ICE learning.
             self._give_up(name, cti.model, 1)
             return
         goal = self._to_goal(cubes[0])
@@ -323,6 +338,7 @@ class _Round:
         state = self._context.unrolling.decode_state(model, frame)
         table = self._search.tables[self._instance]
         extra = SampleTable(Samples(self._instance.module, [state]), table.templates, table.domains)
+        # The state may be unreachable, so only this round's separator learns it.
         self._atoms.separator.tables.append(extra)
         for cube in [*self._search.candidates]:
             if not is_true_in(model, self._at(self._goals[cube].formula, frame)):
@@ -386,6 +402,7 @@ class _Atoms:
         at = context.unrolling.at_frame
         self._lifter.solver.add(*(at(formula, 0) for formula in context.state_invariants))
         one, zero = z3.BitVecVal(1, 1), z3.BitVecVal(0, 1)
+        # One bit-vector of all atoms lets a single evaluation read them from a model.
         bits = [z3.If(as_term(at(formulas[key], 0)), one, zero) for key in reversed(keys)]
         self._truth = z3.Concat(zero, zero, *bits)
         self.separator = Separator(
