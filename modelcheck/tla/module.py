@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Final
 
@@ -17,9 +17,6 @@ from modelcheck.tla import claims, state_machine
 from modelcheck.tla.constants import (
     Constant,
     constant_tables,
-    instance_name,
-    mapped_fields,
-    refinement_definitions,
     symmetry_definition,
     type_definitions,
     used_constants,
@@ -36,6 +33,7 @@ from modelcheck.tla.definitions import (
 from modelcheck.tla.expressions.temporal import formula_expressions
 from modelcheck.tla.expressions.translator import translate
 from modelcheck.tla.prelude import BOUND_NAMES, DEFINITIONS, required_modules, with_dependencies
+from modelcheck.tla.refinement import instance_name, mapped_fields, refinement_definitions
 from modelcheck.tla.scope import TlaScope
 from modelcheck.tla.syntax import fill_names, module_name, render_lines
 from modelcheck.tla.total_maps import field_total_depths
@@ -143,7 +141,8 @@ def _create_context(
     helpers = HelperNames(module, normal)
     others = [member.name for member in (*module.actions, *module.claims, *module.temporal)]
     others += [key for one in module.refinements for key in (instance_name(one, module), one.name)]
-    others += [state_machine.TIMEOUT_KEY] if module.timeouts() else []
+    if module.timeouts():
+        others.append(state_machine.TIMEOUT_KEY)
     steps = (claims.step_formula_key(claim) for claim in module.invariants() if claim.over_steps)
     values = build_value_encoding(module, [*others, *helpers.names, *steps], encoding)
     scope = TlaScope(
@@ -340,14 +339,6 @@ class TlcConfig:
     constraints: tuple[str, ...] = ()
     step_constraints: tuple[str, ...] = ()
     has_symmetry: bool = False
-
-    def restricted_to(self, claims: Collection[str]) -> TlcConfig:
-        """Return a copy that checks only `claims`."""
-        return replace(
-            self,
-            invariants=tuple(invariant for invariant in self.invariants if invariant in claims),
-            properties=tuple(claim for claim in self.properties if claim in claims),
-        )
 
     @property
     def text(self) -> str:

@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from typing import Final, TypeAlias
 
 from modelcheck.limits import Deadline
-from modelcheck.proofs.chc import spacer
+from modelcheck.proofs.chc import preprocessing, spacer
 from modelcheck.proofs.chc.formula_to_python import SourceNames, source_names, to_python
 from modelcheck.proofs.chc.spacer import solve_chc
 from modelcheck.proofs.induction import k_induction
@@ -38,8 +38,6 @@ class InferredInvariant:
 
     conjuncts: tuple[Goal, ...]
     implied: tuple[Goal, ...]
-    options: str | None
-    """The Spacer configuration that found the invariant; `None` if Spacer was not needed."""
 
 
 InferenceResult: TypeAlias = InferredInvariant | k_induction.Refuted | Unknown
@@ -49,8 +47,7 @@ InferenceResult: TypeAlias = InferredInvariant | k_induction.Refuted | Unknown
 class InferenceContext:
     """The goal-independent preprocessing of a system for invariant inference."""
 
-    context: ProofContext
-    rules: spacer.RuleSystem
+    rules: preprocessing.RuleSystem
     names: SourceNames
 
 
@@ -60,27 +57,27 @@ def prepare_inference(context: ProofContext) -> InferenceContext:
     Raises: `EncodingError` unless the state consists of integers, Booleans and enums.
     """
     names = source_names(context.system)
-    auxiliary = spacer.auxiliary_invariants(context)
-    rules = spacer.simplify_system(context, auxiliary)
-    candidates = list(spacer.candidate_invariants(rules))
+    auxiliary = preprocessing.auxiliary_invariants(context)
+    rules = preprocessing.simplify_system(context, auxiliary)
+    candidates = list(preprocessing.candidate_invariants(rules))
     inductive, _ = k_induction.houdini(context, [*auxiliary.all, *candidates])
     others = tuple(candidate for candidate in candidates if candidate in inductive)
-    return InferenceContext(context, rules.with_invariants(others), names)
+    return InferenceContext(rules.with_invariants(others), names)
 
 
 def infer_invariant(inference: InferenceContext, goal: Goal, deadline: Deadline) -> InferenceResult:
     """Find an inductive invariant that implies `goal`, or a counterexample, before the deadline."""
-    context = replace(inference.context, deadline=deadline)
+    context = replace(inference.rules.context, deadline=deadline)
     auxiliary = inference.rules.invariants.all
     proof = prove_by_induction(replace(context, invariants=auxiliary), goal, 1)
     if isinstance(proof, k_induction.Refuted | Unknown):
         return proof
     if isinstance(proof, k_induction.Proved):
-        return _validate_and_minimise(inference, context, goal, conj(), None)
+        return _validate_and_minimise(inference, context, goal, conj())
     answer = solve_chc(spacer.build_chc_query(inference.rules, goal), deadline)
     match answer:
-        case spacer.Safe(invariant, options):
-            return _validate_and_minimise(inference, context, goal, invariant, options)
+        case spacer.Safe(invariant):
+            return _validate_and_minimise(inference, context, goal, invariant)
         case spacer.Unsafe():
             return _find_small_counterexample(context, goal)
         case Unknown():
@@ -102,11 +99,7 @@ def _find_small_counterexample(context: ProofContext, goal: Goal) -> InferenceRe
 
 
 def _validate_and_minimise(
-    inference: InferenceContext,
-    context: ProofContext,
-    goal: Goal,
-    invariant: Formula,
-    options: str | None,
+    inference: InferenceContext, context: ProofContext, goal: Goal, invariant: Formula
 ) -> InferenceResult:
     """Print an invariant as Python, re-prove it by induction and drop redundant conjuncts."""
     auxiliary = inference.rules.invariants
@@ -117,6 +110,9 @@ def _validate_and_minimise(
     proved = _inductive_subset(context, goal, auxiliary.implied, candidates)
     if proved is None:
         return Unknown(Reason.UNKNOWN, "the inferred invariant failed the induction recheck")
+    # Houdini runs again on each smaller set, so it also drops the conjuncts that relied on the
+    # candidate.  A set is adopted only with a proof of the goal, so the deadline may end the
+    # minimisation at any point.
     for candidate in candidates:
         fewer = [
             other for other in proved if other is not candidate and other not in auxiliary.implied
@@ -124,13 +120,11 @@ def _validate_and_minimise(
         if candidate in proved and not context.deadline.has_expired:
             proved = _inductive_subset(context, goal, auxiliary.implied, fewer) or proved
     implied = tuple(lemma for lemma in proved if lemma in auxiliary.implied)
-    return InferredInvariant(
-        tuple(lemma for lemma in proved if lemma not in implied), implied, options
-    )
+    return InferredInvariant(tuple(lemma for lemma in proved if lemma not in implied), implied)
 
 
 def _printable_conjuncts(
-    inference: InferenceContext, auxiliary: spacer.AuxiliaryInvariants, invariant: Formula
+    inference: InferenceContext, auxiliary: preprocessing.AuxiliaryInvariants, invariant: Formula
 ) -> list[Goal]:
     """Return the conjuncts as goals named by their Python source, likeliest redundant first."""
     inferred = linear_arithmetic.junction_operands(
@@ -151,9 +145,9 @@ def _tighten_to_equalities(inference: InferenceContext, formula: Formula) -> For
     """Rewrite `x <= 0` as `x == 0` where the field's bounds imply `x >= 0`."""
     if isinstance(formula, bool):
         return formula
-    solver = inference.context.make_solver()
+    solver = inference.rules.context.make_solver()
     solver.add(
-        inference.context.system.domain,
+        inference.rules.context.system.domain,
         *(lemma.formula for lemma in inference.rules.invariants.implied),
     )
     pairs: list[tuple[Term, Term]] = []

@@ -13,6 +13,7 @@ from itertools import product
 from math import prod
 from typing import Final, TypeAlias
 
+from modelcheck.ir.graph_search import depth_first
 from modelcheck.limits import Deadline
 from modelcheck.proofs.first_order import model_finding
 from modelcheck.proofs.first_order.index_instantiation import IndexModelFinder
@@ -71,7 +72,7 @@ class _Core:
     axioms: frozenset[CardinalityAxiom] = frozenset()
 
 
-ForAllResult: TypeAlias = ProvedForAllSizes | NotInductive | Unknown
+InductionResult: TypeAlias = ProvedForAllSizes | NotInductive | Unknown
 
 
 @dataclass(eq=False)
@@ -87,8 +88,8 @@ class InductionProver:
     """The attempt number of the last search, which the next one starts from."""
     failures: dict[str, NotInductive | Unknown] = field(default_factory=dict)
 
-    def prove_all(self, candidates: Sequence[str] = ()) -> Mapping[str, ForAllResult]:
-        """Return the outcome of every invariant and step invariant, and of `evaluation`.
+    def prove_all(self, candidates: Sequence[str] = ()) -> Mapping[str, InductionResult]:
+        """Return the result of every invariant and step invariant, and of `evaluation`.
 
         The proofs of the other claims avoid the lemmas in `candidates`, above all the first ones.
         Raises: `CancelledError`; `KeyboardInterrupt`.
@@ -166,6 +167,10 @@ class InductionProver:
 
     def _prove_invariants(self) -> None:
         """Compute the largest mutually inductive set of invariants."""
+        # A discharged query stays valid as long as every hypothesis in its unsat core does.  So a
+        # failure reopens only the queries that cite it, where plain Houdini would repeat them all.
+        # `failures` only grows, which bounds the loop.  At the end no core of a surviving invariant
+        # cites a failed one.
         pending = [*self.conditions.invariants]
         while pending:
             name = pending.pop(0)
@@ -175,7 +180,8 @@ class InductionProver:
                 stale = [query for query, core in cores.items() if name in core.names]
                 for query in stale:
                     del cores[query]
-                pending += [other] if stale else []
+                if stale:
+                    pending.append(other)
 
     def _prove_claim(self, name: str) -> bool:
         """Discharge the remaining queries of a claim, up to the first that fails."""
@@ -184,6 +190,7 @@ class InductionProver:
             if query in cores:
                 continue
             if query.is_framed:
+                # The step cannot change the claim, which is therefore its own only hypothesis.
                 cores[query] = _Core(frozenset({name}))
                 continue
             result = self._solve_error(query) if name == EVALUATION else self._solve_claim(query)
@@ -225,6 +232,8 @@ class InductionProver:
             unrelated = {name for name, own in self._symbols.items() if own.isdisjoint(symbols)}
             related = {name: nnf for name, nnf in hypotheses.items() if name not in unrelated}
             result = self._search(formulas, related, schedule)
+            # A proof from fewer hypotheses is still a proof, but a model of them may violate one
+            # that was left out.
             if isinstance(result, _Core) or len(related) == len(hypotheses):
                 return result
         return self._search(formulas, hypotheses, schedule)
@@ -242,6 +251,7 @@ class InductionProver:
         finder = self._make_finder(formulas, hypotheses, self.attempt)
         answer = finder.solve(schedule[0])
         for limit in schedule[1:]:
+            # Another order cannot help against the time or memory limit.
             if not isinstance(answer, Unknown) or answer.reason is not Reason.UNKNOWN:
                 break
             self.attempt += 1
@@ -286,17 +296,16 @@ class InductionProver:
                 assumed = others if query.has_pre_state else ()
                 if (core := refuter.unsat_core(formulas, assumed)) is None:
                     break
+                # The new core is a proof by itself, so it may stay if a later query fails.
                 own[query] = _Core(core - {_DOMAIN})
 
     def _used_by(self, claims: Sequence[str]) -> set[str]:
         """Return the lemmas and assumptions that the proofs of the claims use, transitively."""
-        used: set[str] = set()
-        worklist = [*claims]
-        while worklist:
-            for core in self.cores.get(worklist.pop(), {}).values():
-                worklist += core.names - used
-                used |= core.names
-        return used
+
+        def direct(name: str) -> set[str]:
+            return {used for core in self.cores.get(name, {}).values() for used in core.names}
+
+        return {*depth_first((used for name in claims for used in direct(name)), direct)}
 
     def _summarise_proof(self, name: str) -> ProvedForAllSizes:
         """Collect the lemmas and assumptions that a proof uses, transitively."""

@@ -31,6 +31,7 @@ from modelcheck.ir.types import BagType, Type
 from modelcheck.limits import CancelledError, Deadline
 from modelcheck.passes.fallible_searches import fallible_loops, run_searches_to_end
 from modelcheck.proofs.encoding.encoder import NO_SYMBOLIC_PARAMETERS, encode_system
+from modelcheck.proofs.encoding.unrolling import Unrolling
 from modelcheck.proofs.first_order.induction import InductionProver, NotInductive, ProvedForAllSizes
 from modelcheck.proofs.first_order.transition_system import bounds_invariant
 from modelcheck.proofs.first_order.verification_conditions import Query
@@ -93,9 +94,7 @@ class EncodingLimits:
             return inductions
         return [*takewhile(lambda x: not self.needing_evaluation(x.claims), inductions)]
 
-    def withdraw(
-        self, proofs: list[tuple[Goal, k_induction.ProofResult]]
-    ) -> list[tuple[Goal, k_induction.ProofResult]]:
+    def withdraw(self, proofs: k_induction.Proofs) -> k_induction.Proofs:
         """Replace the proofs that may overlook a step, with a counterexample if one is found."""
         proofs = [
             (goal, self.hidden_error or proof)
@@ -142,9 +141,9 @@ class EncodingLimits:
         """Prove `evaluation` with the searches run to their end, given that it holds without."""
         loaded, unknowns = self.spec.loaded, NO_SYMBOLIC_PARAMETERS
         if self.for_all:
-            unknowns = analyse_symbolic_parameters(loaded.file, loaded, self.for_all)
+            unknowns = analyse_symbolic_parameters(loaded, self.for_all)
         try:
-            context = encode_spec(self.spec, loaded.file, self.for_all, self.deadline)
+            context = encode_spec(self.spec, self.for_all, self.deadline)
             # The same bounds and integers give both systems the same state variables.
             system = encode_system(
                 run_searches_to_end(context.system.normal, loops),
@@ -155,7 +154,9 @@ class EncodingLimits:
         except (ConfigError, EncodingError, TooWideError):
             return False
         known = (k_induction.no_error_goal(context.system),)
-        context = k_induction.ProofContext(system, context.assumptions, self.deadline, known)
+        context = k_induction.ProofContext(
+            Unrolling(system), context.assumptions, self.deadline, known
+        )
         return isinstance(_prove_side_goal(context, k_induction.no_error_goal(system)), Proved)
 
     def _explores_without_error(self) -> bool:
@@ -191,7 +192,7 @@ class EncodingLimits:
         if not actions and not has_search(module.init):
             return False
         with suppress(ConfigError, CancelledError):  # the main proof reports these
-            context = encode_spec(self.spec, self.spec.loaded.file, self.for_all, self.deadline)
+            context = encode_spec(self.spec, self.for_all, self.deadline)
             steps = (step for step in context.system.transitions if step.action in actions)
             # A step that completes and leaves its bounds does so in every order.
             goal = Goal(EVALUATION, neg(disj_all(conj(x.raises, neg(x.completes)) for x in steps)))
@@ -210,7 +211,7 @@ class EncodingLimits:
         with suppress(ConfigError, CancelledError):  # the main proof reports these
             if sorts_among(self.spec.loaded.module, self.for_all):
                 return EVALUATION in self._proved_with_counts(self.spec)
-            context = encode_spec(self.spec, self.spec.loaded.file, self.for_all, self.deadline)
+            context = encode_spec(self.spec, self.for_all, self.deadline)
             overflows = (
                 conj(step.completes, neg(fits_undeclared_counts(*counter, context.system.algebra)))
                 for step in context.system.transitions
@@ -236,9 +237,7 @@ class EncodingLimits:
 
     def _proved_with_counts(self, spec: PreparedSpec) -> set[str]:
         """Prove the claims, with the undeclared bounds of counts as `evaluation`; or nothing."""
-        prover = ParameterizedProver(
-            spec, spec.loaded.file, self.for_all, self.deadline, is_trial=True
-        )
+        prover = ParameterizedProver(spec, self.for_all, self.deadline, is_trial=True)
         conditions, system = prover.conditions, prover.conditions.spec
         types = {
             field.name: field.type if _is_default(field.type) else erase_bounds(field.type)
@@ -253,8 +252,8 @@ class EncodingLimits:
         )
         queries = {**conditions.queries, EVALUATION: overflows}
         conditions = replace(conditions, queries=queries, unencoded=None)
-        outcomes = InductionProver(conditions, self.deadline).prove_all()
-        proved = {name for name, x in outcomes.items() if isinstance(x, ProvedForAllSizes)}
+        results = InductionProver(conditions, self.deadline).prove_all()
+        proved = {name for name, x in results.items() if isinstance(x, ProvedForAllSizes)}
         return proved if EVALUATION in proved else set()
 
     def _counterexamples(self, names: Sequence[str]) -> Iterator[tuple[str, k_induction.Refuted]]:
@@ -280,7 +279,7 @@ class EncodingLimits:
         return {}
 
     def _fixed_sorts_miss(self) -> Mapping[str, int] | None:
-        context = encode_spec(self.spec, self.spec.loaded.file, self.for_all, self.deadline)
+        context = encode_spec(self.spec, self.for_all, self.deadline)
         steps = context.system.transitions
         misses = (conj(step.raises, disj_all(step.table_misses)) for step in steps)
         goal = Goal(EVALUATION, neg(disj_all(misses)))  # under this name, `@init` is checked too
@@ -290,7 +289,7 @@ class EncodingLimits:
         return {} if isinstance(proof, Unknown) else proof.values
 
     def _first_order_miss(self) -> Mapping[str, int] | None:
-        prover = ParameterizedProver(self.spec, self.spec.loaded.file, self.for_all, self.deadline)
+        prover = ParameterizedProver(self.spec, self.for_all, self.deadline)
         conditions, system = prover.conditions, prover.conditions.spec
         misses = tuple(
             Query(str(step.action), step.action is not None, (step.axioms,), miss)
@@ -299,10 +298,10 @@ class EncodingLimits:
         )
         queries = {name: conditions.queries[name] for name in conditions.invariants}
         conditions = replace(conditions, queries={**queries, EVALUATION: misses}, unencoded=None)
-        outcome = InductionProver(conditions, self.deadline).prove_all()[EVALUATION]
-        if isinstance(outcome, NotInductive):
-            return outcome.sizes
-        return {} if isinstance(outcome, Unknown) else None
+        result = InductionProver(conditions, self.deadline).prove_all()[EVALUATION]
+        if isinstance(result, NotInductive):
+            return result.sizes
+        return {} if isinstance(result, Unknown) else None
 
 
 def _bags(type_: Type) -> list[BagType]:

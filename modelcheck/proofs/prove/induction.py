@@ -7,7 +7,6 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 
 from modelcheck.limits import Deadline
-from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.proofs.induction import k_induction
 from modelcheck.proofs.induction.k_induction import Goal, ProofResult, prove_by_induction
 from modelcheck.proofs.prove.smt_encoding import encode_spec
@@ -21,14 +20,13 @@ class InductionProver:
     """Proves claims by 1-induction, in a spec that already contains the lemmas."""
 
     spec: PreparedSpec
-    file: LoadedFile
     deadline: Deadline
     for_all: tuple[str, ...] = ()
 
     @cached_property
     def context(self) -> k_induction.ProofContext:
         """The encoded spec.  Raises: as `encode_spec` does."""
-        return encode_spec(self.spec, self.file, self.for_all, self.deadline)
+        return encode_spec(self.spec, self.for_all, self.deadline)
 
     def prove_claims(
         self,
@@ -36,7 +34,7 @@ class InductionProver:
         lemma_names: Sequence[str] | None = None,
         open_goal: str | None = None,
         stopped: Reason | None = None,
-    ) -> tuple[tuple[Goal, ProofResult], ...]:
+    ) -> k_induction.Proofs:
         """Prove the claims `names` with the help of `lemma_names`, or else of the spec's lemmas.
 
         `open_goal` is a claim or lemma that is known not to be inductive.
@@ -45,14 +43,14 @@ class InductionProver:
         """
         context, system = self.context, self.context.system
         goals_by_name = {goal.name: goal for goal in k_induction.proof_goals(system)}
-        missing = k_induction.find_size_without_init(context)
-        if missing is not None:  # without an initial state, every claim is vacuous
-            why = missing if isinstance(missing, Unknown) else k_induction.VACUOUS
+        if why := k_induction.result_without_init(context):
             return tuple((goals_by_name[name], why) for name in names)
         declared = {claim.name: claim.lemma for claim in self.spec.loaded.module.claims}
         if lemma_names is None:
             lemma_names = [name for name, is_lemma in declared.items() if is_lemma]
         built_in = [x.name for x in k_induction.candidate_lemmas(system) if x.name not in declared]
+        # The claims join the lemmas as candidates, since each may need the others.  Step claims and
+        # `evaluation` are never hypotheses: they are proved below, from the survivors.
         candidates = [
             goals_by_name[name]
             for name in dict.fromkeys((*built_in, *lemma_names, *names))

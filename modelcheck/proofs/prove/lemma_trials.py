@@ -12,8 +12,8 @@ from dataclasses import dataclass, field, replace
 
 from modelcheck.limits import Deadline
 from modelcheck.proofs.first_order.induction import (
-    ForAllResult,
     InductionProver,
+    InductionResult,
     NotInductive,
     ProvedForAllSizes,
 )
@@ -28,12 +28,12 @@ from modelcheck.source.diagnostic import ConfigError, SpecError
 
 @dataclass(frozen=True, eq=False)
 class Trial:
-    """The outcome of mutual induction over the spec's claims and some candidate lemmas."""
+    """The result of mutual induction over the spec's claims and some candidate lemmas."""
 
     claims: tuple[str, ...]
     lemmas: tuple[InferredLemma, ...]
     """The candidates that could be compiled and encoded."""
-    outcomes: Mapping[str, ForAllResult]
+    results: Mapping[str, InductionResult]
     """By name, for those candidates and for all claims and lemmas of the spec."""
 
     @property
@@ -49,16 +49,16 @@ class Trial:
     @property
     def counterexample_sizes(self) -> Mapping[str, Mapping[str, int]]:
         """For each claim or candidate with a counterexample to induction, its sizes by sort."""
-        return {name: x.sizes for name, x in self.outcomes.items() if isinstance(x, NotInductive)}
+        return {name: x.sizes for name, x in self.results.items() if isinstance(x, NotInductive)}
 
     def needed_by(self, *claims: str) -> tuple[InferredLemma, ...]:
         """Return the candidates that the proofs of these claims use, transitively."""
-        outcomes = (self.outcomes[name] for name in claims)
-        used = {name for x in outcomes if isinstance(x, ProvedForAllSizes) for name in x.lemmas}
+        results = (self.results[name] for name in claims)
+        used = {name for x in results if isinstance(x, ProvedForAllSizes) for name in x.lemmas}
         return tuple(lemma for lemma in self.lemmas if lemma.name in used)
 
     def _is_proved(self, name: str) -> bool:
-        return isinstance(self.outcomes[name], ProvedForAllSizes)
+        return isinstance(self.results[name], ProvedForAllSizes)
 
 
 @dataclass(eq=False)
@@ -74,20 +74,17 @@ class LemmaTrials:
     best: Trial = field(kw_only=True)
     """The trial with the fewest open claims, and then with the most inductive lemmas."""
 
-    def try_lemmas(
-        self, lemmas: Sequence[InferredLemma], deadline: Deadline | None = None
-    ) -> Trial:
+    def try_lemmas(self, lemmas: Sequence[InferredLemma]) -> Trial:
         """Run Houdini on `lemmas`, without those that cannot be compiled or encoded.
 
         Requires: their names are distinct.
         Raises: `CancelledError`; `KeyboardInterrupt`.
         """
-        deadline = deadline or self.deadline
         self.report(f"trying {len(lemmas)} lemmas for every size")
-        conditions = self._encode(lemmas, deadline)
+        conditions = self._encode(lemmas)
         if conditions is None:
-            lemmas = self._encodable(lemmas, deadline)
-            conditions = self._encode(lemmas, deadline)
+            lemmas = self._encodable(lemmas)
+            conditions = self._encode(lemmas)
         if conditions is None:
             return self.best
         # Only inductive candidates are kept, and those do not raise.
@@ -95,31 +92,27 @@ class LemmaTrials:
         errors = tuple(x for x in conditions.queries[EVALUATION] if x.raiser not in names)
         conditions = replace(conditions, queries={**conditions.queries, EVALUATION: errors})
         longest_first = [x.name for x in sorted(lemmas, key=lambda x: -len(x.condition))]
-        outcomes = InductionProver(conditions, deadline).prove_all(longest_first)
-        trial = Trial(self.claims, (*lemmas,), outcomes)
+        results = InductionProver(conditions, self.deadline).prove_all(longest_first)
+        trial = Trial(self.claims, (*lemmas,), results)
         self.best = min(self.best, trial, key=lambda x: (len(x.open_claims), -len(x.inductive)))
         return trial
 
-    def _encode(
-        self, lemmas: Sequence[InferredLemma], deadline: Deadline
-    ) -> VerificationConditions | None:
-        deadline.check_cancelled()
+    def _encode(self, lemmas: Sequence[InferredLemma]) -> VerificationConditions | None:
+        self.deadline.check_cancelled()
         with suppress(InvalidLemmaError, ConfigError, SpecError):
             spec = add_lemmas(self.spec, [lemma.method for lemma in lemmas])
-            file = spec.loaded.file
-            prover = ParameterizedProver(spec, file, self.for_all, deadline, for_certificate=False)
+            prover = ParameterizedProver(spec, self.for_all, self.deadline, for_certificate=False)
             return replace(prover, is_trial=True).conditions
         return None
 
-    def _encodable(
-        self, lemmas: Sequence[InferredLemma], deadline: Deadline
-    ) -> list[InferredLemma]:
+    def _encodable(self, lemmas: Sequence[InferredLemma]) -> list[InferredLemma]:
         """Bisect `lemmas`, of which at least one is refused."""
-        middle = len(lemmas) // 2
+        if not (middle := len(lemmas) // 2):
+            return []
         return [
             lemma
-            for half in ((lemmas[:middle], lemmas[middle:]) if middle else ())
-            for lemma in (half if self._encode(half, deadline) else self._encodable(half, deadline))
+            for half in (lemmas[:middle], lemmas[middle:])
+            for lemma in (half if self._encode(half) else self._encodable(half))
         ]
 
 
@@ -137,7 +130,7 @@ def prove_with_lemmas(
     # The solver is heuristic, so it may fail without a lemma that its proof did not use.
     for lemmas in dict.fromkeys((needed, trial.inductive)):
         spec = add_lemmas(plain.spec, [lemma.method for lemma in lemmas])
-        prover = replace(plain, spec=spec, file=spec.loaded.file) if lemmas else plain
+        prover = replace(plain, spec=spec) if lemmas else plain
         if proved <= prover.proved_names():
             break
     return prover, lemmas

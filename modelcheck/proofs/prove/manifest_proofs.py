@@ -31,19 +31,12 @@ class Reproof(NamedTuple):
     unchecked_axioms: tuple[str, ...] = ()
 
 
-def reprove_claims(
-    spec: PreparedSpec, names: Sequence[str], timeout_s: float, for_all: tuple[str, ...] = ()
-) -> frozenset[str]:
-    """Return those of the named claims that `reprove` proves."""
-    return reprove(spec, names, timeout_s, for_all, None).proved
-
-
 def reprove(
     spec: PreparedSpec,
     names: Sequence[str],
     timeout_s: float | None,
-    for_all: tuple[str, ...],
-    cross_check: int | None,
+    for_all: tuple[str, ...] = (),
+    cross_check: int | None = None,
 ) -> Reproof:
     """Decide which of the named claims are inductive with the spec's lemmas.
 
@@ -81,19 +74,18 @@ def reprove(
 def _prove_claims(
     spec: PreparedSpec, names: Sequence[str], deadline: Deadline, for_all: tuple[str, ...]
 ) -> tuple[Reproof, Formulas]:
-    file = spec.loaded.file
     if sorts_among(spec.loaded.module, for_all):
-        prover = ParameterizedProver(spec, file, for_all, deadline, for_certificate=False)
+        prover = ParameterizedProver(spec, for_all, deadline, for_certificate=False)
         proved = prover.proved_names() & {*names}
         # A claim may fail only for lack of a lemma on which the solver gave up.
         undecided = {
-            name: outcome.reason
+            name: result.reason
             for name in {*names} - proved
-            for outcome in map(prover.outcomes.get, (*prover.conditions.invariants, name))
-            if isinstance(outcome, Unknown) and outcome.message != prover.conditions.unencoded
+            for result in map(prover.results.get, (*prover.conditions.invariants, name))
+            if isinstance(result, Unknown) and result.message != prover.conditions.unencoded
         }
         return Reproof(proved, undecided, prover.unchecked_axioms), prover.conditions
-    induction = InductionProver(spec, file, deadline, for_all)
+    induction = InductionProver(spec, deadline, for_all)
     proofs = induction.prove_claims(names)
     proved = frozenset(goal.name for goal, proof in proofs if isinstance(proof, Proved))
     undecided = {goal.name: x.reason for goal, x in proofs if isinstance(x, Unknown)}

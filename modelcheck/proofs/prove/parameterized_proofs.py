@@ -14,11 +14,10 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import NormalModule
 from modelcheck.ir.printer.expressions import show_expr
 from modelcheck.limits import Deadline
-from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.encoding.type_invariants import erase_int_bounds
-from modelcheck.proofs.first_order.induction import ForAllResult, NotInductive, ProvedForAllSizes
 from modelcheck.proofs.first_order.induction import InductionProver as FirstOrderProver
+from modelcheck.proofs.first_order.induction import InductionResult, NotInductive, ProvedForAllSizes
 from modelcheck.proofs.first_order.transition_system import FirstOrderSystem
 from modelcheck.proofs.first_order.verification_conditions import (
     VerificationConditions,
@@ -29,6 +28,7 @@ from modelcheck.proofs.induction.k_induction import (
     Goal,
     InductionFailure,
     ProofResult,
+    Proofs,
     Proved,
     Refuted,
 )
@@ -37,15 +37,14 @@ from modelcheck.proofs.prove import counterexamples
 from modelcheck.proofs.prove.errors import ContradictoryAssumptions
 from modelcheck.proofs.prove.induction import InductionProver
 from modelcheck.proofs.prove.short_lists import only_overflows, with_short_lists
-from modelcheck.proofs.prove.smt_encoding import not_encodable
+from modelcheck.proofs.prove.smt_encoding import reporting_encoding_errors
 from modelcheck.proofs.prove.uniformity import check_uniform
 from modelcheck.proofs.smt.solver import Unknown, Unsat
-from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.proof import AssumptionNecessity, ParameterCounterexample
 from modelcheck.semantics.results.verdict import Reason, Violated
 from modelcheck.semantics.trace import Trace
-from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.quoting import quote_names
 
 _MAX_COUNTEREXAMPLE_SIZE: Final = 4
@@ -60,7 +59,6 @@ class ParameterizedProver:
     """Proves a spec's claims with some of its sorts left at arbitrary size."""
 
     spec: PreparedSpec
-    file: LoadedFile
     names: tuple[str, ...]
     deadline: Deadline
     for_certificate: bool = True
@@ -95,18 +93,18 @@ class ParameterizedProver:
 
         Raises: as `prove_claims` does.
         """
-        outcomes = self.outcomes.items()
-        return frozenset(name for name, result in outcomes if isinstance(result, ProvedForAllSizes))
+        results = self.results.items()
+        return frozenset(name for name, result in results if isinstance(result, ProvedForAllSizes))
 
     @cached_property
     def _unbounded_sorts(self) -> UnboundedSorts:
-        return analyse_unbounded_sorts(self.file, self.spec.loaded, self.names)
+        return analyse_unbounded_sorts(self.spec.loaded, self.names)
 
     @cached_property
     def conditions(self) -> VerificationConditions:
         """The verification conditions of the spec."""
         unbounded = self._unbounded_sorts
-        try:
+        with reporting_encoding_errors(self.spec):
             spec = FirstOrderSystem.encode(
                 self.normal,
                 unbounded.sorts,
@@ -117,8 +115,6 @@ class ParameterizedProver:
             return verification_conditions(
                 spec, self.deadline.check_cancelled, for_certificate=self.for_certificate
             )
-        except EncodingError as error:
-            raise not_encodable(error, self.spec) from None
 
     @cached_property
     def _induction(self) -> FirstOrderProver:
@@ -130,8 +126,8 @@ class ParameterizedProver:
         return self._induction.check_consistency()
 
     @cached_property
-    def outcomes(self) -> Mapping[str, ForAllResult]:
-        """The outcome of each claim."""
+    def results(self) -> Mapping[str, InductionResult]:
+        """The result of each claim."""
         conditions, induction = self.conditions, self._induction
         _ = self.unchecked_axioms  # raises if they are contradictory
         if not counterexamples.assumptions_hold(self.spec):
@@ -148,31 +144,31 @@ class ParameterizedProver:
 
     def prove_claims(
         self, omitted: Collection[str] = ()
-    ) -> tuple[tuple[tuple[Goal, ProofResult], ...], Mapping[str, tuple[AssumptionNecessity, ...]]]:
+    ) -> tuple[Proofs, Mapping[str, tuple[AssumptionNecessity, ...]]]:
         """Prove every claim; report those that are not `omitted`, and the assumptions they need.
 
         Raises: `ConfigError` for an unsupported dependence on a size (MC340 to MC343, MC347) or an
         unencodable construct (MC356); `CancelledError`; `InternalError` if the encoding is
         inconsistent.
         """
-        outcomes = {name: x for name, x in self.outcomes.items() if name not in omitted}
+        results = {name: x for name, x in self.results.items() if name not in omitted}
         claims = {claim.name: claim for claim in self.spec.loaded.module.claims}
         goals = [
             Goal(name, formula=True, over_steps=name != EVALUATION and claims[name].over_steps)
-            for name in outcomes
+            for name in results
         ]
-        proofs = tuple((goal, self._outcome_to_proof(goal, outcomes[goal.name])) for goal in goals)
-        needs = {name: self._required_assumptions(name, outcomes[name]) for name in outcomes}
+        proofs = tuple((goal, self._result_to_proof(goal, results[goal.name])) for goal in goals)
+        needs = {name: self._required_assumptions(name, results[name]) for name in results}
         return proofs, needs
 
-    def _outcome_to_proof(self, goal: Goal, outcome: ForAllResult) -> ProofResult:
-        match outcome:
+    def _result_to_proof(self, goal: Goal, result: InductionResult) -> ProofResult:
+        match result:
             case ProvedForAllSizes(lemmas):
                 return Proved(1, tuple(sorted(lemmas)))
             case NotInductive(sizes):
                 return self._explain_induction_failure(goal, sizes)
             case Unknown():
-                return outcome
+                return result
 
     def _explain_induction_failure(self, goal: Goal, sizes: Mapping[str, int]) -> ProofResult:
         """Find a counterexample, or else a counterexample to induction, at these sizes."""
@@ -182,11 +178,10 @@ class ParameterizedProver:
         if (trace := self._search(spec, goal.name, _REFUTATION_TIMEOUT_S)) is not None:
             return Refuted(trace, sizes)
         short = with_short_lists(spec)
-        unexplained = Unknown(Reason.UNKNOWN, f"not inductive with {_format_sizes(sizes)}")
+        model = counterexamples.format_sizes(sizes) or "the declared sizes"
+        unexplained = Unknown(Reason.UNKNOWN, f"not inductive with {model}")
         try:
-            ((_, proof),) = InductionProver(short, self.file, self.deadline).prove_claims(
-                [goal.name]
-            )
+            ((_, proof),) = InductionProver(short, self.deadline).prove_claims([goal.name])
         except ConfigError:  # sets of unbounded integers have no encoding at a fixed size
             return unexplained
         match proof:
@@ -201,7 +196,6 @@ class ParameterizedProver:
             case Unknown():
                 return proof
             case Proved():
-                model = _format_sizes(sizes)
                 return Unknown(Reason.UNKNOWN, f"proved with {model}, but not for every size")
 
     def _search(self, spec: PreparedSpec, name: str, timeout_s: float) -> Trace | None:
@@ -211,15 +205,15 @@ class ParameterizedProver:
         return result.verdict.trace if result and isinstance(result.verdict, Violated) else None
 
     def _required_assumptions(
-        self, name: str, outcome: ForAllResult
+        self, name: str, result: InductionResult
     ) -> tuple[AssumptionNecessity, ...]:
         """Report which assumptions a claim's proof uses, with counterexamples where found."""
         claims = {claim.name: claim for claim in self.spec.loaded.module.claims}
-        if not isinstance(outcome, ProvedForAllSizes) or name not in claims or claims[name].lemma:
+        if not isinstance(result, ProvedForAllSizes) or name not in claims or claims[name].lemma:
             return ()
         needs: list[AssumptionNecessity] = []
         for claim in self.conditions.spec.claims_of_kind(ClaimKind.ASSUME):
-            is_needed, text = claim.name in outcome.assumptions, show_expr(claim.condition)
+            is_needed, text = claim.name in result.assumptions, show_expr(claim.condition)
             found = self._find_necessity_counterexample(name, claim.name) if is_needed else None
             needs.append(
                 AssumptionNecessity(claim.name, text, is_needed=is_needed, counterexample=found)
@@ -233,9 +227,7 @@ class ParameterizedProver:
         for sizes in _small_instances(self._unbounded_sorts):
             if self.deadline.has_expired:
                 return None
-            try:
-                spec = counterexamples.instantiate_spec(self.spec, sizes)
-            except (SpecError, ConfigError):
+            if (spec := counterexamples.instantiate_if_valid(self.spec, sizes)) is None:
                 continue
             false = [result.name for result in check_assumptions(spec.program) if not result.holds]
             if false != [assumed]:
@@ -243,10 +235,6 @@ class ParameterizedProver:
             if (trace := self._search(spec, name, _TIMEOUT_PER_SIZE_S)) is not None:
                 return ParameterCounterexample(None, tuple(sizes.items()), trace)
         return None
-
-
-def _format_sizes(sizes: Mapping[str, int]) -> str:
-    return ", ".join(f"{name} = {size}" for name, size in sizes.items()) or "the declared sizes"
 
 
 def _small_instances(unbounded: UnboundedSorts) -> Iterator[Mapping[str, int]]:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Generator
+from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import Final
@@ -13,7 +15,6 @@ from modelcheck.ir.module import NormalModule
 from modelcheck.ir.monotonic import sorts_in
 from modelcheck.ir.values import written_name
 from modelcheck.limits import CancelledError, Deadline
-from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.encoding import finite_fields
 from modelcheck.proofs.encoding.encoder import NO_SYMBOLIC_PARAMETERS, encode_system
@@ -47,7 +48,6 @@ _BOUNDS_ADVICE: Final = (
 
 def encode_spec(
     spec: PreparedSpec,
-    file: LoadedFile,
     for_all: tuple[str, ...],
     deadline: Deadline,
     *,
@@ -61,17 +61,12 @@ def encode_spec(
     (MC356), or a constant cannot be symbolic (MC340 to MC346); `CancelledError` and
     `KeyboardInterrupt` from `deadline`.
     """
-    try:
-        # A `KeyboardInterrupt` raised in a z3 destructor is lost, so the deadline reports it.
-        with current_latch().deferred():
-            system = _encode_transition_system(
-                spec, file, for_all, deadline, as_counters=as_counters
-            )
-    except (EncodingError, TooWideError) as error:
-        raise not_encodable(error, spec) from None
+    # A `KeyboardInterrupt` raised in a z3 destructor is lost, so the deadline reports it.
+    with reporting_encoding_errors(spec), current_latch().deferred():
+        system = _encode_transition_system(spec, for_all, deadline, as_counters=as_counters)
     # With concrete constants the assumptions hold, or this is a variant that may break them.
     assumptions = system.assumption if for_all else True
-    context = ProofContext(system, assumptions, deadline, shared_unrolling=Unrolling(system))
+    context = ProofContext(Unrolling(system), assumptions, deadline)
     if not for_all:
         return context
     answer = context.make_solver().check()
@@ -84,7 +79,16 @@ def encode_spec(
     return context
 
 
-def not_encodable(error: EncodingError | TooWideError, spec: PreparedSpec) -> ConfigError:
+@contextmanager
+def reporting_encoding_errors(spec: PreparedSpec) -> Generator[None]:
+    """Convert an encoding failure into a `ConfigError` that names the spec."""
+    try:
+        yield
+    except (EncodingError, TooWideError) as error:
+        raise _not_encodable(error, spec) from None
+
+
+def _not_encodable(error: EncodingError | TooWideError, spec: PreparedSpec) -> ConfigError:
     """Return the error MC356 for a failure to encode `spec`."""
     span = error.span if isinstance(error, EncodingError) else NO_SPAN
     why = f"{error}, in {Path(span.path).name}:{span.line}" if is_bundled(span) else str(error)
@@ -109,14 +113,13 @@ def not_encodable(error: EncodingError | TooWideError, spec: PreparedSpec) -> Co
 
 def _encode_transition_system(
     spec: PreparedSpec,
-    file: LoadedFile,
     for_all: tuple[str, ...],
     deadline: Deadline,
     *,
     as_counters: bool,
 ) -> SymbolicSystem:
     if for_all:
-        unknown = analyse_symbolic_parameters(file, spec.loaded, for_all)
+        unknown = analyse_symbolic_parameters(spec.loaded, for_all)
         derived = (name for name, _ in unknown.definitions)
         counters = {name for name, _ in unknown.bounds}
         normal = check_uniform(spec, _normalise_spec, for_all, derived, counters)

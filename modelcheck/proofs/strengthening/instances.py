@@ -28,7 +28,7 @@ from modelcheck.proofs.strengthening import vocabulary
 from modelcheck.proofs.strengthening.predicate_templates import Template
 from modelcheck.proofs.strengthening.samples import Samples
 from modelcheck.proofs.values.algebra import EncodingError
-from modelcheck.proofs.values.flattening import infer_bounds
+from modelcheck.proofs.values.bound_inference import infer_bounds
 from modelcheck.semantics.interpreter.domains import enumerate_type
 from modelcheck.semantics.trace import State
 
@@ -112,8 +112,7 @@ class Instance:
             is_fine = conj(step.completes, conj_all(step.fits.get(name, True) for name in declared))
             transitions.append(replace(step, raises=conj(step.raises, neg(is_fine))))
         plain = replace(system, claims=system.claims[:count], transitions=tuple(transitions))
-        context = ProofContext(plain, True, self.deadline, shared_unrolling=Unrolling(plain))
-        return context, system.claims[count:]
+        return ProofContext(Unrolling(plain), True, self.deadline), system.claims[count:]
 
 
 def _magnitude(value: Value) -> int:

@@ -23,9 +23,9 @@ from modelcheck.proofs.induction.k_induction import (
     houdini,
     prove_by_induction,
 )
-from modelcheck.proofs.prove import command as prove_module
+from modelcheck.proofs.prove import command, fixed_size
 from modelcheck.proofs.prove.certificates import serialize_certificate
-from modelcheck.proofs.prove.manifest_proofs import reprove_claims
+from modelcheck.proofs.prove.manifest_proofs import reprove
 from modelcheck.proofs.prove.recheck import recheck_certificate
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.prove.smt_encoding import encode_spec
@@ -322,11 +322,11 @@ def write_spec(folder: Path, text: str) -> str:
 def encode(spec: str, for_all: tuple[str, ...] = ()) -> ProofContext:
     target = resolve_single_target(spec)
     file, (spec_class,) = load_target(target, ())
-    return encode_spec(prepare_spec(target, (), file, spec_class), file, for_all, Deadline(None))
+    return encode_spec(prepare_spec(target, (), file, spec_class), for_all, Deadline(None))
 
 
 def prove(spec: str, **options: Any) -> Result:
-    (outcome,) = prove_module.prove_all(ProveRequest(spec, **options))
+    (outcome,) = command.prove_all(ProveRequest(spec, **options))
     assert isinstance(outcome, Outcome), outcome.error
     return outcome.result
 
@@ -357,7 +357,7 @@ def test_every_way_of_reading_and_writing_is_seen(tmp_path: Path) -> None:
 def test_no_false_claim_is_proved(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, many_goals: int
 ) -> None:
-    monkeypatch.setattr(prove_module, "_MANY_GOALS", many_goals)
+    monkeypatch.setattr(fixed_size, "_MANY_GOALS", many_goals)
     result = prove(write_spec(tmp_path, ROUTES))
     assert names_with(Holds, result) == {"untouched"}
     assert names_with(Violated, result) >= {"evaluation", "always_changes", "reads_guard"}
@@ -409,7 +409,7 @@ def test_the_shortcuts_for_many_invariants_prove_no_false_claim(
         monkeypatch.setattr(f"modelcheck.proofs.first_order.{module}.MANY_INVARIANTS", 0)
     spec = prepare_single_spec(write_spec(tmp_path, ANY_SIZE), ())
     names = [*(each.name for each in spec.loaded.module.claims), "evaluation"]
-    assert reprove_claims(spec, names, 3600, ("Node",)) == {"was_asked", "few", "evaluation"}
+    assert reprove(spec, names, 3600, ("Node",)).proved == {"was_asked", "few", "evaluation"}
 
 
 @pytest.mark.parametrize("number", range(fuzz_spec_count(6)))
@@ -453,7 +453,7 @@ def test_the_system_is_encoded_as_often_for_many_claims_as_for_few(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, claim: str
 ) -> None:
     solvers: list[None] = []
-    monkeypatch.setattr(prove_module, "_MANY_GOALS", 0)
+    monkeypatch.setattr(fixed_size, "_MANY_GOALS", 0)
     create = Solver.__init__
     monkeypatch.setattr(
         Solver,

@@ -19,7 +19,6 @@ import pytest
 
 from modelcheck.cli.main import run
 from modelcheck.limits import Deadline
-from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.proofs.chc import invariant_inference, spacer
 from modelcheck.proofs.chc.spacer import ChcQuery, Safe
 from modelcheck.proofs.induction.k_induction import (
@@ -30,7 +29,6 @@ from modelcheck.proofs.induction.k_induction import (
     prove_by_induction,
 )
 from modelcheck.proofs.prove.command import prove_all
-from modelcheck.proofs.prove.inference import infer_invariants
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.prove.smt_encoding import encode_spec
 from modelcheck.proofs.smt.terms import z3
@@ -73,24 +71,22 @@ def prove_with_inference(
     }
 
 
-def load_and_prepare(path: Path, name: str) -> tuple[PreparedSpec, LoadedFile]:
+def load_and_prepare(path: Path, name: str) -> PreparedSpec:
     target = Target(path, name)
     file, (cls,) = load_target(target, ())
-    return prepare_spec(target, (), file, cls), file
+    return prepare_spec(target, (), file, cls)
 
 
 @cache
 def inferred_conjuncts(spec: str, name: str, claim: str) -> tuple[str, ...]:
     """Return the conjuncts of the invariant inferred for `claim`."""
-    answer = infer_invariants(
-        *load_and_prepare(ALL_N / spec, name), NTF, (claim,), Deadline.after(GENEROUS_S)
-    )
-    return tuple(each.name for each in answer.invariants[claim].conjuncts)
+    _, proofs = prove_with_inference(f"{spec}::{name}", claim)
+    return proofs[claim].inferred_invariant
 
 
 def is_proved(path: Path, name: str, claim: str) -> bool:
     """Return whether 1-induction with the spec's lemmas proves `claim`."""
-    theory = encode_spec(*load_and_prepare(path, name), NTF, Deadline.after(None))
+    theory = encode_spec(load_and_prepare(path, name), NTF, Deadline.after(None))
     inductive, _ = houdini(theory, candidate_lemmas(theory.system))
     (goal,) = (goal for goal in claim_goals(theory.system) if goal.name == claim)
     return isinstance(prove_by_induction(replace(theory, invariants=inductive), goal, 1), Proved)
@@ -189,7 +185,7 @@ def test_a_wrong_invariant_from_the_chc_solver_proves_nothing(
     wrong: object, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def fake_search(_query: ChcQuery, _clock: Deadline) -> Safe:
-        return Safe(wrong, "fake")
+        return Safe(wrong)
 
     monkeypatch.setattr(invariant_inference, "solve_chc", fake_search)
     verdicts, proofs = prove_with_inference("srikanth_toueg.py", "unforgeability")
@@ -321,6 +317,6 @@ def test_stopping_other_searches_ignores_their_errors() -> None:
             message = "canceled"
             raise z3.Z3Exception(message)
 
-    search = SimpleNamespace(query=SimpleNamespace(reachable=SimpleNamespace(ctx=Context())))
+    search = SimpleNamespace(reachable=SimpleNamespace(ctx=Context()))
     spacer.interrupt_workers({running: search})  # type: ignore[dict-item]
     assert running.done()

@@ -9,7 +9,7 @@ import pytest
 
 from modelcheck.limits import Deadline
 from modelcheck.proofs.prove.command import prove_all
-from modelcheck.proofs.prove.manifest_proofs import reprove_claims
+from modelcheck.proofs.prove.manifest_proofs import reprove
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.prove.smt_encoding import encode_spec
 from modelcheck.report.results.outcome import Outcome
@@ -136,7 +136,7 @@ def test_lowering_at_other_values_finds_a_fold_that_was_not_recorded(tmp_path: P
     spec = prepare_single_spec(write_spec(tmp_path, 'self.x = 9 if f"{N}" == "8" else 0'), ())
     spec = replace(spec, loaded=replace(spec.loaded, folded={}))
     with pytest.raises(ConfigError, match="`go` depends on `N`"):
-        encode_spec(spec, spec.loaded.file, ("N",), Deadline(None))
+        encode_spec(spec, ("N",), Deadline(None))
 
 
 def test_strings_that_do_not_depend_on_a_symbolic_parameter_are_proved(tmp_path: Path) -> None:
@@ -158,7 +158,7 @@ def test_a_claim_is_not_proved_beyond_the_iteration_limit_of_a_loop(
     else:
         assert isinstance(outcome, Outcome)
         assert not any(isinstance(each.verdict, Holds) for each in outcome.result.properties)
-    assert not reprove_claims(prepare_single_spec(spec, ()), ["small"], 60, for_all)
+    assert not reprove(prepare_single_spec(spec, ()), ["small"], 60, for_all).proved
 
 
 @pytest.mark.usefixtures("untimed_loading")
@@ -176,4 +176,4 @@ def test_a_claim_is_not_proved_while_the_iteration_limit_is_undecided(tmp_path: 
 
 def test_a_claim_is_proved_if_no_loop_exceeds_its_iteration_limit(tmp_path: Path) -> None:
     spec = write_spec(tmp_path, COUNT_TO.format(5))
-    assert reprove_claims(prepare_single_spec(spec, ()), ["small"], 60) == {"small"}
+    assert reprove(prepare_single_spec(spec, ()), ["small"], 60).proved == {"small"}
