@@ -25,7 +25,7 @@ from modelcheck.engines.native.abi.kernel_structs import (
 )
 from modelcheck.engines.native.jit.compiler import load_function, load_objects
 from modelcheck.engines.native.jit.tiered_compilation import CompiledSpec, compile_cached
-from modelcheck.engines.native.kernel.hash_table import define_find, hash_state, is_included
+from modelcheck.engines.native.kernel.hash_table import Finder, define_find, hash_state, is_included
 from modelcheck.engines.native.llvm.binding import binding
 from modelcheck.engines.native.llvm.dsl import (
     U64,
@@ -272,11 +272,7 @@ def _define_find_state_id(module: LLVMObject, words: int, *, has_orbits: bool) -
     def emit(code: FunctionBuilder, search: Array, state: Array) -> None:
         if has_orbits:
             code.call("canonical", state)
-        table, buckets = search.load_array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
-        store, hash_ = search.load_array(SearchField.STORE), hash_state(code, words, state)
-        code.ret(
-            code.call("kernel.find", table, buckets, store, hash_, state, code.alloca_array(1))
-        )
+        code.ret(Finder(code, words, search).find(state))
 
     define_function(module, "number", (64, 64), emit, is_public=True)
 
@@ -355,8 +351,7 @@ def _define_level_sweep(module: LLVMObject, words: int) -> None:
     ) -> None:
         faults = sweep.load_array(_SweepField.FAULTS, _FAULT_BITS)
         out = sweep.load_array(_SweepField.OUT)
-        table, buckets = search.load_array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
-        store, free_bucket = search.load_array(SearchField.STORE), code.alloca_array(1)
+        finder = Finder(code, words, search)
         begin, end = sweep[_SweepField.BEGIN], sweep[_SweepField.END]
         with code.for_range(0, count) as step:
             after = out.offset(step * words)
@@ -365,7 +360,7 @@ def _define_level_sweep(module: LLVMObject, words: int) -> None:
             hash_ = hash_state(code, words, after)
             word, bit = _filter_position(sweep, hash_)
             with code.when((word[0] & bit).differs(0)):
-                target = code.call("kernel.find", table, buckets, store, hash_, after, free_bucket)
+                target = finder.find(after, hash_)
                 with code.when((target >= begin) & (target < end)):
                     remaining = faults[target]
                     with code.when(remaining.differs(0)):

@@ -88,14 +88,13 @@ def _emit_link(
     search: dsl.Array,
     graph: dsl.Array,
 ) -> None:
-    store, free_bucket = search.load_array(SearchField.STORE), code.alloca_array(1)
-    table, buckets = search.load_array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
+    finder = hash_table.Finder(code, words, search)
     targets = graph.load_array(_Field.EDGE_TARGETS, id_format.bits)
     degrees, out = graph.load_array(_Field.IN_DEGREES), graph.load_array(_Field.SUCCESSORS)
     actions, edges = graph.load_array(_Field.ACTIONS, ACTION_ID_BITS), code.variable(0)
     with code.for_range(0, search[SearchField.STORED_COUNT]) as source:
         with code.when(hash_table.is_included(search, source)):
-            state = store.offset(source * words)
+            state = finder.store.offset(source * words)
             count = code.call("expand", state, out, actions, code.u64(MAX_SUCCESSORS))
             with code.when(
                 (count > MAX_SUCCESSORS) | search.load_acquire(SearchField.HALT).differs(0)
@@ -107,10 +106,7 @@ def _emit_link(
                 with code.when(hash_table.states_differ(code, words, state, after).differs(0)):
                     if dsl.has_function(code.module, "canonical"):
                         code.call("canonical", after)
-                    hash_ = hash_table.hash_state(code, words, after)
-                    target = code.call(
-                        "kernel.find", table, buckets, store, hash_, after, free_bucket
-                    )
+                    target = finder.find(after)
                     with code.when(target.equals(hash_table.NOT_FOUND) | target.equals(source)):
                         code.ret(_HAS_CYCLE)
                     targets[edges.get()], degrees[target] = target, degrees[target] + 1

@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import AbstractContextManager
 
 from modelcheck.engines.native.abi.kernel_structs import ACTION_ID_BITS, SearchField, StateIdFormat
-from modelcheck.engines.native.kernel.hash_table import NOT_FOUND, hash_state, is_included
+from modelcheck.engines.native.kernel.hash_table import NOT_FOUND, Finder, is_included
 from modelcheck.engines.native.llvm.dsl import U64, Array, Bool, FunctionBuilder, define_function
 from modelcheck.engines.native.llvm.emitter import LLVMObject
 from modelcheck.liveness.native.kernel_struct import (
@@ -18,7 +18,7 @@ from modelcheck.liveness.native.kernel_struct import (
 
 
 class ProductEdges:
-    """Emits accesses to the edges of the product.
+    """Emits accesses to the nodes and edges of the product.
 
     The array addresses are loaded once, on construction; LLVM could not hoist the loads past the
     stores.
@@ -28,6 +28,10 @@ class ProductEdges:
         self, code: FunctionBuilder, search: Array, context: Array, id_format: StateIdFormat
     ) -> None:
         self._code = code
+        self.node_states = context.load_array(LivenessField.NODE_STATES, NODE_BITS)
+        self.buchi_states = context.load_array(LivenessField.NODE_BUCHI_STATES, BUCHI_STATE_BITS)
+        self._node_ids = context.load_array(LivenessField.NODE_IDS, NODE_BITS)
+        self._state_count = context[LivenessField.STATE_COUNT]
         self.edge_starts = context.load_array(LivenessField.EDGE_STARTS)
         self.edge_targets = context.load_array(LivenessField.EDGE_TARGETS, id_format.bits)
         self.row_starts = context.load_array(LivenessField.BUCHI_ROW_STARTS, NODE_BITS)
@@ -54,6 +58,10 @@ class ProductEdges:
         """Emit a loop over the Büchi transitions for an edge."""
         row = self.buchi_row(buchi_state, edge, after)
         return self._code.for_range(self.row_starts[row], self.row_starts[row + 1])
+
+    def target(self, transition: U64, after: U64) -> U64:
+        """Emit the node that a Büchi transition leads to, on an edge to the state `after`."""
+        return self._node_ids[self.buchi_targets[transition] * self._state_count + after] - 1
 
 
 def define_add_node(module: LLVMObject) -> None:
@@ -82,8 +90,6 @@ def define_product_bfs(module: LLVMObject, id_format: StateIdFormat) -> None:
     """Define `roam(search, ctx)`, which expands the nodes from `NEXT_NODE` to `PAUSE_AT`."""
 
     def emit_body(code: FunctionBuilder, search: Array, context: Array) -> None:
-        node_states = context.load_array(LivenessField.NODE_STATES, NODE_BITS)
-        buchi_states = context.load_array(LivenessField.NODE_BUCHI_STATES, BUCHI_STATE_BITS)
         edges = ProductEdges(code, search, context, id_format)
         next_ = code.variable(context[LivenessField.NEXT_NODE])
         with code.loop() as loop:
@@ -92,7 +98,7 @@ def define_product_bfs(module: LLVMObject, id_format: StateIdFormat) -> None:
                 node >= context[LivenessField.PAUSE_AT]
             )
             loop.break_if(is_over | search.load_acquire(SearchField.HALT).differs(0))
-            state, buchi_state = node_states[node], buchi_states[node]
+            state, buchi_state = edges.node_states[node], edges.buchi_states[node]
             with code.for_range(edges.edge_starts[state], edges.edge_starts[state + 1]) as edge:
                 after = edges.edge_targets[edge]
                 with (
@@ -114,16 +120,16 @@ def define_predecessor(module: LLVMObject, id_format: StateIdFormat) -> None:
     """
 
     def emit_body(code: FunctionBuilder, search: Array, context: Array, target: U64) -> None:
-        node_states = context.load_array(LivenessField.NODE_STATES, NODE_BITS)
-        buchi_states = context.load_array(LivenessField.NODE_BUCHI_STATES, BUCHI_STATE_BITS)
         edges = ProductEdges(code, search, context, id_format)
         with code.for_range(0, context[LivenessField.NODE_COUNT]) as node:
             with code.when(search.load_acquire(SearchField.HALT).differs(0)):
                 code.ret(NOT_FOUND)
-            state = node_states[node]
+            state = edges.node_states[node]
             with (
                 code.for_range(edges.edge_starts[state], edges.edge_starts[state + 1]) as edge,
-                edges.transitions(buchi_states[node], edge, edges.edge_targets[edge]) as transition,
+                edges.transitions(
+                    edges.buchi_states[node], edge, edges.edge_targets[edge]
+                ) as transition,
                 code.when(edges.buchi_targets[transition].equals(target)),
             ):
                 code.ret(node)
@@ -195,40 +201,34 @@ def define_stem_faults(module: LLVMObject, words: int, id_format: StateIdFormat)
         code: FunctionBuilder, search: Array, context: Array, start: U64, until: U64
     ) -> None:
         edges = ProductEdges(code, search, context, id_format)
-        store = search.load_array(SearchField.STORE)
-        table, buckets = search.load_array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
+        finder = Finder(code, words, search)
         out = context.load_array(LivenessField.SUCCESSORS)
         actions = context.load_array(LivenessField.ACTIONS, ACTION_ID_BITS)
-        node_states = context.load_array(LivenessField.NODE_STATES, NODE_BITS)
-        buchi_states = context.load_array(LivenessField.NODE_BUCHI_STATES, BUCHI_STATE_BITS)
-        node_ids = context.load_array(LivenessField.NODE_IDS, NODE_BITS)
-        state_count = context[LivenessField.STATE_COUNT]
         faults = context.load_array(LivenessField.STEM_FAULTS, NODE_BITS)
         is_fault = context.load_array(LivenessField.IS_FAULT, 8)
         begin = context[LivenessField.LEVEL_START]
         end = context[LivenessField.LEVEL_END]
-        free_bucket = code.alloca_array(1)
         with code.for_range(start, until) as node:
             with code.when(search.load_acquire(SearchField.HALT).differs(0)):
                 code.ret(node)
-            state, edge = node_states[node], code.variable(edges.edge_starts[node_states[node]])
-            here, fewest = store.offset(state * words), code.variable(0)
+            state = edges.node_states[node]
+            edge = code.variable(edges.edge_starts[state])
+            here, fewest = finder.store.offset(state * words), code.variable(0)
             successor_count = code.call(
                 "expand", here, out, actions, context[LivenessField.SUCCESSOR_CAPACITY]
             )
             with code.for_range(0, successor_count) as index:
                 successor = out.offset(index * words)
-                hash_ = hash_state(code, words, successor)
-                after = code.call(
-                    "kernel.find", table, buckets, store, hash_, successor, free_bucket
-                )
+                after = finder.find(successor)
                 # Skip self-loops, as `link` did.
                 with code.when(after.differs(state)):
                     with (
                         code.when(edges.is_explored(after)),
-                        edges.transitions(buchi_states[node], edge.get(), after) as transition,
+                        edges.transitions(
+                            edges.buchi_states[node], edge.get(), after
+                        ) as transition,
                     ):
-                        target = node_ids[edges.buchi_targets[transition] * state_count + after] - 1
+                        target = edges.target(transition, after)
                         remaining = code.variable(0)
                         with code.when((target >= begin) & (target < end)):
                             remaining.set(faults[target])

@@ -20,7 +20,7 @@ from modelcheck.engines.native.codegen.binding_loops import TableLocation, encod
 from modelcheck.engines.native.codegen.entry_points import compile_recovery_conditions
 from modelcheck.engines.native.jit.compiler import load_function, load_objects
 from modelcheck.engines.native.jit.tiered_compilation import CompiledSpec, compile_cached
-from modelcheck.engines.native.kernel.hash_table import define_find, hash_state, is_included
+from modelcheck.engines.native.kernel.hash_table import Finder, define_find, is_included
 from modelcheck.engines.native.llvm.binding import binding
 from modelcheck.engines.native.llvm.dsl import (
     U64,
@@ -306,15 +306,13 @@ def _define_edge_reversal(
     def add_edges(
         code: FunctionBuilder, search: Array, context: Array, state: U64, count: U64
     ) -> None:
-        store, free_bucket = search.load_array(SearchField.STORE), code.alloca_array(1)
-        table, buckets = search.load_array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
+        finder = Finder(code, words, search)
         unknown = search[SearchField.STORED_COUNT]
         with code.for_range(0, count) as index:
             after = context.load_array(RecoveryField.SUCCESSORS).offset(index * words)
             if has_orbits:
                 code.call("canonical", after)
-            hash_ = hash_state(code, words, after)
-            target = code.call("kernel.find", table, buckets, store, hash_, after, free_bucket)
+            target = finder.find(after)
             action = context.load_array(RecoveryField.ACTIONS, ACTION_ID_BITS)[index]
             with code.when(target >= unknown):  # `NOT_FOUND`, or beyond a prefix of the store
                 code.call("add_edge", context, state, unknown, action)

@@ -9,7 +9,6 @@ from modelcheck.engines.native.abi.kernel_structs import SearchField, StateIdFor
 from modelcheck.engines.native.llvm.dsl import U64, Array, FunctionBuilder, define_function
 from modelcheck.engines.native.llvm.emitter import LLVMObject
 from modelcheck.liveness.native.kernel_struct import (
-    BUCHI_STATE_BITS,
     NO_NODE,
     NODE_BITS,
     SCC_ACCEPTING,
@@ -68,10 +67,6 @@ class _TarjanEmitter:
     ) -> None:
         self.code, self.subgraph = code, subgraph
         self.edges = ProductEdges(code, search, context, id_format)
-        self.node_states = context.load_array(LivenessField.NODE_STATES, NODE_BITS)
-        self.buchi_states = context.load_array(LivenessField.NODE_BUCHI_STATES, BUCHI_STATE_BITS)
-        self.node_ids = context.load_array(LivenessField.NODE_IDS, NODE_BITS)
-        self.state_count = context[LivenessField.STATE_COUNT]
         self.subgraphs = context.load_array(LivenessField.NODE_SUBGRAPHS, NODE_BITS)
         self.dfs_indexes = context.load_array(LivenessField.DFS_INDEXES, NODE_BITS)
         self.lowlinks = context.load_array(LivenessField.LOWLINKS, NODE_BITS)
@@ -96,7 +91,7 @@ class _TarjanEmitter:
         self.dfs_indexes[node] = dfs_index
         self.lowlinks[depth] = dfs_index
         self.path[depth] = node
-        self.dfs_edges[depth] = self.edges.edge_starts[self.node_states[node]]
+        self.dfs_edges[depth] = self.edges.edge_starts[self.edges.node_states[node]]
         self.dfs_transitions[depth] = 0
         self.stack[stack_size] = node
         self.depth.set(depth + 1)
@@ -109,8 +104,8 @@ class _TarjanEmitter:
         """
         code, top = self.code, self.depth.get() - 1
         node = self.path[top]
-        buchi_state = self.buchi_states[node]
-        end = self.edges.edge_starts[self.node_states[node] + 1]
+        buchi_state = self.edges.buchi_states[node]
+        end = self.edges.edge_starts[self.edges.node_states[node] + 1]
         edge, lowlink = code.variable(self.dfs_edges[top]), code.variable(self.lowlinks[top])
         transition, new = code.variable(self.dfs_transitions[top]), code.variable(NO_NODE)
         with code.loop() as edge_loop:
@@ -122,9 +117,8 @@ class _TarjanEmitter:
                 count = self.edges.row_starts[row + 1] - self.edges.row_starts[row]
                 with code.loop() as transitions:
                     transitions.break_if(transition.get() >= count)
-                    buchi_target = self.edges.buchi_targets[first + transition.get()]
+                    target = self.edges.target(first + transition.get(), after)
                     transition.set(transition.get() + 1)
-                    target = self.node_ids[buchi_target * self.state_count + after] - 1
                     with code.when(self.subgraphs[target].equals(self.subgraph)):
                         dfs_index = self.dfs_indexes[target]
                         with code.when(dfs_index.equals(0)):
@@ -221,20 +215,17 @@ def _define_summarise_scc(module: LLVMObject, words: int, id_format: StateIdForm
     ) -> None:
         edges = ProductEdges(code, search, context, id_format)
         members = context.load_array(LivenessField.SCC_MEMBERS, NODE_BITS)
-        node_states = context.load_array(LivenessField.NODE_STATES, NODE_BITS)
-        buchi_states = context.load_array(LivenessField.NODE_BUCHI_STATES, BUCHI_STATE_BITS)
         subgraphs = context.load_array(LivenessField.NODE_SUBGRAPHS, NODE_BITS)
-        node_ids = context.load_array(LivenessField.NODE_IDS, NODE_BITS)
         acceptance = context.load_array(LivenessField.BUCHI_ACCEPTANCE)
         store = search.load_array(SearchField.STORE)
-        state_count, active = context[LivenessField.STATE_COUNT], context[LivenessField.ACTIVE_MASK]
+        active = context[LivenessField.ACTIVE_MASK]
         with code.for_range(start, until) as index:
             subgraphs[members[index]] = subgraph
         covered, taken = code.variable(0), code.variable(0)
         always, ever = code.variable(active), code.variable(0)
         with code.for_range(start, until) as index:
             node = members[index]
-            state, buchi_state = node_states[node], buchi_states[node]
+            state, buchi_state = edges.node_states[node], edges.buchi_states[node]
             enabled = code.variable(0)
             here = store.offset(state * words)
             with code.for_range(edges.edge_starts[state], edges.edge_starts[state + 1]) as edge:
@@ -249,7 +240,7 @@ def _define_summarise_scc(module: LLVMObject, words: int, id_format: StateIdForm
                     code.when(edges.is_explored(after)),
                     edges.transitions(buchi_state, edge, after) as transition,
                 ):
-                    target = node_ids[edges.buchi_targets[transition] * state_count + after] - 1
+                    target = edges.target(transition, after)
                     with code.when(subgraphs[target].equals(subgraph)):
                         covered.set(covered.get() | acceptance[transition])
                         taken.set(taken.get() | edge_constraints.get())

@@ -10,7 +10,7 @@ from modelcheck.engines.native.abi.kernel_structs import (
     SearchField,
     StateIdFormat,
 )
-from modelcheck.engines.native.kernel.hash_table import NOT_FOUND, hash_state, is_included
+from modelcheck.engines.native.kernel.hash_table import NOT_FOUND, Finder, is_included
 from modelcheck.engines.native.llvm.dsl import U64, Array, FunctionBuilder, define_function
 from modelcheck.engines.native.llvm.emitter import LLVMObject
 from modelcheck.liveness.native.kernel_struct import LETTER_BITS, LivenessField
@@ -29,30 +29,25 @@ def define_build_edges(module: LLVMObject, words: int, id_format: StateIdFormat)
     def emit_body(
         code: FunctionBuilder, search: Array, context: Array, start: U64, until: U64
     ) -> None:
-        store = search.load_array(SearchField.STORE)
-        table, buckets = search.load_array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
+        finder = Finder(code, words, search)
         edge_starts = context.load_array(LivenessField.EDGE_STARTS)
         edge_targets = context.load_array(LivenessField.EDGE_TARGETS, id_format.bits)
         out = context.load_array(LivenessField.SUCCESSORS)
         actions = context.load_array(LivenessField.ACTIONS, ACTION_ID_BITS)
         expanded = context[LivenessField.EXPANDED_COUNT]
         cursor, count = code.variable(start), code.variable(edge_starts[start])
-        free_bucket = code.alloca_array(1)
         with code.loop() as loop:
             state = cursor.get()
             loop.break_if((state >= until) | search.load_acquire(SearchField.HALT).differs(0))
             with code.when(is_included(search, state) & (state < expanded)):
-                here = store.offset(state * words)
+                here = finder.store.offset(state * words)
                 successor_count = code.call(
                     "expand", here, out, actions, context[LivenessField.SUCCESSOR_CAPACITY]
                 )
                 loop.break_if(successor_count > _INT64_MAX)
                 with code.for_range(0, successor_count) as index:
                     after = out.offset(index * words)
-                    hash_ = hash_state(code, words, after)
-                    target = code.call(
-                        "kernel.find", table, buckets, store, hash_, after, free_bucket
-                    )
+                    target = finder.find(after)
                     loop.break_if(target.equals(NOT_FOUND))
                     with code.when(target.differs(state)):
                         edge_targets[count.get()] = target

@@ -271,17 +271,14 @@ def _insert_state(
     worker: Array,
     position: U64,
 ) -> None:
-    table, buckets = search.load_array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
-    store = search.load_array(SearchField.STORE)
+    finder = hash_table.Finder(code, words, search)
     state = worker.load_array(WorkerField.SUCCESSORS).offset(position * words)
     hash_ = worker.load_array(WorkerField.HASHES)[position]
     is_pre_evaluated = worker[WorkerField.IS_PRE_EVALUATED].differs(0)
-    free_bucket = code.alloca_array(1)
     if has_function(code.module, "judge_step"):
         _record_step_hits(code, words, id_format, search, worker, position, is_pre_evaluated)
     # The filter ran before earlier chunks were committed, so a candidate may be stored now.
-    existing = code.call("kernel.find", table, buckets, store, hash_, state, free_bucket)
-    with code.when(existing.equals(hash_table.NOT_FOUND)):
+    with code.when(finder.find(state, hash_).equals(hash_table.NOT_FOUND)):
         bits = worker.load_array(WorkerField.STATE_BITS)[position]
         _bail_out_if(code, search, worker, position, bits, is_pre_evaluated)
         is_excluded = (bits & search[SearchField.EXCLUDED_MASK]).differs(0).as_u64()
@@ -291,15 +288,14 @@ def _insert_state(
         with code.when(is_excluded.equals(0) & distinct.equals(search[SearchField.STATE_LIMIT])):
             _count_transitions(code, search, worker, position + 1)
             _return_status(code, search, KernelStatus.STATE_LIMIT_REACHED, position)
-        hash_table.copy_state(code, words, state, store.offset(state_id * words))
+        hash_table.copy_state(code, words, state, finder.store.offset(state_id * words))
         parent = worker.load_array(WorkerField.PARENTS, id_format.bits)[position]
         hash_table.record_parent(code, id_format, search, state_id, parent)
         with code.when(is_excluded.differs(0)):
             hash_table.mark_excluded(search, state_id)
             search[SearchField.EXCLUDED_COUNT] = excluded_count + 1
-        hash_table.insert_into_bucket(
-            hash_table.bucket_at(table, free_bucket[0]), id_format, hash_, state_id
-        )
+        bucket = hash_table.bucket_at(finder.table, finder.free_bucket[0])
+        hash_table.insert_into_bucket(bucket, id_format, hash_, state_id)
         search[SearchField.STORED_COUNT] = state_id + 1
         record_first_hits(code, search, bits, state_id)
 
@@ -523,11 +519,9 @@ def pruning_module(
         start: U64,
         until: U64,
     ) -> None:
-        store = search.load_array(SearchField.STORE)
+        finder = hash_table.Finder(code, words, search)
         is_candidate = search.load_array(SearchField.DEADLOCK_CANDIDATES, 8)
-        table, buckets = search.load_array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
         always = search[SearchField.ALWAYS_ENABLED]
-        free_bucket = code.alloca_array(1)
         cursor, cleared = code.variable(until), code.variable(0)
 
         def check_step(state: Array, position: U64) -> None:
@@ -540,8 +534,7 @@ def pruning_module(
                 is_removed.set(1)
             if has_canonical:
                 code.call("canonical", after)
-            hash_ = hash_table.hash_state(code, words, after)
-            target = code.call("kernel.find", table, buckets, store, hash_, after, free_bucket)
+            target = finder.find(after)
             with code.when(target.equals(hash_table.NOT_FOUND)):
                 is_removed.set(1)
             with (
@@ -555,7 +548,7 @@ def pruning_module(
             states.break_if(cursor.get() <= start)
             cursor.set(cursor.get() - 1)
             with code.when(is_candidate[cursor.get()].differs(0)):
-                state = store.offset(cursor.get() * words)
+                state = finder.store.offset(cursor.get() * words)
                 successor_count = code.call("expand", state, out, actions, code.u64(max_successors))
                 # Remove a state that has no successor, or whose expansion bails out.
                 is_removed.set(((successor_count - 1) >= max_successors).as_u64())

@@ -106,14 +106,32 @@ def define_find(module: LLVMObject, words: int, id_format: StateIdFormat) -> Non
     define_function(module, "kernel.find", (8, 0, 64, 0, 64, 64), emit_body, is_inlined=True)
 
 
+class Finder:
+    """Emits calls of `find`.
+
+    The addresses and the free bucket's slot are set up on construction, so create it outside loops.
+    """
+
+    def __init__(self, code: FunctionBuilder, words: int, search: Array) -> None:
+        self._code, self._words = code, words
+        self.table = search.load_array(SearchField.TABLE, 8)
+        self._buckets = search[SearchField.BUCKETS]
+        self.store = search.load_array(SearchField.STORE)
+        self.free_bucket = code.alloca_array(1)
+
+    def find(self, state: Array, hash_: U64 | None = None) -> U64:
+        """Emit the id of a canonical state, or `NOT_FOUND`; pass its hash if that is known."""
+        if hash_ is None:
+            hash_ = hash_state(self._code, self._words, state)
+        table = self.table, self._buckets, self.store
+        return self._code.call("kernel.find", *table, hash_, state, self.free_bucket)
+
+
 def define_lookup(module: LLVMObject, words: int) -> None:
     """Define `lookup(search, state)`, which returns the result of `find` to the driver."""
 
     def emit_body(code: FunctionBuilder, search: Array, state: Array) -> None:
-        table, buckets = search.load_array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
-        store, hash_ = search.load_array(SearchField.STORE), hash_state(code, words, state)
-        free_bucket = code.alloca_array(1)
-        code.ret(code.call("kernel.find", table, buckets, store, hash_, state, free_bucket))
+        code.ret(Finder(code, words, search).find(state))
 
     define_function(module, "lookup", (64, 64), emit_body, is_public=True)
 

@@ -204,8 +204,7 @@ class _Stages:
     def drop_visited(self) -> None:
         """Drop the successors in the table, and evaluate the claims on the others."""
         code, search, worker = self._code, self._search, self._worker
-        table, buckets = search.load_array(SearchField.TABLE, 8), search[SearchField.BUCKETS]
-        store, free_bucket = search.load_array(SearchField.STORE), code.alloca_array(1)
+        finder = hash_table.Finder(code, self._words, search)
         hashes = worker.load_array(WorkerField.HASHES)
         bits = worker.load_array(WorkerField.STATE_BITS)
 
@@ -213,8 +212,7 @@ class _Stages:
         level_end, back_edges = search[SearchField.LEVEL_END], code.variable(0)
 
         def is_new(position: dsl.U64, state: dsl.Array) -> dsl.Bool:
-            hash_ = hashes[position]
-            found = code.call("kernel.find", table, buckets, store, hash_, state, free_bucket)
+            found = finder.find(state, hashes[position])
             if is_monitored:
                 back_edges.set(back_edges.get() | (found < level_end).as_u64())
             return found.equals(hash_table.NOT_FOUND)

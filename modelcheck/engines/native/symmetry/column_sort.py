@@ -107,19 +107,14 @@ class ColumnSortEmitter(PackedAccess):
         with self.emitter.for_range(len(columns) - 1) as index:
             column = builder.load(address(builder.add(index, constant(1))))
             builder.store(builder.add(index, constant(1)), free)
-            head, move, put, compare = map(self.emitter.new_block, ("gap", "move", "put", "look"))
-            self.emitter.continue_in(head)
-            gap = builder.load(free)
-            builder.cbranch(self.emitter.equals(gap, 0), put, compare)
-            builder.position_at_end(compare)
-            before = builder.sub(gap, constant(1))
-            lower = builder.load(address(before))
-            builder.cbranch(builder.icmp_unsigned(">", lower, column), move, put)
-            builder.position_at_end(move)
-            builder.store(lower, address(gap))
-            builder.store(before, free)
-            builder.branch(head)
-            builder.position_at_end(put)
+            with self.emitter.loop() as stop:
+                gap = builder.load(free)
+                self.emitter.jump_if(self.emitter.equals(gap, 0), stop)
+                before = builder.sub(gap, constant(1))
+                lower = builder.load(address(before))
+                self.emitter.jump_if(builder.icmp_unsigned("<=", lower, column), stop)
+                builder.store(lower, address(gap))
+                builder.store(before, free)
             builder.store(column, address(builder.load(free)))
         return [builder.load(address(constant(index))) for index in range(len(columns))]
 
