@@ -16,6 +16,7 @@ from modelcheck.manifests.toml_editor import inline_toml
 from modelcheck.report.explanations.vacuity import untested_message, vacuity_line
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.runner.exit_status import required_breaks, spec_status
+from modelcheck.runner.history_covers import witness_depths
 from modelcheck.semantics.results.vacuity import RecoveryByFault
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Result
 from modelcheck.source.diagnostic import Diagnostic
@@ -212,11 +213,6 @@ def violation_lengths(result: Result) -> dict[str, TraceLength]:
     }
 
 
-def cover_depths(result: Result) -> dict[str, int]:
-    """Return the length of the witness of each reached cover."""
-    return {cover.name: cover.witness.depth for cover in result.covers if cover.witness is not None}
-
-
 def holding_names(result: Result) -> list[str]:
     """Return what a manifest lists under `holds`."""
     # This verdict only gets here if the manifest accepts the constraints, so it counts as holding.
@@ -263,7 +259,7 @@ class _Comparison:
         yield from self._length_mismatches("violated", declared, reported)
         if expected.has_covers:
             yield from self._length_mismatches(
-                "covers", dict(expected.covers), cover_depths(result)
+                "covers", dict(expected.covers), witness_depths(result)
             )
         yield from self._unreachable_mismatches()
         yield from self._vacuity_mismatches()

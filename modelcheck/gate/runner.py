@@ -48,6 +48,7 @@ from modelcheck.runner.engine_selection import (
     search_and_cross_check,
 )
 from modelcheck.runner.exit_status import worst_exit_code
+from modelcheck.runner.history_covers import witness_depths
 from modelcheck.runner.progress_log import ProgressLog
 from modelcheck.runner.request import SpecRequest
 from modelcheck.runner.spec_loading import PreparedSpec, RejectedSpec, resolve_single_target
@@ -389,7 +390,7 @@ def _manifest_entries(actual: comparison.ActualResult, *, is_variant: bool) -> d
     missed = (f"{mapping.name}.{action}" for mapping in coverage for action in mapping.missed)
     optional: dict[str, TomlValue] = {
         "violated": {**comparison.violation_lengths(result)},
-        "covers": {**comparison.cover_depths(result)},
+        "covers": {**witness_depths(result)},
         "unreachable": [*(cover.name for cover in result.covers if cover.witness is None), *missed],
         "dead": [action.name for action in result.actions if not action.taken],
     }

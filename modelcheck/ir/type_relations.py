@@ -23,7 +23,6 @@ from modelcheck.ir.types import (
     ListType,
     MapType,
     NeverType,
-    NoneType,
     RecordType,
     SetType,
     SortType,
@@ -445,29 +444,10 @@ def make_optional(type_: Type | None) -> Type:
 # --- Decide whether a type is orderable and whether it has a defined iteration order.
 
 
-def supports_less_than(type_: Type) -> bool:
-    """Return whether `<` is defined on the type, if only as a partial order on sets."""
-    match type_:
-        case IntType() | BoolType() | SetType() | NeverType():
-            return True
-        case SortType(symmetric=symmetric):
-            return not symmetric
-        case RecordType(fields=fields, ordered=ordered):
-            return ordered and all(supports_less_than(part) for _, part in fields)
-        case ListType(element):
-            return supports_less_than(element)
-        case TupleType(parts) | UnionType(parts):
-            return all(map(supports_less_than, parts))
-        case EnumType():
-            return type_.is_ordered
-        case NoneType() | MapType() | BagType() | IterableType():
-            return False
-
-
 def unorderable_component(type_: Type) -> Type | None:
     """Return the component that prevents a total order on the type, or `None`.
 
-    Stricter than `supports_less_than`: sets and unions are not totally ordered.
+    Sets and unions are not totally ordered, although `<` may be defined on them.
     """
     match type_:
         case IntType() | BoolType() | NeverType():

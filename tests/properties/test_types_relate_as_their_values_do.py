@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from hypothesis import assume, given
 from hypothesis import strategies as st
+from support.ir_expr_verifier import supports_less_than
 
 from modelcheck.ir.type_relations import (
     assignable_join,
@@ -14,7 +15,6 @@ from modelcheck.ir.type_relations import (
     is_consistent,
     is_overlapping,
     may_compare_equal,
-    supports_less_than,
     type_of_value,
     unbounded_join,
     unorderable_component,

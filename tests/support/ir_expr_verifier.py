@@ -75,21 +75,24 @@ from modelcheck.ir.type_relations import (
     element_type,
     is_consistent,
     item_types,
-    supports_less_than,
     union_members,
 )
 from modelcheck.ir.types import (
     BagType,
     BoolType,
+    EnumType,
     IntType,
     IterableType,
     ListType,
     MapType,
     NeverType,
+    NoneType,
     RecordType,
     SetType,
+    SortType,
     TupleType,
     Type,
+    UnionType,
     show_type,
 )
 from modelcheck.source.span import NO_SPAN, Span
@@ -352,3 +355,22 @@ def _record_members(type_: Type) -> list[RecordType]:
 
 def _node_name(expr: Expr) -> str:
     return type(expr).__name__
+
+
+def supports_less_than(type_: Type) -> bool:
+    """Return whether `<` is defined on the type, if only as a partial order on sets."""
+    match type_:
+        case IntType() | BoolType() | SetType() | NeverType():
+            return True
+        case SortType(symmetric=symmetric):
+            return not symmetric
+        case RecordType(fields=fields, ordered=ordered):
+            return ordered and all(supports_less_than(part) for _, part in fields)
+        case ListType(element):
+            return supports_less_than(element)
+        case TupleType(parts) | UnionType(parts):
+            return all(map(supports_less_than, parts))
+        case EnumType():
+            return type_.is_ordered
+        case NoneType() | MapType() | BagType() | IterableType():
+            return False

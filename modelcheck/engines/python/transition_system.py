@@ -339,13 +339,6 @@ class TransitionSystem:
         )
 
 
-def initial_states(program: Program) -> list[Step]:
-    """Return the initial states, one step for each sequence of choices of `@init`."""
-    system = TransitionSystem(program)
-    with use_context(system.context):
-        return [system.to_step(transition) for transition in system.initial_transitions()]
-
-
 def successors(program: Program, state: State) -> list[Step]:
     """Return every step from `state`, ordered by action, binding and choices.
 

@@ -10,14 +10,12 @@ from itertools import chain
 from modelcheck.liveness.automata import lasso as lassos
 from modelcheck.liveness.automata.buchi import BuchiAutomaton, negate
 from modelcheck.liveness.automata.graph import (
-    FairGraph,
     FairnessMasks,
     LabelledGraph,
     StateLasso,
-    fairness_masks,
 )
 from modelcheck.liveness.automata.scc import nontrivial_sccs
-from modelcheck.semantics.ltl import Fairness, Formula
+from modelcheck.semantics.ltl import Formula
 
 
 class EmptinessCheck:
@@ -34,6 +32,9 @@ class EmptinessCheck:
         self, fair: FairnessMasks, may_stutter: Callable[[int], bool] | None = None
     ) -> StateLasso | None:
         """Return a lasso that violates the formula and is fair to `fair`, or `None`.
+
+        A lasso that ends in stuttering is preferred, and is a shortest such one. Any other has a
+        short stem and a short cycle, but is not necessarily shortest.
 
         `may_stutter` says whether an execution may end in a state. By default it may where none of
         the constraints is enabled.
@@ -77,18 +78,6 @@ class EmptinessCheck:
         return lassos.shortest_stems(
             self._product, self._product.level_starts(lasso.ends[0]), lasso.ends, is_fault
         )
-
-
-def find_lasso(formula: Formula, kinds: Fairness, graph: FairGraph) -> StateLasso | None:
-    """Return a fair lasso that violates the formula, or `None` if there is none.
-
-    A lasso that ends in stuttering is preferred, and is a shortest such one. Any other has a short
-    stem and a short cycle, but is not necessarily shortest.
-
-    Cost: linear in the size of the product, plus as much again for each strong fairness constraint
-    that forces a decomposition.
-    """
-    return EmptinessCheck(formula, graph).find_fair_lasso(fairness_masks(kinds, graph))
 
 
 # --- Find a fair accepting SCC by recursive SCC decomposition (Streett emptiness).

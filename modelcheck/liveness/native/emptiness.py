@@ -293,7 +293,7 @@ class NativeProduct:
             self._graph.run(self._kernel.product_bfs)
 
     def find_fair_lasso(self, fair: FairnessMasks) -> StateLasso | None:
-        """Return a fair accepting lasso, if there is one; see `automata.emptiness.find_lasso`."""
+        """Return a fair accepting lasso, if there is one; see `EmptinessCheck.find_fair_lasso`."""
         self._activate(fair)
         end = self._next_terminal_node(0)
         if end != NOT_FOUND:

@@ -16,6 +16,7 @@ import pytest
 from compare_engines import compare_all
 from support.engines import explore_native, load_program, sample_opt_levels
 from support.fuzzing import IS_FUZZING, fuzz_spec_count
+from support.initial_states import initial_states
 from support.oracles.engine_comparison import compare_engines_temporal
 from support.spec_library import lower_cached_spec, main_spec_name, spec_names
 
@@ -28,7 +29,7 @@ from modelcheck.engines.native.search.memory import max_budget_bytes
 from modelcheck.engines.native.search.python_fallback import PythonFallback
 from modelcheck.engines.python.choice_enumeration import use_context
 from modelcheck.engines.python.loaded_spec import Program
-from modelcheck.engines.python.transition_system import TransitionSystem, initial_states, successors
+from modelcheck.engines.python.transition_system import TransitionSystem, successors
 from modelcheck.engines.symmetry_group import TRIVIAL_GROUP
 from modelcheck.host.cache import Cache
 from modelcheck.runner import spec_loading

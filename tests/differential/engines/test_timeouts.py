@@ -8,13 +8,14 @@ from pathlib import Path
 
 import pytest
 from support.engines import explore_native, load_program
+from support.initial_states import initial_states
 from support.oracles.tlc import needs_tlc, run_tlc
 from support.python_tier import check, declared_program
 
 from modelcheck.cli.main import run
 from modelcheck.compiler.python_tier.declare import declare
 from modelcheck.engines.options import OptLevel
-from modelcheck.engines.python.transition_system import initial_states, successors
+from modelcheck.engines.python.transition_system import successors
 from modelcheck.ir.digest import module_digest
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.report.explanations.guards import explain_false_guard

@@ -16,12 +16,12 @@ from fuzz.source.draw import RandomSource, seeded_randint
 from support.engines import explore_native, load_program
 from support.fuzzing import example_count
 from support.graph_specs import render_graph_spec
+from support.lassos import find_lasso
 from support.oracles.method_comparison import only_result
 from support.sample_specs import replace_once
 
 from modelcheck.commands.check.command import check
 from modelcheck.engines.options import Options, OptLevel
-from modelcheck.liveness.automata.emptiness import find_lasso
 from modelcheck.report.explanations.vacuity import vacuity_trace
 from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.request import CheckRequest

@@ -17,11 +17,11 @@ from hypothesis import HealthCheck, given, settings
 from support.engines import explore_native, load_program
 from support.fuzzing import example_count
 from support.graph_specs import render_graph_spec
+from support.lassos import find_lasso
 from support.oracles.method_comparison import lasso_lengths, only_result
 
 from modelcheck.commands.check.command import check
 from modelcheck.engines.options import Options, OptLevel
-from modelcheck.liveness.automata.emptiness import find_lasso
 from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.request import CheckRequest
 from modelcheck.semantics.results.verdict import Limits, Result, Violated

@@ -13,12 +13,13 @@ import pytest
 from fuzz.runner import run_on_generated_specs
 from fuzz.source.specs import GeneratedSpec
 from support.fuzzing import fuzz_spec_count
+from support.initial_states import initial_states
 
 from modelcheck.commands.replay.action_inference import NoMatchingStep, infer_actions
 from modelcheck.commands.replay.external import replay_external_trace
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.spec_model import spec_model
-from modelcheck.engines.python.transition_system import initial_states, successors
+from modelcheck.engines.python.transition_system import successors
 from modelcheck.engines.replay import AcceptedTrace, replay_trace
 from modelcheck.report.trace_formats.itf import render_itf
 from modelcheck.report.trace_formats.trace_selection import SelectedTrace

@@ -17,7 +17,6 @@ from itertools import combinations, pairwise
 
 from fuzz.ltl_graphs import LabelledGraph, LtlProblem
 
-from modelcheck.liveness.automata.emptiness import find_lasso
 from modelcheck.liveness.automata.graph import StateLasso, label_lasso
 from modelcheck.semantics.ltl import (
     Always,
@@ -34,6 +33,7 @@ from modelcheck.semantics.ltl import (
     truth_by_position,
     violated_fairness,
 )
+from support.lassos import find_lasso
 
 Step = tuple[int, int]
 """(source, target); equal states mean a stuttering or initial position."""

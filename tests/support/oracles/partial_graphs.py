@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from fuzz.ltl_graphs import LtlProblem
 
-from modelcheck.liveness.automata.emptiness import find_lasso
+from support.lassos import find_lasso
 from support.oracles.brute_force_lassos import assert_counterexample, has_counterexample
 
 

@@ -10,8 +10,9 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 import pytest
+from support.lassos import find_lasso
 
-from modelcheck.liveness.automata.emptiness import EmptinessCheck, find_lasso
+from modelcheck.liveness.automata.emptiness import EmptinessCheck
 from modelcheck.liveness.automata.graph import StateLasso, fairness_masks, label_lasso
 from modelcheck.semantics.ltl import (
     Always,

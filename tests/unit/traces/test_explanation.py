@@ -9,16 +9,17 @@ from typing import Annotated, Any, Final
 
 from annotated_types import Interval
 from support.engines import load_program
+from support.initial_states import initial_states
+from support.lassos import find_lasso
 from support.manual_programs import program_from_class
 
 from modelcheck.engines.python.choice_enumeration import use_context
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.spec_model import spec_model
-from modelcheck.engines.python.transition_system import TransitionSystem, initial_states, successors
+from modelcheck.engines.python.transition_system import TransitionSystem, successors
 from modelcheck.engines.replay import AcceptedTrace, replay_trace
 from modelcheck.ir.values import Atom
 from modelcheck.lang import Ordered, Spec, action, init, invariant, require
-from modelcheck.liveness.automata.emptiness import find_lasso
 from modelcheck.semantics.ltl import Eventually, Proposition
 from modelcheck.semantics.results.analyses import NecessaryStep, StarvedAction, TraceAnalysis
 from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Violated

@@ -7,9 +7,10 @@ from typing import Annotated, NamedTuple
 
 import pytest
 from annotated_types import Interval
+from support.initial_states import initial_states
 from support.manual_programs import program_from_class
 
-from modelcheck.engines.python.transition_system import initial_states, successors
+from modelcheck.engines.python.transition_system import successors
 from modelcheck.ir.values import Atom, sorted_canonically
 from modelcheck.lang import (
     Ordered,

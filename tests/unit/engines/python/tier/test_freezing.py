@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import pytest
+from support.initial_states import initial_states
 from support.python_tier import check, declared_program, depths, spec_with, violations
 
-from modelcheck.engines.python.transition_system import initial_states
 from modelcheck.ir.values import format_value
 
 CLASSES = (
