@@ -62,7 +62,10 @@ class SequentialBFS:
         self._hits: HitLog[_HitLocation] = HitLog()
         self._has_new_violation = False
         self._ids: dict[ModelState, int] = {}
+        # The states in discovery order.  Those from `_expanded` on are the queue, and a level is a
+        # range of ids.
         self._states: list[ModelState] = []
+        # Only the parent is kept; `_transitions_to` finds the step again when a trace needs it.
         self._parents: list[int] = []
         self._initial: list[ModelState] = []
         self._excluded: set[ModelState] = set()
@@ -117,7 +120,10 @@ class SequentialBFS:
             self._visit(INIT_ACTION, transition)
             self._poll_limits()
         while self._expanded < len(self._states):
+            # Here every state at `_depth` is stored, and none of them is expanded.
             self._level_starts.append(self._expanded)
+            # A violation stops the search only between levels, so every claim that fails at the
+            # least depth is found, whatever the order of the actions.
             if self._hits.has_violation and not self._options.keep_going:
                 raise _StopSearch(Reason.STOPPED)
             if any(name == self._options.goal for _, name in self._hits.by_name):
@@ -125,6 +131,7 @@ class SequentialBFS:
             if self._depth == self._options.limits.depth:
                 raise _StopSearch(Reason.DEPTH)
             depth, pause = self._depth + 1, self._expanded
+            # The range is fixed now, so the states that this loop appends wait for the next level.
             for state_id in range(self._expanded, len(self._states)):
                 if self._has_new_violation and self._options.on_violation is not None:
                     yield None
@@ -133,9 +140,11 @@ class SequentialBFS:
                     pause = self._counts.next_pause(_MIN_PAUSE_INTERVAL)
                 self._depth = depth
                 self._expand(state_id)
+                # Only now: if a limit ends the expansion, the state still counts as unexpanded.
                 self._expanded += 1
                 self._poll_limits()
         self._level_starts.append(self._expanded)
+        # The queue is empty, but whatever lies beyond a constraint was never explored.
         if self._excluded or self._excluded_by_step:
             raise _StopSearch(Reason.CONSTRAINT)
         self.on_complete()
@@ -147,6 +156,7 @@ class SequentialBFS:
         ids, action_counts, checks_steps = self._ids, self._action_counts, self.checks_steps()
         count = 0
         for count, transition in enumerate(self._model.successors(state), 1):
+            # One state may have so many successors that it overruns a limit by itself.
             if not count % _POLL_INTERVAL:
                 self._poll_limits()
             action, after = transition.action, transition.target
@@ -156,6 +166,8 @@ class SequentialBFS:
                     self._generated += 1
                     action_counts[action] += 1
                     continue
+                # A step claim can fail on a step into a known state, so this precedes the test for
+                # duplicates.  It sees only the two states, so once for each target is enough.
                 if checks_steps and after not in checked and self.checks_steps():
                     checked.add(after)
                     self._record(self._claims.check_step(state, after), state_id, transition)
@@ -163,6 +175,8 @@ class SequentialBFS:
             self._visit(state_id, transition)
         if edges:
             self.on_expanded(state, edges)
+        # A step that raises, or that a constraint excludes, counts as enabled: such a state is not
+        # a deadlock.
         if not count:
             self._record(self._claims.check_deadlock(state), state_id, None)
 
@@ -185,6 +199,8 @@ class SequentialBFS:
         elif state in self._ids or state in self._excluded:
             return
         is_excluded, errors = claims.check_state_constraints(state)
+        # Only the last branch gives the state an id, and so queues it.  The limit is tested for a
+        # state that would exceed it, so a model of exactly that size is complete.
         if is_step_excluded:
             self._excluded_by_step.add(state)
         elif is_excluded:
@@ -197,6 +213,7 @@ class SequentialBFS:
             self._states.append(state)
         if is_initial:
             self._initial.append(state)
+        # Claims are checked on discovery, not on expansion, which would come a level later.
         hits = errors + claims.check_state(state)
         self.on_state(state)
         if is_initial:
@@ -298,6 +315,7 @@ class SequentialBFS:
         for target in shortest_trace.trace_targets(
             model, self._hits, self._options, lambda where: where[1] is None
         ):
+            # Traces are compared only if the levels that they cross are complete.
             if len(starts) > target.depth + target.is_terminal:
                 oracle = shortest_trace.PythonPathOracle(model, successors, target, levels)
                 best = shortest_trace.best_trace_and_hit(model, target, oracle)
@@ -327,6 +345,7 @@ class SequentialBFS:
         model, before = self._model, None
         for state in (self._states[ancestor] for ancestor in self._path_to(state_id)):
             candidates = model.initial_transitions() if before is None else model.successors(before)
+            # Any step to the stored state will do, since the path has the same length.
             transition = next((step for step in candidates if step.target == state), None)
             if transition is None:
                 message = "a stored state is not a successor of its parent"

@@ -41,6 +41,8 @@ class EmptinessCheck:
         """
         product, may_end = self._product, may_stutter or fair.may_stutter
         ends, after = list[int](), 0
+        # The graph has no self-loops, so a lasso that ends by stuttering is no cycle of the
+        # product.  It is sought first, since it needs no SCCs and can end the exploration early.
         for node in product.stutter_accepting_nodes():
             # All the ends of one level are kept, so that the best stem can be chosen later.
             if ends and node >= after:
@@ -97,10 +99,13 @@ def nearest_fair_scc(product: Product, fair: FairnessMasks) -> tuple[int, frozen
         worklist = [maximal_scc]
         while worklist:
             nodes = worklist.pop()
+            # Nodes are numbered in BFS order, so the least has the shortest stem, and no part of
+            # this SCC has a shorter one.
             nearest = min(nodes)
             if best is not None and best[0] <= nearest:
                 continue
             scc = frozenset(nodes)
+            # A part of an accepting SCC may have lost an acceptance set.
             if not product.is_accepting(scc):
                 continue
             missing = _unsatisfied_fairness(product, fair, scc)
@@ -111,6 +116,8 @@ def nearest_fair_scc(product: Product, fair: FairnessMasks) -> tuple[int, frozen
             if remaining == scc:
                 best = nearest, scc
             else:
+                # What is left may fall apart, or lose the edges that took other constraints, so
+                # each part is judged again.
                 worklist += nontrivial_sccs(remaining, product.successors)
     return best
 
@@ -160,8 +167,12 @@ class Product:
         self._node_ids: dict[int, dict[int, int]] = {}
         self._targets = array("q")
         self._edge_acceptance: list[int] = []
+        # Nodes are expanded in the order of their ids, so their edges form compressed sparse rows,
+        # and the number of rows is the head of the BFS queue.
         self._offsets = array("q", [0])
         self._accepted: list[int] = []
+        # A node's Büchi state has already read the label of its position, so the initial nodes come
+        # from the start state's transitions, not from that state itself.
         for start in graph.starts:
             for transition in automaton.transitions(automaton.start, self._stutter_label(start)):
                 self._intern_node(start, transition.target, -1)
@@ -191,6 +202,7 @@ class Product:
 
     def stutter_accepting_nodes(self) -> Iterator[int]:
         """Explore the product, and yield the nodes that accept stuttering, in BFS order."""
+        # Each call resumes the one exploration, so it first repeats what earlier calls found.
         yield from self._accepted
         while (node := len(self._offsets) - 1) < len(self._states):
             # If this raises, the node stays unexpanded, so a retry misses nothing.
@@ -199,6 +211,7 @@ class Product:
             if is_accepted:
                 self._accepted.append(node)
             self._expand_node(node)
+            # Only after the expansion, since the caller may never resume this generator.
             if is_accepted:
                 yield node
 
@@ -252,6 +265,8 @@ class Product:
         for after, label in self._steps(state):
             for transition in self._automaton.transitions(buchi_state, label):
                 self._targets.append(self._intern_node(after, transition.target, node))
+                # Acceptance is a property of edges, so an SCC must contain the edge, not only its
+                # target.
                 self._edge_acceptance.append(transition.acceptance)
         self._offsets.append(len(self._targets))
 

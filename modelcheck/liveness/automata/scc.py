@@ -25,6 +25,7 @@ def nontrivial_sccs(
         path = [(root, iter(successors(root)))]
         lowlinks = [index[root]]  # one for each node on the path
         while path:
+            # The iterator keeps its place, so the scan resumes after the edge that it descended by.
             node, unvisited = path[-1]
             for target in unvisited:
                 if target not in nodes:
@@ -35,12 +36,15 @@ def nontrivial_sccs(
                     path.append((target, iter(successors(target))))
                     lowlinks.append(index[target])
                     break
+                # No test for "on the stack" is needed: `finished` lowers no lowlink.
                 lowlinks[-1] = min(lowlinks[-1], index[target])
             else:
                 path.pop()
                 lowlink = lowlinks.pop()
                 if lowlinks:
                     lowlinks[-1] = min(lowlinks[-1], lowlink)
+                # Nothing below this node reaches an earlier one, so it is the root of an SCC, whose
+                # members are above it on the stack.
                 if lowlink == index[node]:
                     root_position = len(stack) - 1
                     while stack[root_position] != node:
@@ -48,5 +52,6 @@ def nontrivial_sccs(
                     scc = stack[root_position:]
                     del stack[root_position:]
                     index.update(dict.fromkeys(scc, finished))
+                    # The graphs have no self-loops, so a single node is on no cycle.
                     if len(scc) > 1:
                         yield scc

@@ -253,6 +253,7 @@ class NativeProduct:
     def __init__(self, graph: CsrStateGraph, tables: BuchiTables) -> None:
         self._graph, self._tables = graph, tables
         self._kernel, self.context = graph.kernel, graph.context
+        # The arrays are sized for the worst case, but only the pages that are written cost memory.
         pairs = tables.state_count * graph.arrays.stored_count
         max_nodes = min(pairs, NO_NODE - 1)
         self._columns = {
@@ -283,6 +284,7 @@ class NativeProduct:
         """Build the product by BFS from the initial states."""
         context, first = self.context, self._tables.row_starts
         for start in starts:
+            # The automaton starts in state 0, so its row is the letter alone.
             row = self._graph.state_labels[start]
             for transition in range(first[row], first[row + 1]):
                 self._kernel.add_node(
@@ -300,6 +302,7 @@ class NativeProduct:
             states = [self.state(node) for node in self.stem(end)]
             after = self._level_starts(end)[-1]
             ends = list[int]()
+            # Keep all the ends of this level, so that the best stem can be chosen later.
             while end < after:
                 ends.append(end)
                 end = self._next_terminal_node(end + 1, nodes=0)
@@ -358,6 +361,7 @@ class NativeProduct:
         context[LivenessField.IS_FAULT] = actions.address
         for end in lasso.ends:
             faults.elements[end] = 1
+        # Backwards from the ends, since each level needs the counts of the next.
         for level in reversed(range(len(level_starts) - 2)):
             begin, until, after = level_starts[level : level + 3]
             context[LivenessField.LEVEL_START], context[LivenessField.LEVEL_END] = until, after
@@ -409,6 +413,7 @@ class NativeProduct:
             run(self._kernel.classify_sccs, scc_count, until, nodes=end - begin)
             verdicts = bytes(columns[LivenessField.SCC_VERDICTS].elements[scc_count:until])
             for scc, verdict in enumerate(verdicts, scc_count):
+                # Ids are in BFS order, so no part of an SCC is nearer than its least node.
                 nearest = columns[LivenessField.SCC_NEAREST][scc]
                 if verdict == SCC_REJECTED or (best is not None and best[0] <= nearest):
                     continue
@@ -418,6 +423,9 @@ class NativeProduct:
                     members = columns[LivenessField.SCC_MEMBERS].elements[first:last]
                     best = nearest, frozenset(members)
                     continue
+                # A fair cycle in here must avoid the nodes that enable these strong constraints.
+                # None of them is enabled in what remains, so the recursion is no deeper than their
+                # number.
                 unsatisfied = columns[LivenessField.SCC_UNSATISFIED][scc]
                 run(self._kernel.remove_enabled_nodes, first, last, unsatisfied, nodes=last - first)
                 decompose(columns[LivenessField.SCC_SUBGRAPHS][scc], first, last)

@@ -71,6 +71,8 @@ def define_add_node(module: LLVMObject) -> None:
         code: FunctionBuilder, context: Array, state: U64, buchi_state: U64, parent: U64
     ) -> None:
         node_ids = context.load_array(LivenessField.NODE_IDS, NODE_BITS)
+        # A table with a slot for every pair replaces hashing.  It holds the id plus 1, so that
+        # fresh zero pages mean "absent" and need no initialisation.
         slot = buchi_state * context[LivenessField.STATE_COUNT] + state
         with code.when(node_ids[slot].equals(0)):
             node = context[LivenessField.NODE_COUNT]
@@ -91,6 +93,8 @@ def define_product_bfs(module: LLVMObject, id_format: StateIdFormat) -> None:
 
     def emit_body(code: FunctionBuilder, search: Array, context: Array) -> None:
         edges = ProductEdges(code, search, context, id_format)
+        # The nodes are their own queue.  The product's edges are not stored: each later pass
+        # derives them again from the state's edges and the Büchi table.
         next_ = code.variable(context[LivenessField.NEXT_NODE])
         with code.loop() as loop:
             node = next_.get()
@@ -100,6 +104,8 @@ def define_product_bfs(module: LLVMObject, id_format: StateIdFormat) -> None:
             loop.break_if(is_over | search.load_acquire(SearchField.HALT).differs(0))
             state, buchi_state = edges.node_states[node], edges.buchi_states[node]
             with code.for_range(edges.edge_starts[state], edges.edge_starts[state + 1]) as edge:
+                # A state that is not explored has no known steps.  As a node, it would seem to have
+                # none, and so to be a fair place to stop.
                 after = edges.edge_targets[edge]
                 with (
                     code.when(edges.is_explored(after)),
@@ -147,6 +153,8 @@ def define_reset_sccs(module: LLVMObject) -> None:
         subgraphs = context.load_array(LivenessField.NODE_SUBGRAPHS, NODE_BITS)
         dfs_indexes = context.load_array(LivenessField.DFS_INDEXES, NODE_BITS)
         with code.for_range(0, context[LivenessField.NODE_COUNT]) as node:
+            # A cycle of the product projects to a cycle of the automaton, so only the automaton's
+            # accepting SCCs need to be decomposed.
             may_accept = in_accepting_scc[buchi_states[node]].differs(0)
             subgraphs[node] = code.select(may_accept, 0, NO_NODE)
             dfs_indexes[node] = 0
@@ -229,6 +237,8 @@ def define_stem_faults(module: LLVMObject, words: int, id_format: StateIdFormat)
                         ) as transition,
                     ):
                         target = edges.target(transition, after)
+                        # `STEM_FAULTS` is 1 plus the fewest faults on a shortest path to an end, or
+                        # 0 if there is none.  Such a path descends one level with each step.
                         remaining = code.variable(0)
                         with code.when((target >= begin) & (target < end)):
                             remaining.set(faults[target])

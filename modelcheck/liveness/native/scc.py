@@ -106,6 +106,7 @@ class _TarjanEmitter:
         node = self.path[top]
         buchi_state = self.edges.buchi_states[node]
         end = self.edges.edge_starts[self.edges.node_states[node] + 1]
+        # A product edge is a state edge with a Büchi transition, so the frame keeps two cursors.
         edge, lowlink = code.variable(self.dfs_edges[top]), code.variable(self.lowlinks[top])
         transition, new = code.variable(self.dfs_transitions[top]), code.variable(NO_NODE)
         with code.loop() as edge_loop:
@@ -119,6 +120,7 @@ class _TarjanEmitter:
                     transitions.break_if(transition.get() >= count)
                     target = self.edges.target(first + transition.get(), after)
                     transition.set(transition.get() + 1)
+                    # Nodes of other SCCs, and those removed for fairness, have another subgraph.
                     with code.when(self.subgraphs[target].equals(self.subgraph)):
                         dfs_index = self.dfs_indexes[target]
                         with code.when(dfs_index.equals(0)):
@@ -193,9 +195,12 @@ def define_classify_sccs(module: LLVMObject, words: int, id_format: StateIdForma
             subgraphs[scc] = subgraph
             code.call("lassos.look", search, context, scc_starts[scc], scc_ends[scc], subgraph)
             missing = context[LivenessField.TAKEN].inverted()
+            # No smaller cycle can help if an acceptance set is missing, or if a weak constraint is
+            # enabled throughout and never taken.
             is_rejected = (context[LivenessField.COVERED_ACCEPTANCE] & acceptance_mask).differs(
                 acceptance_mask
             ) | (missing & weak & context[LivenessField.ALWAYS_ENABLED]).differs(0)
+            # A strong constraint that is never taken rules out only the nodes that enable it.
             is_undecided = (missing & strong & context[LivenessField.EVER_ENABLED]).differs(0)
             verdict = code.select(is_undecided, SCC_UNDECIDED, SCC_ACCEPTING)
             verdicts[scc] = code.select(is_rejected, SCC_REJECTED, verdict)
@@ -219,6 +224,7 @@ def _define_summarise_scc(module: LLVMObject, words: int, id_format: StateIdForm
         acceptance = context.load_array(LivenessField.BUCHI_ACCEPTANCE)
         store = search.load_array(SearchField.STORE)
         active = context[LivenessField.ACTIVE_MASK]
+        # Mark all members first, so that the scan can tell which edges stay inside the SCC.
         with code.for_range(start, until) as index:
             subgraphs[members[index]] = subgraph
         covered, taken = code.variable(0), code.variable(0)

@@ -135,17 +135,22 @@ def _define_explore(words: int, code: FunctionBuilder, search: Array, worker: Ar
     worker[WorkerField.IS_PRE_EVALUATED] = 0
     seed_caches(code, words, worker)
     with code.loop() as chunks:
+        # A ticket names a chunk, and is also its place in the order of commits.
         ticket = search.fetch_and_increment(SearchField.TICKET)
         start = base + ticket * chunk
         chunks.break_if(start >= until)
         remaining = until - start
         stop = start + code.select(remaining < chunk, remaining, chunk)
         cursor = code.variable(start)
+        # A chunk takes several batches if it overflows the buffer or has a state without
+        # successors.  The worker keeps its turn until the last of them.
         with code.loop() as batches:
             _process_chunk(code, words, search, worker, cursor, stop, ticket)
+            # Only the holder of the turn pauses, so everything before `cursor` is committed.
             with code.when(search[SearchField.GENERATED_COUNT] >= search[SearchField.PAUSE_AT]):
                 _halt_workers(code, search, worker, KernelStatus.PAUSED, cursor.get())
             batches.break_if(cursor.get() >= stop)
+        # The release publishes this chunk's commits to the worker that acquires the turn next.
         search.store_release(SearchField.TURN, ticket + 1)
     code.ret(KernelStatus.DONE)
 
@@ -161,22 +166,29 @@ def _process_chunk(
 ) -> None:
     """Expand states from `cursor` until the buffer is full, wait for the turn, and commit."""
     first, last_result = cursor.get(), code.alloca_array(1)
+    # Expanding and filtering, which is most of the work, overlaps with other workers' commits.
     next_ = code.call("kernel.gather", search, worker, first, stop, last_result)
+    # After a bailout, the driver has already committed some steps of the first state.
     is_first = first.equals(search[SearchField.RANGE_START])
     worker[WorkerField.START] = code.select(is_first, search[SearchField.RESUME_POSITION], 0)
     code.call("kernel.filter_expanded", search, worker)
+    # From here on, this worker is the only one that adds states.
     _wait_for_turn(code, search, ticket)
     status = code.call("kernel.commit", search, worker)
     with code.when(status.differs(KernelStatus.DONE)):
         _halt_workers(code, search, worker, status, first)
     cursor.set(next_)
+    # Whatever stopped `gather` is handled only now, after the states before it, as a sequential
+    # search would meet it.
     result = last_result[0]
     with code.when(result.equals(kernel_structs.BAILED_OUT)):
         _halt_workers(code, search, worker, KernelStatus.EXPAND_BAILOUT, next_)
+    # A full buffer usually just ends the batch.  It must grow only if one state does not fit.
     with code.when(result.equals(kernel_structs.BUFFER_FULL) & worker[WorkerField.COUNT].equals(0)):
         _halt_workers(code, search, worker, KernelStatus.BUFFER_FULL, next_)
     with code.when(result.equals(_NO_SUCCESSORS)):
         state = search.load_array(SearchField.STORE).offset(next_ * words)
+        # A state's claim bits are not stored, so `@final` is evaluated again.
         bits = code.call("judge", state)
         with code.when((bits & (1 << kernel_structs.RAISED)).differs(0)):
             _halt_workers(code, search, worker, KernelStatus.FINAL_BAILOUT, next_)
@@ -189,6 +201,7 @@ def _wait_for_turn(code: FunctionBuilder, search: Array, ticket: U64) -> None:
     """Spin until all earlier chunks are committed; return from the call on a halt."""
     spins = code.variable(0)
     with code.loop() as loop:
+        # A worker that halts never passes the turn on, so waiting for it alone would hang.
         with code.when(search.load_acquire(SearchField.HALT).differs(0)):
             code.ret(KernelStatus.DONE)
         loop.break_if(search.load_acquire(SearchField.TURN).equals(ticket))
@@ -220,11 +233,14 @@ def _define_commit(module: LLVMObject, words: int, id_format: StateIdFormat) -> 
 
     def emit_body(code: FunctionBuilder, search: Array, worker: Array) -> None:
         start, count = worker[WorkerField.START], worker[WorkerField.COUNT]
+        # Reserve room as if every candidate were new, so that the table never fills mid-batch.
         required = search[SearchField.STORED_COUNT] + worker[WorkerField.CANDIDATE_COUNT]
         with code.when(required > search[SearchField.CAPACITY]):
             search[SearchField.REQUIRED_CAPACITY] = required
             _return_status(code, search, KernelStatus.STORE_FULL, start)
         candidates = worker.load_array(WorkerField.CANDIDATES, kernel_structs.POSITION_BITS)
+        # Candidates are in the order of their steps, so each new state gets the id and the parent
+        # that a sequential search would give it.
         with code.for_range(0, worker[WorkerField.CANDIDATE_COUNT]) as position:
             _insert_state(code, words, id_format, search, worker, candidates[position])
         with code.when(worker[WorkerField.IS_PRE_EVALUATED].differs(0)):
@@ -275,12 +291,15 @@ def _insert_state(
     state = worker.load_array(WorkerField.SUCCESSORS).offset(position * words)
     hash_ = worker.load_array(WorkerField.HASHES)[position]
     is_pre_evaluated = worker[WorkerField.IS_PRE_EVALUATED].differs(0)
+    # Before the lookup, because a step into a known state can violate a step claim too.
     if has_function(code.module, "judge_step"):
         _record_step_hits(code, words, id_format, search, worker, position, is_pre_evaluated)
     # The filter ran before earlier chunks were committed, so a candidate may be stored now.
     with code.when(finder.find(state, hash_).equals(hash_table.NOT_FOUND)):
         bits = worker.load_array(WorkerField.STATE_BITS)[position]
         _bail_out_if(code, search, worker, position, bits, is_pre_evaluated)
+        # An excluded state is stored, so that it is checked only once, but it is not expanded and
+        # does not count against the limit.
         is_excluded = (bits & search[SearchField.EXCLUDED_MASK]).differs(0).as_u64()
         state_id = search[SearchField.STORED_COUNT]
         excluded_count = search[SearchField.EXCLUDED_COUNT]
@@ -294,6 +313,7 @@ def _insert_state(
         with code.when(is_excluded.differs(0)):
             hash_table.mark_excluded(search, state_id)
             search[SearchField.EXCLUDED_COUNT] = excluded_count + 1
+        # The state is copied first: other workers may follow the entry as soon as it appears.
         bucket = hash_table.bucket_at(finder.table, finder.free_bucket[0])
         hash_table.insert_into_bucket(bucket, id_format, hash_, state_id)
         search[SearchField.STORED_COUNT] = state_id + 1

@@ -98,6 +98,8 @@ def define_find(module: LLVMObject, words: int, id_format: StateIdFormat) -> Non
                 with code.when(states_differ(code, words, other, state).equals(0)):
                     code.ret(state_id)
                 matches.set(matches.get() & (matches.get() - 1))
+            # An insertion takes the first bucket with room and nothing is removed, so the state
+            # cannot lie beyond one that has room.
             with code.when(count.differs(id_format.slots)):
                 free_bucket[0] = bucket_index.get()
                 code.ret(NOT_FOUND)
@@ -193,6 +195,8 @@ def _probe_and_insert(
         bucket = bucket_at(table, bucket_index.get())
         count = load_entry_count(bucket)
         with code.when(count < id_format.slots):
+            # Unlike an insertion, this raises the count first, to claim the slot against other
+            # writers.  Nothing reads the table meanwhile.
             is_claimed = bucket.compare_and_swap(_COUNT_OFFSET, count, count + 1)
             with code.when(is_claimed):
                 _write_entry(bucket, id_format, count, hash_, state_id)

@@ -127,6 +127,7 @@ class _Stages:
             keep = or_new_hit(is_kept(parent, state), position)
             with code.when(keep) if words > _BRANCH_FREE_WORDS else nullcontext():
                 hashes[position] = hash_table.hash_state(code, words, state)
+            # Write always and advance only if kept, which needs no branch.
             candidates[count.get()] = position
             count.set(count.get() + keep.as_u64())
         worker[WorkerField.CANDIDATE_COUNT] = count.get()
@@ -167,6 +168,8 @@ class _Stages:
         def is_missing(position: dsl.U64, state: dsl.Array) -> dsl.Bool:
             entry = entry_at(position)
             difference = hash_table.states_differ(code, words, entry, state)
+            # Entered before it is committed.  That is safe, since a later duplicate is in this
+            # batch or a later one, and the cache is cleared if this batch is discarded.
             hash_table.copy_state(code, words, state, entry)
             return difference.differs(0)
 
@@ -190,6 +193,7 @@ class _Stages:
             bucket = home(position)
             count = hash_table.load_entry_count(bucket)
             matches = hash_table.match_tags(bucket, hashes[position], count)
+            # The extra bit keeps the slot inside the bucket when no tag matches.
             slot = (matches | (1 << id_format.slots - 1)).trailing_zeros()
             state_id = code.select(
                 matches.equals(0), 0, hash_table.load_state_id(bucket, id_format, slot)
@@ -198,6 +202,8 @@ class _Stages:
             overflows = matches.equals(0) & count.equals(id_format.slots)
             bucket.offset(overflows.as_u64() * kernel_structs.BUCKET_BYTES).prefetch()
 
+        # Two passes, so that the cache misses of a whole batch overlap: the second reads the
+        # buckets that the first has requested.
         self._for_each_candidate(lambda position, _: home(position).prefetch())
         self._for_each_candidate(prefetch_state)
 
@@ -224,6 +230,7 @@ class _Stages:
         self._retain(is_new)
         with code.when(back_edges.get().differs(0)):
             search.load_array(SearchField.FACTS).store_release(Fact.BACK_EDGE, 1)
+        # Claims are evaluated here, in parallel, although the commit may yet find a duplicate.
         self._for_each_candidate(judge)
 
     def _for_each_candidate(self, visit: Callable[[dsl.U64, dsl.Array], None]) -> None:

@@ -197,17 +197,23 @@ class _ParallelBFS:
     ) -> Iterator[limits.Prefix]:
         """Search, yielding the counts before each level and, for `observer`, within wide ones."""
         for batch in initial:
+            # A resumed search has these states already, but the caller records the batches as they
+            # are consumed.
             if self._resumption is None:
                 self._insert_initial_states(batch)
         distinct = 0 if self._resumption is None else self._resume(self._resumption)
         max_depth = self._config.limits.depth
+        # The store is also the queue.  It holds the states that a constraint excludes, which the
+        # kernel skips, so only the distinct count says whether a level has any work.
         while self.arrays.distinct_count > distinct:
             distinct = self.arrays.distinct_count
             self.arrays.begin_level(self._expanded)
+            # As in the Python engine, a violation stops the search only between levels.
             if (self._has_violation and not self._config.keep_going) or self._is_at_goal:
                 raise interface.StopSearch(Reason.STOPPED)
             if self._depth == max_depth:
                 raise interface.StopSearch(Reason.DEPTH)
+            # The level's end is fixed before its successors are appended.
             depth, level_end = self._depth + 1, self.arrays.stored_count
             while self._expanded < level_end:
                 yield (counts := self._counts)
@@ -284,11 +290,15 @@ class _ParallelBFS:
         """Expand the states before `until`, in a level that began with `distinct` states."""
         base, skip = self._expanded, 0
         self._level_end, self._distinct_before_level = level_end, distinct
+        # Every state before `base` is fully expanded, and the first `skip` steps of `base` are
+        # committed.  The kernel returns for anything that it cannot do, and restarts from that
+        # pair, so no step is lost or counted twice.
         while base < until:
             status = self._run_time_slice(base, skip, until)
             try:
                 base, skip = self._handle_expand_status(status, base, skip, until)
             finally:
+                # Also if a limit ends the level: its first new state has raised the depth.
                 if self.arrays.distinct_count > distinct:
                     self._max_depth = self._depth
             self._expanded = base
@@ -322,6 +332,8 @@ class _ParallelBFS:
                 buffers = self._buffers[self._context[SearchField.WORKER]]
                 position = self._context[SearchField.POSITION]
                 parent, index = buffers.parents[position], buffers.sibling_index(position)
+                # If the layout overflows here, the resumed search expands the parent again, so its
+                # earlier steps must be taken out of the counts.
                 counted = (
                     buffers.actions[sibling] for sibling in range(position - index, position)
                 )
@@ -349,12 +361,15 @@ class _ParallelBFS:
         ):
             context[field] = value
         start = time.perf_counter()
+        # A small range runs on one worker.  The ids are the same either way.
         count = self._config.workers if until - base >= self._config.parallel_threshold else 1
         self._watch_for_back_edges(count)
         self._cpu_seconds += self._call_on_pool(
             *(partial(self._run_worker, buffers) for buffers in self._buffers[:count])
         )[0]
         elapsed = time.perf_counter() - start
+        # No worker is running, and the state of the search is in the contexts, so the kernel can be
+        # replaced between any two slices.
         if self._next_tier is not None and self._cpu_seconds > self._next_tier.after_s:
             self._kernel = Future(self._next_tier.compile).result()
             self._kernel.skip_claims(self._masks.unselected)
@@ -366,6 +381,8 @@ class _ParallelBFS:
             # A discarded batch has left states in the caches that were never stored.
             for buffers in self._buffers[:count]:
                 buffers.clear_caches()
+        # The kernel has no clock and pauses after a number of steps.  Aim the next slice at the
+        # target duration, but grow it at most fourfold, in case this one was unusually fast.
         if status is KernelStatus.PAUSED:
             work_per_slice = (
                 (context[SearchField.GENERATED_COUNT] - generated) * _KERNEL_TIME_SLICE_S / elapsed
@@ -410,6 +427,7 @@ class _ParallelBFS:
     # The slow path
 
     def _grow_table(self) -> None:
+        # A limit may end the rehashing halfway, and lookups would then miss stored states.
         self._is_table_complete = False
         if not self.arrays.grow_table(self._context[SearchField.REQUIRED_CAPACITY]):
             self._is_table_complete = True
@@ -448,6 +466,7 @@ class _ParallelBFS:
             if not steps:
                 self._check_deadlock(state_id)
             return
+        # The error is recorded at its place among the steps, as the Python engine meets it.
         self._insert_successors(steps[:raised], state_id)  # a limit may end the search here
         if self._first_step_error is None:
             self._first_step_error = state_id
@@ -529,6 +548,7 @@ class _ParallelBFS:
         single.bits[0], single.step_bits[0] = bits, step_bits
         single.context[WorkerField.START], single.context[WorkerField.COUNT] = 0, 1
         done = 0
+        # The insertion may find the table full, and is repeated once that has grown.
         while not done:
             status = self._kernel.insert_evaluated(self._context.address, single.context.address)
             done = self._handle_insert_status(

@@ -118,6 +118,7 @@ class _LabellingEmitter:
         self._copy_words(memory, state, original, self.words)
         memory.store_word(original, self.words, emitter.constant(0))
         self._store_identity_permutation(memory, images)
+        # The group has one class of two elements; this is the position of the second.
         first = next(
             position for position in range(1, self.size) if self.start[position] != position
         )
@@ -164,10 +165,13 @@ class _LabellingEmitter:
         colouring = colour_refinement.ColourRefinementEmitter(
             emitter, self.bases, colours, signatures
         )
+        # Each stage hashes with the colours that the one before has left, and is skipped if the
+        # elements in its fields are told apart already.
         for stage in self.stages:
             with emitter.if_then(colouring.has_ties(stage)):
                 colouring.zero_buffer(signatures, self.size)
                 for slot in stage:
+                    # The field's number keeps equal values in different fields from hashing alike.
                     context = emitter.constant(self.layout.slots.index(slot) + 1)
                     address = BitAddress(state, slot.offset)
                     colouring.add_signatures(slot.field.type, address, context)
@@ -214,6 +218,7 @@ class _LabellingEmitter:
         with emitter.for_range(self.size) as position:
             element = memory.load_word(order, position)
             old, here = memory.load_word(colours, element), memory.load_word(signatures, element)
+            # The old colour counts too, so cells only split, even where signatures collide.
             differs = builder.or_(
                 builder.icmp_unsigned("!=", old, builder.load(colour)),
                 builder.icmp_unsigned("!=", here, builder.load(signature)),
@@ -260,11 +265,13 @@ class _LabellingEmitter:
         before = builder.load(cells)
         after = builder.call(self.refine, [state, order, colours, before])
         builder.store(after, cells)
+        # Every cell is a single element, which fixes the renaming.
         emitter.jump_if(emitter.equals(after, self.size), leaf)
         has_split = builder.icmp_unsigned("!=", after, before)
         if len(self.stages) == 1:  # the ties that are left after several are mostly automorphisms
             emitter.jump_if(has_split, again)
 
+        # Branching multiplies the work, so it waits until refinement has stopped splitting.
         def split_cell(first: Value) -> None:
             emitter.jump_if(has_split, again)
             self._branch_on_cell(memory, first, after)
@@ -292,6 +299,8 @@ class _LabellingEmitter:
                 other = memory.load_word(order, following)
                 is_in = builder.icmp_unsigned("==", memory.load_word(colours, other), start)
                 emitter.jump_if(builder.not_(is_in), end)
+                # Neighbours suffice: adjacent swaps generate all permutations of the cell.  If each
+                # leaves the state unchanged, every order of the cell gives the same leaf.
                 same = builder.call(self.swaps, [state, memory.load_word(order, current), other])
                 with emitter.if_then(builder.not_(same)):
                     split_cell(start)
@@ -303,6 +312,7 @@ class _LabellingEmitter:
         emitter, builder = memory.emitter, memory.builder
         state, order, colours, _, best = emitter.arguments
         one, size = emitter.constant(1), emitter.constant(self.size)
+        # Refinement changes a partition in place, so each branch works on a copy.
         inner_order = memory.alloca_buffer(self.size)
         inner_colours = memory.alloca_buffer(self.size)
         inner_cells = builder.add(cells, one)
@@ -356,6 +366,8 @@ class _LabellingEmitter:
         with emitter.for_range(self.size) as index:
             element = memory.load_word(order, index)
             after_start = builder.icmp_unsigned(">=", index, start)
+            # The chosen element moves to the front of its cell and keeps the colour `start`.  The
+            # rest of the cell then begins one position later, which is their new colour.
             is_shifted = builder.and_(after_start, builder.icmp_unsigned("<", index, position))
             target = builder.select(is_shifted, builder.add(index, one), index)
             is_chosen = builder.icmp_unsigned("==", index, position)
@@ -378,6 +390,7 @@ class _LabellingEmitter:
         moved = emitter.constant(0)
         for position, home in enumerate(self.home):
             element = memory.load_word(order, position)
+            # Cells never cross the boundary of a class, so the renaming is within the group.
             memory.store_word(images, element, emitter.constant(self.index[home]))
             moved = builder.or_(moved, builder.xor(element, emitter.constant(home)))
         is_identity = emitter.equals(moved, 0)
@@ -394,6 +407,7 @@ class _LabellingEmitter:
         emitter = self._begin_function("least", llvm.VOID, [llvm.WORDS])
         (state,) = emitter.arguments
         memory = PackedAccess(emitter)
+        # Every leaf permutes the original, which therefore stays unchanged until the end.
         original, best = memory.alloca_buffer(self.words), memory.alloca_buffer(self.words)
         order, colours = memory.alloca_buffer(self.size), memory.alloca_buffer(self.size)
         self._copy_words(memory, state, original, self.words)

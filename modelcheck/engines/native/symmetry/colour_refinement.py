@@ -94,6 +94,7 @@ class ColourRefinementEmitter(PackedAccess):
             return self.hash_words(*(self.load_bits(*chunk) for chunk in chunks))
         builder, location = self.builder, self._resolve(type_, location)
         if isinstance(type_, ty.SortType):
+            # The colour, never the element's index, which a renaming would change.
             return self.load_word(self._colours, self._element_index(type_, location))
         if isinstance(type_, ty.RecordType):
             parts = self._fields(type_, location)
@@ -101,6 +102,7 @@ class ColourRefinementEmitter(PackedAccess):
             elements = [
                 (self._rank(part, at), part) for part, at in parts if isinstance(part, ty.SortType)
             ]
+            # Colours alone cannot tell (a, a) from (a, b) while a and b share a cell.
             return self.hash_words(*hashes, *self._pairwise_equalities(elements))
         result = self.emitter.variable(0)
 
@@ -156,12 +158,14 @@ class ColourRefinementEmitter(PackedAccess):
             inside = self.hash_words(context, *hashes)
             self.add_signatures(*key, inside)
             if item is not None and not self._has_no_permuted_sort(item[0]):
+                # Hashed once more, to tell an occurrence in the value from one in the key.
                 self.add_signatures(*item, self.hash_words(inside))
 
         match type_:
             case ty.SortType():
                 element = self._element_index(type_, location)
                 before = self.load_word(self._signatures, element)
+                # A sum again, since the order in which occurrences are met depends on the names.
                 signature = self.builder.add(before, self.hash_words(context))
                 self.store_word(self._signatures, element, signature)
             case ty.RecordType():

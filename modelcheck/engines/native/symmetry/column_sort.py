@@ -36,12 +36,15 @@ class ColumnSortEmitter(PackedAccess):
         self, state: Value, segments: tuple[StridedBits, ...], members: tuple[int, ...]
     ) -> None:
         width = sum(segment.width for segment in segments)
+        # A column becomes one wide integer.  Any total order on them would do, and equal columns
+        # are interchangeable, so the sort need not be stable.
         columns = [self._load_column(state, segments, member, width) for member in members]
         if len(members) <= _MAX_NETWORK_SIZE:
             for low, high in batcher_network(len(members)):
                 self._compare_exchange(columns, low, high)
         else:
             columns = self._insertion_sort(columns)
+        # All columns are loaded by now, so their old bits can go.
         self._clear_columns(state, segments, members)
         for member, column in zip(members, columns, strict=True):
             self._store_column(state, segments, member, column)
@@ -214,6 +217,7 @@ class _ColumnFinder:
     def _map_segments(self, key: Type, value: Type, offset: int) -> Iterator[StridedBits]:
         values, width = offset + cardinality(key), bit_width(value)
         if not self._mentions_sort(key):
+            # Permuting the key's sort would move these bits between segments.
             if not self._has_no_permuted_sort(key):
                 raise _NotSeparable
             for rank in range(cardinality(key)):
@@ -251,6 +255,7 @@ class _ColumnFinder:
         progressions = [(0, 0)]
         for (_, part), stride in zip(fields, field_strides(fields), strict=True):
             if self._mentions_sort(part):
+                # A second field of this sort: the rank would refer to two elements.
                 if any(step for _, step in progressions):
                     raise _NotSeparable
                 field_progressions = self._rank_progressions(part)
