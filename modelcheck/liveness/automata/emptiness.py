@@ -10,14 +10,12 @@ from itertools import chain
 from modelcheck.liveness.automata import lasso as lassos
 from modelcheck.liveness.automata.buchi import BuchiAutomaton, negate
 from modelcheck.liveness.automata.graph import (
-    FairGraph,
     FairnessMasks,
     LabelledGraph,
     StateLasso,
-    fairness_masks,
 )
 from modelcheck.liveness.automata.scc import nontrivial_sccs
-from modelcheck.semantics.ltl import Fairness, Formula
+from modelcheck.semantics.ltl import Formula
 
 
 class EmptinessCheck:
@@ -35,11 +33,16 @@ class EmptinessCheck:
     ) -> StateLasso | None:
         """Return a lasso that violates the formula and is fair to `fair`, or `None`.
 
+        A lasso that ends in stuttering is preferred, and is a shortest such one. Any other has a
+        short stem and a short cycle, but is not necessarily shortest.
+
         `may_stutter` says whether an execution may end in a state. By default it may where none of
         the constraints is enabled.
         """
         product, may_end = self._product, may_stutter or fair.may_stutter
         ends, after = list[int](), 0
+        # The graph has no self-loops, so a lasso that ends by stuttering is no cycle of the
+        # product.  It is sought first, since it needs no SCCs and can end the exploration early.
         for node in product.stutter_accepting_nodes():
             # All the ends of one level are kept, so that the best stem can be chosen later.
             if ends and node >= after:
@@ -79,18 +82,6 @@ class EmptinessCheck:
         )
 
 
-def find_lasso(formula: Formula, kinds: Fairness, graph: FairGraph) -> StateLasso | None:
-    """Return a fair lasso that violates the formula, or `None` if there is none.
-
-    A lasso that ends in stuttering is preferred, and is a shortest such one. Any other has a short
-    stem and a short cycle, but is not necessarily shortest.
-
-    Cost: linear in the size of the product, plus as much again for each strong fairness constraint
-    that forces a decomposition.
-    """
-    return EmptinessCheck(formula, graph).find_fair_lasso(fairness_masks(kinds, graph))
-
-
 # --- Find a fair accepting SCC by recursive SCC decomposition (Streett emptiness).
 
 
@@ -108,10 +99,13 @@ def nearest_fair_scc(product: Product, fair: FairnessMasks) -> tuple[int, frozen
         worklist = [maximal_scc]
         while worklist:
             nodes = worklist.pop()
+            # Nodes are numbered in BFS order, so the least has the shortest stem, and no part of
+            # this SCC has a shorter one.
             nearest = min(nodes)
             if best is not None and best[0] <= nearest:
                 continue
             scc = frozenset(nodes)
+            # A part of an accepting SCC may have lost an acceptance set.
             if not product.is_accepting(scc):
                 continue
             missing = _unsatisfied_fairness(product, fair, scc)
@@ -122,6 +116,8 @@ def nearest_fair_scc(product: Product, fair: FairnessMasks) -> tuple[int, frozen
             if remaining == scc:
                 best = nearest, scc
             else:
+                # What is left may fall apart, or lose the edges that took other constraints, so
+                # each part is judged again.
                 worklist += nontrivial_sccs(remaining, product.successors)
     return best
 
@@ -171,8 +167,12 @@ class Product:
         self._node_ids: dict[int, dict[int, int]] = {}
         self._targets = array("q")
         self._edge_acceptance: list[int] = []
+        # Nodes are expanded in the order of their ids, so their edges form compressed sparse rows,
+        # and the number of rows is the head of the BFS queue.
         self._offsets = array("q", [0])
         self._accepted: list[int] = []
+        # A node's Büchi state has already read the label of its position, so the initial nodes come
+        # from the start state's transitions, not from that state itself.
         for start in graph.starts:
             for transition in automaton.transitions(automaton.start, self._stutter_label(start)):
                 self._intern_node(start, transition.target, -1)
@@ -202,6 +202,7 @@ class Product:
 
     def stutter_accepting_nodes(self) -> Iterator[int]:
         """Explore the product, and yield the nodes that accept stuttering, in BFS order."""
+        # Each call resumes the one exploration, so it first repeats what earlier calls found.
         yield from self._accepted
         while (node := len(self._offsets) - 1) < len(self._states):
             # If this raises, the node stays unexpanded, so a retry misses nothing.
@@ -210,6 +211,7 @@ class Product:
             if is_accepted:
                 self._accepted.append(node)
             self._expand_node(node)
+            # Only after the expansion, since the caller may never resume this generator.
             if is_accepted:
                 yield node
 
@@ -263,6 +265,8 @@ class Product:
         for after, label in self._steps(state):
             for transition in self._automaton.transitions(buchi_state, label):
                 self._targets.append(self._intern_node(after, transition.target, node))
+                # Acceptance is a property of edges, so an SCC must contain the edge, not only its
+                # target.
                 self._edge_acceptance.append(transition.acceptance)
         self._offsets.append(len(self._targets))
 
