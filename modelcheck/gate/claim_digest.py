@@ -19,6 +19,7 @@ from types import FunctionType, ModuleType
 from typing import Final, TypeAlias, cast
 
 from modelcheck.lang import Component, Spec
+from modelcheck.lang.marks import ALIASES
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.loader.syntax.language_imports import ApiImports, find_api_imports
@@ -44,7 +45,8 @@ def claim_digest(file: LoadedFile, spec: type) -> str:
     It depends only on the user's source, not on parameters or versions.
     """
     lineage = {(base.__module__, base.__name__) for base in spec.__mro__}
-    roots: list[_Tokens] = []
+    # A manifest may list a proof by an alias, whose target is therefore part of what it claims.
+    roots: list[_Tokens] = [(f"{a}={b}",) for a, b in getattr(spec, ALIASES, {}).items()]
     definitions: _Definitions = {}
     modules = user_modules(file)
     for module in modules.values():

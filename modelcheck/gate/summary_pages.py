@@ -122,7 +122,7 @@ def _claim_summaries(
 
 def _describe_proof(main: Sequence[tuple[Job, GateRow]], name: str) -> str:
     """Describe how a claim is proved: for which parameters, by induction, or as a lemma."""
-    proving = [job.expected for job, _ in main if job.expected.proved]
+    proving = [j.expected.with_full_names(r.names.resolve) for j, r in main if j.expected.proved]
     proved = [expected for expected in proving if name in expected.proved]
     constants = max((expected.for_all for expected in proved), key=len, default=())
     if constants:

@@ -204,14 +204,15 @@ class ClaimNames(NamedTuple):
     def resolve(self, name: str) -> str:
         """Return the full name that `name` selects.  Every name that a user gives comes here.
 
-        An exact name wins, then an alias, then the only full name that ends in `.name`.  An unknown
-        or ambiguous name is left for the caller to reject, with the hint of `did_you_mean`.
+        An exact name wins, then the only full name that ends in `.name`, then an alias, which so
+        never hides a claim.  An unknown or ambiguous name is left for the caller to reject.
         """
         known = {*self.declared, *IMPLICIT_CLAIMS}
-        if name not in known:
-            name = dict(self.aliases).get(name, name)
-        matches = [full for full in known if full.endswith(f".{name}")]
-        return matches[0] if len(matches) == 1 and name not in known else name
+        for wanted in (name, dict(self.aliases).get(name, name)):
+            matches = {wanted} & known or {full for full in known if full.endswith(f".{wanted}")}
+            if len(matches) == 1:
+                return matches.pop()
+        return dict(self.aliases).get(name, name)
 
     def resolve_all(self, names: Iterable[str]) -> tuple[str, ...]:
         """Resolve each name, and drop the duplicates."""

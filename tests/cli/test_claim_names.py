@@ -17,7 +17,9 @@ from modelcheck.cli.app import mc_group
 from modelcheck.cli.main import run
 from modelcheck.cli.shell_completion import completion_candidates
 from modelcheck.explorer.goals import find_path
+from modelcheck.gate.claim_digest import claim_digest
 from modelcheck.ir.claims import ClaimNames
+from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.exit_codes import ExitCode
@@ -118,13 +120,13 @@ def verdicts(report: str) -> list[str]:
         ("own", "own"),
         ("deadlock", "deadlock"),
         ("old", "h.order"),
-        ("valid", "h.order"),
+        ("valid", "h.valid"),
         ("inner.both", "h.inner.both"),
         ("both", "both"),
         ("der", "der"),
     ],
 )
-def test_an_exact_name_wins_then_an_alias_then_a_unique_suffix(name: str, full: str) -> None:
+def test_an_exact_name_wins_then_a_unique_suffix_then_an_alias(name: str, full: str) -> None:
     declared = ("own", "h.own", "h.deadlock", "h.order", "h.valid", "h.both", "h.inner.both")
     aliases = (("own", "h.order"), ("old", "order"), ("valid", "h.order"))
     assert ClaimNames(declared, aliases).resolve(name) == full
@@ -302,6 +304,25 @@ def test_a_manifest_may_use_short_names_and_aliases(mc: Command) -> None:
         code, report = mc("gate relay.py")
         assert problem in report
         assert (code == ExitCode.HOLDS) == (problem == "all as declared")
+
+
+@pytest.mark.usefixtures("mc")
+def test_an_alias_that_selects_another_claim_changes_the_digest() -> None:
+    digests = set()
+    for target in ("no_creation", "no_duplication"):
+        Path("relay.py").write_text(RELAY.replace(ALIASES, f'@aliases(once="{target}")'), "utf-8")
+        file = load_spec_file(Path("relay.py"), {})
+        digests.add(claim_digest(file, file.main_spec().cls))
+    assert len(digests) == 2
+
+
+@pytest.mark.thorough
+def test_the_summary_shows_a_proof_that_the_manifest_names_by_an_alias(mc: Command) -> None:
+    Path("relay.toml").write_text(MANIFEST, encoding="utf-8")
+    Path("modelcheck.toml").write_text('[folder]\npages = "summary"', encoding="utf-8")
+    assert mc("gate . --write --yes")[0] == ExitCode.HOLDS
+    lines = Path("summary.md").read_text(encoding="utf-8").splitlines()
+    assert any("no_duplication" in line and "by induction" in line for line in lines)
 
 
 def test_lemmas_that_hold_share_a_line_after_the_guarantees(mc: Command) -> None:

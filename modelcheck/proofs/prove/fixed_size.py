@@ -123,7 +123,7 @@ class _Prover:
             self._prove_mutually(context, candidates, all_goals)
         context = self._prove_sequentially(context, wanted, unknown)
         if not all(isinstance(self.proofs[goal.name], Proved) for goal in wanted):
-            # Claims that were not selected are proved only now, to serve as lemmas.
+            # Unselected claims get an induction of their own only now, to serve as lemmas.
             context = self._prove_sequentially(context, all_goals, unknown)
             if unknown is None and not lemmas_need_claims:
                 self._prove_mutually(context, candidates, all_goals)
@@ -185,8 +185,8 @@ class _Prover:
         """Prove goals one at a time until no progress is made, assuming each once proved."""
         results, context = self.proofs, context.with_shared_solvers()
         known = context.known_names
-        # A goal is assumed only after its own proof, so no argument is circular.  Each proof
-        # strengthens the hypotheses of the goals that failed before it, hence the repetition.  A
+        # A goal is assumed only after its own proof, so no argument is circular.  A proof may
+        # strengthen the hypotheses of the goals that failed before it, hence the repetition.  A
         # refuted goal is not tried again: a timeout would overwrite its counterexample.
         while True:
             undecided = [goal for goal in wanted if not is_decided(results.get(goal.name))]
