@@ -12,9 +12,8 @@ satisfiability modulo theories", CAV 2009.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from itertools import product
 from typing import Final
 
 from modelcheck.proofs.first_order import cardinality
@@ -24,6 +23,7 @@ from modelcheck.proofs.first_order.model_finding import (
     Pairs,
     Quantified,
     _Existential,
+    ground_tuples,
 )
 from modelcheck.proofs.first_order.signature import LENGTH_SUFFIX, sort_size_constant
 from modelcheck.proofs.smt import terms as smt
@@ -122,7 +122,7 @@ class IndexModelFinder(ModelFinder):
         count = len(self._instances)
         for number, universal in enumerate(tuple(self._universals)):
             if any(map(z3.is_int, universal.bound)) and smt.is_true_in(model, universal.guard):
-                for chosen in _choices(universal.bound, terms):
+                for chosen in ground_tuples(universal.bound, terms):
                     key = (number, *(term.get_id() for term in chosen))
                     pairs = (*universal.substitution, *zip(universal.bound, chosen, strict=True))
                     if not (key in self._instances or self._is_true(universal.body, model, pairs)):
@@ -135,15 +135,9 @@ class IndexModelFinder(ModelFinder):
             return super()._is_true(node, model, pairs)
         truths = (
             self._is_true(node.body, model, (*pairs, *zip(node.bound, chosen, strict=True)))
-            for chosen in _choices(node.bound, self._candidates)
+            for chosen in ground_tuples(node.bound, self._candidates)
         )
         return all(truths) if node.is_universal else any(truths)
-
-
-def _choices(
-    bound: Sequence[Term], terms: Mapping[str, Sequence[Term]]
-) -> Iterator[tuple[Term, ...]]:
-    return product(*(terms.get(str(variable.sort()), ()) for variable in bound))
 
 
 def _by_value(terms: Sequence[Term], model: Term) -> dict[str, Term]:

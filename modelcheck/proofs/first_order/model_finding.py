@@ -409,7 +409,7 @@ class ModelFinder:
                 truths = (self._is_true(part, model, pairs) for part in parts)
                 return all(truths) if is_all else any(truths)
             case Quantified(bound, body, is_universal=is_all):
-                tuples = self._tuples(bound)
+                tuples = ground_tuples(bound, self.elements)
                 substitutions = ((*pairs, *zip(bound, chosen, strict=True)) for chosen in tuples)
                 truths = (
                     self._is_true(body, model, substitution) for substitution in substitutions
@@ -452,7 +452,7 @@ class ModelFinder:
         """Offer the elements added since the last try as witnesses of `existential`."""
         del self._pending_existentials[existential.guard.get_id()]
         disjuncts: list[Formula] = []
-        for chosen in self._tuples(existential.bound):
+        for chosen in ground_tuples(existential.bound, self.elements):
             if any(self._element_indexes[term.get_id()] >= existential.tried for term in chosen):
                 pairs = zip(existential.bound, chosen, strict=True)
                 disjuncts.append(
@@ -464,10 +464,6 @@ class ModelFinder:
 
     def _defer_existential(self, existential: _Existential) -> None:
         self._pending_existentials[existential.guard.get_id()] = existential
-
-    def _tuples(self, bound: Sequence[Term]) -> Iterator[tuple[Term, ...]]:
-        """Return every tuple of the current elements for these variables."""
-        return product(*(self.elements.get(str(variable.sort()), ()) for variable in bound))
 
     @property
     def _element_count(self) -> int:
@@ -506,14 +502,14 @@ class ModelFinder:
         self.elements.setdefault(sort, []).append(term)
         for universal in tuple(self._universals):
             if any(str(one.sort()) == sort for one in universal.bound):
-                for chosen in self._tuples(universal.bound):
+                for chosen in ground_tuples(universal.bound, self.elements):
                     if any(element is term for element in chosen):
                         self._assert_instance(universal, chosen)
 
     def _add_universal(self, universal: _Universal) -> None:
         """Register a universal formula and instantiate it on all current elements."""
         self._universals.append(universal)
-        for chosen in self._tuples(universal.bound):
+        for chosen in ground_tuples(universal.bound, self.elements):
             self._assert_instance(universal, chosen)
 
     def _assert_instance(self, universal: _Universal, chosen: tuple[Term, ...]) -> None:
@@ -608,3 +604,10 @@ def make_model_finder(
     for formula in formulas:
         finder.assert_formula(converter.convert(formula), True)
     return finder
+
+
+def ground_tuples(
+    bound: Sequence[Term], terms: Mapping[str, Sequence[Term]]
+) -> Iterator[tuple[Term, ...]]:
+    """Return every tuple of `terms`, which are given by sort, for these variables."""
+    return product(*(terms.get(str(variable.sort()), ()) for variable in bound))
