@@ -348,7 +348,7 @@ class Lookup(Located):
     operand: Expr
     key: Expr
     type: Type
-    is_presumed: bool = field(default=False, kw_only=True, repr=False, metadata=ty.DIGEST_IF_SET)
+    is_presumed: bool = ty.added_field(False)
     """Whether a missing key means that the spec must be compiled again, on weaker presumptions."""
 
     @property
@@ -544,7 +544,7 @@ class ListComprehension(Located):
     element: Expr
     generators: tuple[Generator, ...]
     type: ty.ListType | ty.IterableType
-    first_only: bool = field(default=False, kw_only=True, repr=False, metadata=ty.DIGEST_IF_SET)
+    first_only: bool = ty.added_field(False)
     """Whether only the first item is read, as by `next`, so that later ones do not raise.
 
     Native code evaluates them anyway, and leaves a step that raises to the Python engine.

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal, NewType, NoReturn, TypeAl
 from modelcheck.ir.claims import ClaimKind, ClaimNames
 from modelcheck.ir.expr import Expr, Located
 from modelcheck.ir.processes import Instance, Process, resumed_instance
-from modelcheck.ir.types import DIGEST_IF_SET, NEVER, IterableType
+from modelcheck.ir.types import DIGEST_IF_SET, NEVER, IterableType, added_field
 from modelcheck.ir.values import Record
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.span import Span
@@ -53,7 +53,7 @@ class Action:
     actor: str | None = None
     hears: str | None = None
     timeout: bool = field(default=False, repr=False, metadata=DIGEST_IF_SET)
-    expiry: Expr | None = field(default=None, kw_only=True, repr=False, metadata=DIGEST_IF_SET)
+    expiry: Expr | None = added_field(None)
     """Modulo shifts: true of a step that no cycle can take without leaving the arguments behind.
 
     Such a step meets their fairness constraint.
@@ -110,9 +110,7 @@ class Refinement:
     abstract: Typed
     mapped: str
     compares_fairness: bool = False
-    restoring: Function | None = field(
-        default=None, kw_only=True, repr=False, metadata=DIGEST_IF_SET
-    )
+    restoring: Function | None = added_field(None)
     """Modulo shifts: the mapping of a state as it was before it was normalised."""
 
     @property
@@ -191,9 +189,7 @@ class Module(Located):
     """The parameters that the spec does not depend on."""
     fixed: tuple[tuple[str, Value], ...] = field(default=(), compare=False)
     """The sort sizes and constants that are neither parameters nor derived from them."""
-    has_bodies: bool = field(
-        default=True, kw_only=True, compare=False, repr=False, metadata=DIGEST_IF_SET
-    )
+    has_bodies: bool = added_field(True, compare=False)
     """False on the Python tier, where a module has declarations only: see `NO_BODY`."""
     histories: tuple[History, ...] = field(default=(), kw_only=True, compare=False, repr=False)
     """Where the histories are, for reports. Their fields and claims are listed with the others."""
@@ -201,13 +197,9 @@ class Module(Located):
     """The `@process`es, for reports. Their fields and actions are listed with the others."""
     aliases: tuple[tuple[str, str], ...] = field(default=(), compare=False, repr=False)
     """Further names that select claims.  They are no part of the model, nor of its digest."""
-    normalised: tuple[MonotonicSort, ...] = field(
-        default=(), kw_only=True, repr=False, metadata=DIGEST_IF_SET
-    )
+    normalised: tuple[MonotonicSort, ...] = added_field(())
     """The sorts modulo whose shifts states are identified: see `passes.shift_normalisation`."""
-    tracked: TrackedParameter | None = field(
-        default=None, kw_only=True, repr=False, metadata=DIGEST_IF_SET
-    )
+    tracked: TrackedParameter | None = added_field(None)
 
     def claims_of_kind(self, kind: ClaimKind) -> tuple[Claim, ...]:
         """Return the claims of one kind, in source order."""

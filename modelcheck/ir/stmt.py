@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from typing import TypeAlias
 
 from modelcheck.ir.expr import Call, Expr, Located
-from modelcheck.ir.types import DIGEST_IF_SET, Type
+from modelcheck.ir.types import Type, added_field
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,9 +57,7 @@ class Assign(Located):
     place: Place
     value: Expr
     in_place: bool = field(default=False, kw_only=True)
-    is_move: bool = field(
-        default=False, kw_only=True, compare=False, repr=False, metadata=DIGEST_IF_SET
-    )
+    is_move: bool = added_field(False, compare=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,9 +76,7 @@ class Fail(Located):
 
     why: str
     asserted: bool = field(default=False, kw_only=True)
-    is_limit: bool = field(
-        default=False, kw_only=True, compare=False, repr=False, metadata=DIGEST_IF_SET
-    )
+    is_limit: bool = added_field(False, compare=False)
 
 
 @dataclass(frozen=True, slots=True)

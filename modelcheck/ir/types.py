@@ -11,7 +11,7 @@ from enum import Enum
 from math import lcm
 from operator import lt
 from types import MappingProxyType
-from typing import Final, TypeAlias
+from typing import Any, Final, TypeAlias
 
 from modelcheck.ir.values import Value, format_value, is_dict_name, is_tuple, tuple_name
 
@@ -20,6 +20,11 @@ DIGEST_IF_SET: Final = MappingProxyType({"digest_if_set": True})
 
 Adding such an attribute leaves the digests of existing specs unchanged.
 """
+
+
+def added_field(default: object, *, compare: bool = True) -> Any:  # noqa: ANN401  # as `field`
+    """Return a keyword-only attribute that `repr` omits, and the digest too while it is unset."""
+    return field(default=default, kw_only=True, compare=compare, repr=False, metadata=DIGEST_IF_SET)
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,9 +51,7 @@ class IntType:
 
     low: int | None = None
     high: int | None = None
-    sort: MonotonicSort | None = field(
-        default=None, kw_only=True, repr=False, metadata=DIGEST_IF_SET
-    )
+    sort: MonotonicSort | None = added_field(None)
     """Set in the declared types of fields and parameters; an expression's type may lack it."""
     is_literal: bool = field(default=False, kw_only=True, compare=False, repr=False)
     """Set in a declared type that comes from a `Literal`."""
@@ -65,9 +68,7 @@ class EnumType:
 
     name: str
     members: tuple[str, ...]
-    values: tuple[int, ...] | tuple[str, ...] = field(
-        default=(), kw_only=True, repr=False, metadata=DIGEST_IF_SET
-    )
+    values: tuple[int, ...] | tuple[str, ...] = added_field(())
     """The values that the members equal, if the enum derives from `int` or `str`."""
 
     @property
@@ -117,17 +118,11 @@ class RecordType:
     """True for a dataclass, which equals only instances of its class and cannot be unpacked."""
     ordered: bool = True
     """Whether `<` compares the fields."""
-    mutable: bool = field(
-        default=False, kw_only=True, compare=False, repr=False, metadata=DIGEST_IF_SET
-    )
+    mutable: bool = added_field(False, compare=False)
     """True for a dataclass that is not frozen or has mutable fields; back ends ignore it."""
-    by_identity: bool = field(
-        default=False, kw_only=True, compare=False, repr=False, metadata=DIGEST_IF_SET
-    )
+    by_identity: bool = added_field(False, compare=False)
     """True for a plain class, whose instances compiled code never compares."""
-    special_methods: tuple[str, ...] = field(
-        default=(), kw_only=True, compare=False, repr=False, metadata=DIGEST_IF_SET
-    )
+    special_methods: tuple[str, ...] = added_field((), compare=False)
     """The class's own `__len__` and the like, which the front end turns into calls."""
 
     def field_type(self, name: str) -> Type | None:
@@ -166,7 +161,7 @@ class MapType:
     frozen: bool = False
     default: DefaultFactory | None = field(default=None, kw_only=True, metadata=DIGEST_IF_SET)
     """Makes it a `defaultdict`.  The front end turns its insertions into assignments."""
-    is_ordered: bool = field(default=False, kw_only=True, repr=False, metadata=DIGEST_IF_SET)
+    is_ordered: bool = added_field(False)
     """Makes it an `OrderedDict`.  The front end turns it into a list of pairs."""
 
 

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum
 from itertools import islice
-from typing import TypeAlias, assert_never
+from typing import Final, TypeAlias, TypeVar, assert_never
 
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
@@ -30,6 +30,8 @@ from modelcheck.semantics.interpreter.environment import (
 )
 
 _MAX_SHOWN_RANGE = 4096
+
+_T = TypeVar("_T")
 
 
 def evaluate(expr: Expr, env: Env) -> Value:  # noqa: PLR0915  # one case per node
@@ -347,39 +349,23 @@ def _evaluate_quantifier(expr: ex.Quantified, env: Env) -> bool:
     return all(bodies) if expr.quantifier is ex.Quantifier.ALL else any(bodies)
 
 
-def _evaluate_int(expr: Expr, env: Env) -> int:
-    value = evaluate(expr, env)
-    if isinstance(value, int):
-        return value
-    raise _type_error(value, "an integer")
+def _evaluator(cls: type[_T], expected: str) -> Callable[[Expr, Env], _T]:
+    """Return a function that evaluates an expression whose value must be a `cls`."""
+
+    def evaluate_as(expr: Expr, env: Env) -> _T:
+        value = evaluate(expr, env)
+        if isinstance(value, cls):
+            return value
+        raise _type_error(value, expected)
+
+    return evaluate_as
 
 
-def _evaluate_set(expr: Expr, env: Env) -> frozenset[Value]:
-    value = evaluate(expr, env)
-    if isinstance(value, frozenset):
-        return value
-    raise _type_error(value, "a set")
-
-
-def _evaluate_map(expr: Expr, env: Env) -> val.MapValue:
-    value = evaluate(expr, env)
-    if isinstance(value, val.MapValue):
-        return value
-    raise _type_error(value, "a dict")
-
-
-def _evaluate_bag(expr: Expr, env: Env) -> val.BagValue:
-    value = evaluate(expr, env)
-    if isinstance(value, val.BagValue):
-        return value
-    raise _type_error(value, "a bag")
-
-
-def _evaluate_list(expr: Expr, env: Env) -> tuple[Value, ...]:
-    value = evaluate(expr, env)
-    if isinstance(value, tuple):
-        return value
-    raise _type_error(value, "a list")
+_evaluate_int: Final = _evaluator(int, "an integer")
+_evaluate_set: Callable[[Expr, Env], frozenset[Value]] = _evaluator(frozenset, "a set")
+_evaluate_map: Final = _evaluator(val.MapValue, "a dict")
+_evaluate_bag: Final = _evaluator(val.BagValue, "a bag")
+_evaluate_list: Callable[[Expr, Env], tuple[Value, ...]] = _evaluator(tuple, "a list")
 
 
 def _type_error(value: Value, expected: str) -> operations.OperationError:

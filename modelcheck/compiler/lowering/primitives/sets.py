@@ -48,14 +48,18 @@ def _method_name(node: ast.Call) -> str:
     return node.func.attr if isinstance(node.func, ast.Attribute) else ast.unparse(node.func)
 
 
-def _set_operation_lowering(op: ex.SetOp) -> collections.MethodLowering[SetType]:
+def _set_operation_lowering(
+    op: ex.SetOp, *, in_place: bool = False
+) -> collections.MethodLowering[SetType]:
     def lower(operand: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
-        usage = f"s.{_method_name(node)}(other, ...)"
+        usage = f"s.{_method_name(node)}({'xs' if in_place else 'other'}, ...)"
         others, _ = match_arguments(node, scope, usage, min_args=1, max_args=9)
         result = operand
         for other in others:
             right, other_type = _lower_as_set(node, other, scope, type_.element)
-            if op in {ex.SetOp.UNION, ex.SetOp.SYMMETRIC}:
+            if in_place:  # the receiver keeps its type
+                dispatch.check_type(right, replace(other_type, element=type_.element))
+            elif op in {ex.SetOp.UNION, ex.SetOp.SYMMETRIC}:
                 type_ = replace(type_, element=assignable_join(type_.element, other_type.element))
             result = ex.SetBinary(op, result, right, type_, span=scope.span(node))
         return result
@@ -94,20 +98,6 @@ def _element_update_lowering(op: ex.SetOp) -> collections.MethodLowering[SetType
     return lower
 
 
-def _bulk_update_lowering(op: ex.SetOp) -> collections.MethodLowering[SetType]:
-    def lower(receiver: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
-        usage = f"s.{_method_name(node)}(xs, ...)"
-        others, _ = match_arguments(node, scope, usage, min_args=1, max_args=9)
-        result = receiver
-        for other in others:
-            right, other_type = _lower_as_set(node, other, scope, type_.element)
-            dispatch.check_type(right, replace(other_type, element=type_.element))
-            result = ex.SetBinary(op, result, right, type_, span=scope.span(node))
-        return result
-
-    return lower
-
-
 def _lower_remove(receiver: Expr, type_: SetType, node: ast.Call, scope: Scope) -> Expr:
     (argument,), _ = match_arguments(node, scope, "s.remove(x)", min_args=1)
     element = dispatch.lower_sought(argument, scope, type_.element)
@@ -141,9 +131,9 @@ MUTATING_METHODS: Final[collections.MethodTable[SetType]] = {
     "remove": _lower_remove,
     "pop": _lower_pop,
     "clear": collections.clear_lowering(lambda type_, span: ex.SetLiteral((), type_, span=span)),
-    "update": _bulk_update_lowering(ex.SetOp.UNION),
-    "difference_update": _bulk_update_lowering(ex.SetOp.DIFFERENCE),
-    "intersection_update": _bulk_update_lowering(ex.SetOp.INTERSECTION),
-    "symmetric_difference_update": _bulk_update_lowering(ex.SetOp.SYMMETRIC),
+    "update": _set_operation_lowering(ex.SetOp.UNION, in_place=True),
+    "difference_update": _set_operation_lowering(ex.SetOp.DIFFERENCE, in_place=True),
+    "intersection_update": _set_operation_lowering(ex.SetOp.INTERSECTION, in_place=True),
+    "symmetric_difference_update": _set_operation_lowering(ex.SetOp.SYMMETRIC, in_place=True),
 }
 """Methods that mutate in place; allowed only as statements."""

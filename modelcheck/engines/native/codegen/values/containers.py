@@ -31,19 +31,15 @@ _T = TypeVar("_T", MapType, ListType, BagType)
 def for_each_set_bit(emitter: FunctionEmitter, mask: Value) -> Generator[Value]:
     """Emit a loop over the indexes of the set bits of `mask`, from the lowest up."""
     builder, rest = emitter.builder, emitter.variable(mask)
-    head, inside, after = map(emitter.new_block, ("bits", "bit", "no_bit"))
-    emitter.continue_in(head)
-    current = builder.load(rest)
-    builder.cbranch(emitter.equals(current, 0), after, inside)
-    builder.position_at_end(inside)
-    lowest = builder.cttz(current, emitter.true())
-    without = builder.and_(current, builder.sub(current, emitter.constant(1, mask.type.width)))
-    builder.store(without, rest)
-    last = max(0, mask.maximum.bit_length() - 1)
-    with emitter.repeating(emitter.repetitions * (last + 1)):
-        yield llvm.bounded(emitter.resize(lowest, I64.width), last)
-    builder.branch(head)
-    builder.position_at_end(after)
+    with emitter.loop() as stop:
+        current = builder.load(rest)
+        emitter.jump_if(emitter.equals(current, 0), stop)
+        lowest = builder.cttz(current, emitter.true())
+        without = builder.and_(current, builder.sub(current, emitter.constant(1, mask.type.width)))
+        builder.store(without, rest)
+        last = max(0, mask.maximum.bit_length() - 1)
+        with emitter.repeating(emitter.repetitions * (last + 1)):
+            yield llvm.bounded(emitter.resize(lowest, I64.width), last)
 
 
 def spliced(
