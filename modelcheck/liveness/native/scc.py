@@ -45,10 +45,8 @@ def define_tarjan(module: LLVMObject, id_format: StateIdFormat) -> None:
                     loop.break_if(tarjan.depth.get().equals(0))
             with code.when(search.load_acquire(SearchField.HALT).differs(0)):
                 code.ret(1)
-        context[LivenessField.SCC_COUNT], context[LivenessField.MEMBER_COUNT] = (
-            tarjan.scc_count.get(),
-            tarjan.member_count.get(),
-        )
+        context[LivenessField.SCC_COUNT] = tarjan.scc_count.get()
+        context[LivenessField.MEMBER_COUNT] = tarjan.member_count.get()
         code.ret(0)
 
     define_function(module, "split", (64, 64, 0, 0, 0), emit_body, is_public=True)
@@ -252,14 +250,10 @@ def _define_summarise_scc(module: LLVMObject, words: int, id_format: StateIdForm
                         taken.set(taken.get() | edge_constraints.get())
             always.set(always.get() & enabled.get())
             ever.set(ever.get() | enabled.get())
-        context[LivenessField.COVERED_ACCEPTANCE], context[LivenessField.TAKEN] = (
-            covered.get(),
-            taken.get(),
-        )
-        context[LivenessField.ALWAYS_ENABLED], context[LivenessField.EVER_ENABLED] = (
-            always.get(),
-            ever.get(),
-        )
+        context[LivenessField.COVERED_ACCEPTANCE] = covered.get()
+        context[LivenessField.TAKEN] = taken.get()
+        context[LivenessField.ALWAYS_ENABLED] = always.get()
+        context[LivenessField.EVER_ENABLED] = ever.get()
         code.ret(0)
 
     define_function(module, "lassos.look", (64, 64, 0, 0, 0), emit_body)

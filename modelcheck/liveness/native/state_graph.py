@@ -193,10 +193,8 @@ def define_label_summary(module: LLVMObject) -> None:
                 seen.set(seen.get() | edge_labels[edge])
             with code.when((ever.get() & active).differs(active)):
                 ever.set(ever.get() | code.call("possible", search, context, state))
-        context[LivenessField.SATISFIED_ATOMS], context[LivenessField.EVER_ENABLED] = (
-            seen.get(),
-            ever.get(),
-        )
+        context[LivenessField.SATISFIED_ATOMS] = seen.get()
+        context[LivenessField.EVER_ENABLED] = ever.get()
         code.ret(until)
 
     define_function(module, "survey", (64, 64, 0, 0), emit_body, is_public=True)
