@@ -5,8 +5,8 @@ from __future__ import annotations
 from contextlib import AbstractContextManager
 
 from modelcheck.engines.native.abi.kernel_structs import ACTION_ID_BITS, SearchField, StateIdFormat
-from modelcheck.engines.native.kernel.hash_table import NOT_FOUND, Finder, is_included
-from modelcheck.engines.native.llvm.dsl import U64, Array, Bool, FunctionBuilder, define_function
+from modelcheck.engines.native.kernel.hash_table import NOT_FOUND, Finder
+from modelcheck.engines.native.llvm.dsl import U64, Array, FunctionBuilder, define_function
 from modelcheck.engines.native.llvm.emitter import LLVMObject
 from modelcheck.liveness.native.kernel_struct import (
     BUCHI_STATE_BITS,
@@ -15,43 +15,31 @@ from modelcheck.liveness.native.kernel_struct import (
     NODE_BITS,
     LivenessField,
 )
+from modelcheck.liveness.native.state_graph import StateEdges
 
 
-class ProductEdges:
-    """Emits accesses to the nodes and edges of the product.
-
-    The array addresses are loaded once, on construction; LLVM could not hoist the loads past the
-    stores.
-    """
+class ProductEdges(StateEdges):
+    """Emits accesses to the nodes and edges of the product."""
 
     def __init__(
         self, code: FunctionBuilder, search: Array, context: Array, id_format: StateIdFormat
     ) -> None:
+        super().__init__(search, context, id_format)
         self._code = code
         self.node_states = context.load_array(LivenessField.NODE_STATES, NODE_BITS)
         self.buchi_states = context.load_array(LivenessField.NODE_BUCHI_STATES, BUCHI_STATE_BITS)
         self._node_ids = context.load_array(LivenessField.NODE_IDS, NODE_BITS)
         self._state_count = context[LivenessField.STATE_COUNT]
-        self.edge_starts = context.load_array(LivenessField.EDGE_STARTS)
-        self.edge_targets = context.load_array(LivenessField.EDGE_TARGETS, id_format.bits)
         self.row_starts = context.load_array(LivenessField.BUCHI_ROW_STARTS, NODE_BITS)
         self.buchi_targets = context.load_array(LivenessField.BUCHI_TARGETS, BUCHI_STATE_BITS)
-        self._state_labels = context.load_array(LivenessField.STATE_LABELS, LETTER_BITS)
-        self._edge_labels = context.load_array(LivenessField.EDGE_LABELS, LETTER_BITS)
         self._is_step_dependent = context[LivenessField.IS_STEP_DEPENDENT].differs(0)
         self._atom_count = context[LivenessField.ATOM_COUNT]
-        self._search = search
-        self._expanded = context[LivenessField.EXPANDED_COUNT]
-
-    def is_explored(self, state: U64) -> Bool:
-        """Emit a test that a state is expanded and within the constraints."""
-        return is_included(self._search, state) & (state < self._expanded)
 
     def buchi_row(self, buchi_state: U64, edge: U64, after: U64) -> U64:
         """Emit the row of the Büchi table for an edge that leads to the state `after`."""
-        letter = self._code.variable(self._state_labels[after])
+        letter = self._code.variable(self.state_labels[after])
         with self._code.when(self._is_step_dependent):
-            letter.set(self._edge_labels[edge])
+            letter.set(self.edge_labels[edge])
         return (buchi_state << self._atom_count) | letter.get()
 
     def transitions(self, buchi_state: U64, edge: U64, after: U64) -> AbstractContextManager[U64]:

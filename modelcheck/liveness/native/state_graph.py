@@ -11,12 +11,33 @@ from modelcheck.engines.native.abi.kernel_structs import (
     StateIdFormat,
 )
 from modelcheck.engines.native.kernel.hash_table import NOT_FOUND, Finder, is_included
-from modelcheck.engines.native.llvm.dsl import U64, Array, FunctionBuilder, define_function
+from modelcheck.engines.native.llvm.dsl import U64, Array, Bool, FunctionBuilder, define_function
 from modelcheck.engines.native.llvm.emitter import LLVMObject
 from modelcheck.liveness.native.kernel_struct import LETTER_BITS, LivenessField
 
 _INT64_MAX: Final = (1 << 63) - 1
 """A larger unsigned value is negative: `expand` bailed out or overflowed its buffer."""
+
+
+class StateEdges:
+    """Emits accesses to the state graph.
+
+    The array addresses are loaded once, on construction; LLVM could not hoist the loads past the
+    stores.
+    """
+
+    def __init__(self, search: Array, context: Array, id_format: StateIdFormat) -> None:
+        self.store = search.load_array(SearchField.STORE)
+        self.edge_starts = context.load_array(LivenessField.EDGE_STARTS)
+        self.edge_targets = context.load_array(LivenessField.EDGE_TARGETS, id_format.bits)
+        self.state_labels = context.load_array(LivenessField.STATE_LABELS, LETTER_BITS)
+        self.edge_labels = context.load_array(LivenessField.EDGE_LABELS, LETTER_BITS)
+        self._search = search
+        self._expanded = context[LivenessField.EXPANDED_COUNT]
+
+    def is_explored(self, state: U64) -> Bool:
+        """Emit a test that a state is expanded and within the constraints."""
+        return is_included(self._search, state) & (state < self._expanded)
 
 
 def define_build_edges(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
@@ -30,16 +51,14 @@ def define_build_edges(module: LLVMObject, words: int, id_format: StateIdFormat)
         code: FunctionBuilder, search: Array, context: Array, start: U64, until: U64
     ) -> None:
         finder = Finder(code, words, search)
-        edge_starts = context.load_array(LivenessField.EDGE_STARTS)
-        edge_targets = context.load_array(LivenessField.EDGE_TARGETS, id_format.bits)
+        graph = StateEdges(search, context, id_format)
         out = context.load_array(LivenessField.SUCCESSORS)
         actions = context.load_array(LivenessField.ACTIONS, ACTION_ID_BITS)
-        expanded = context[LivenessField.EXPANDED_COUNT]
-        cursor, count = code.variable(start), code.variable(edge_starts[start])
+        cursor, count = code.variable(start), code.variable(graph.edge_starts[start])
         with code.loop() as loop:
             state = cursor.get()
             loop.break_if((state >= until) | search.load_acquire(SearchField.HALT).differs(0))
-            with code.when(is_included(search, state) & (state < expanded)):
+            with code.when(graph.is_explored(state)):
                 here = finder.store.offset(state * words)
                 successor_count = code.call(
                     "expand", here, out, actions, context[LivenessField.SUCCESSOR_CAPACITY]
@@ -50,12 +69,12 @@ def define_build_edges(module: LLVMObject, words: int, id_format: StateIdFormat)
                     target = finder.find(after)
                     loop.break_if(target.equals(NOT_FOUND))
                     with code.when(target.differs(state)):
-                        edge_targets[count.get()] = target
+                        graph.edge_targets[count.get()] = target
                         with code.when(context[LivenessField.FAULT_EDGES].differs(0)):
                             is_fault = context.load_array(LivenessField.IS_FAULT, 8)[actions[index]]
                             context.load_array(LivenessField.FAULT_EDGES, 8)[count.get()] = is_fault
                         count.set(count.get() + 1)
-            edge_starts[state + 1] = count.get()
+            graph.edge_starts[state + 1] = count.get()
             cursor.set(state + 1)
         code.ret(cursor.get())
 
@@ -71,25 +90,25 @@ def define_label(module: LLVMObject, words: int, id_format: StateIdFormat) -> No
     def emit_body(
         code: FunctionBuilder, search: Array, context: Array, start: U64, until: U64
     ) -> None:
-        store = search.load_array(SearchField.STORE)
-        edge_starts = context.load_array(LivenessField.EDGE_STARTS)
-        edge_targets = context.load_array(LivenessField.EDGE_TARGETS, id_format.bits)
-        state_labels = context.load_array(LivenessField.STATE_LABELS, LETTER_BITS)
-        edge_labels = context.load_array(LivenessField.EDGE_LABELS, LETTER_BITS)
+        graph = StateEdges(search, context, id_format)
         cursor = code.variable(start)
         with code.loop() as loop:
             state = cursor.get()
             loop.break_if((state >= until) | search.load_acquire(SearchField.HALT).differs(0))
-            here = store.offset(state * words)
+            here = graph.store.offset(state * words)
             letter = code.call("still", context, here)
             loop.break_if((letter >> RAISED).differs(0))
-            state_labels[state] = letter
+            graph.state_labels[state] = letter
             is_step_dependent = context[LivenessField.IS_STEP_DEPENDENT].differs(0)
-            end = code.select(is_step_dependent, edge_starts[state + 1], edge_starts[state])
-            with code.for_range(edge_starts[state], end) as edge:
-                after = code.call("moved", context, here, store.offset(edge_targets[edge] * words))
+            end = code.select(
+                is_step_dependent, graph.edge_starts[state + 1], graph.edge_starts[state]
+            )
+            with code.for_range(graph.edge_starts[state], end) as edge:
+                after = code.call(
+                    "moved", context, here, graph.store.offset(graph.edge_targets[edge] * words)
+                )
                 loop.break_if((after >> RAISED).differs(0))
-                edge_labels[edge] = after
+                graph.edge_labels[edge] = after
             cursor.set(state + 1)
         code.ret(cursor.get())
 
@@ -120,18 +139,16 @@ def define_enabled_sets(module: LLVMObject, words: int, id_format: StateIdFormat
     """Define `possible(search, ctx, state)`: the active constraints enabled in a state."""
 
     def emit_body(code: FunctionBuilder, search: Array, context: Array, state: U64) -> None:
-        store = search.load_array(SearchField.STORE)
-        edge_starts = context.load_array(LivenessField.EDGE_STARTS)
-        edge_targets = context.load_array(LivenessField.EDGE_TARGETS, id_format.bits)
+        graph = StateEdges(search, context, id_format)
         active = context[LivenessField.ACTIVE_MASK]
         enabled = code.variable(0)
-        cursor = code.variable(edge_starts[state])
-        end = edge_starts[state + 1]
-        here = store.offset(state * words)
+        cursor = code.variable(graph.edge_starts[state])
+        end = graph.edge_starts[state + 1]
+        here = graph.store.offset(state * words)
         with code.loop() as loop:
             edge = cursor.get()
             loop.break_if((edge >= end) | enabled.get().equals(active))
-            after = store.offset(edge_targets[edge] * words)
+            after = graph.store.offset(graph.edge_targets[edge] * words)
             taken = fair_bits(code, context, edge, code.call("taken", context, here, after))
             enabled.set(enabled.get() | taken & active)
             cursor.set(edge + 1)
@@ -148,19 +165,17 @@ def define_enabled_actions(module: LLVMObject, words: int, id_format: StateIdFor
     """
 
     def emit_body(code: FunctionBuilder, search: Array, context: Array, state: U64) -> None:
-        store = search.load_array(SearchField.STORE)
-        edge_starts = context.load_array(LivenessField.EDGE_STARTS)
-        edge_targets = context.load_array(LivenessField.EDGE_TARGETS, id_format.bits)
+        graph = StateEdges(search, context, id_format)
         names = context[LivenessField.FAIR_NAMES]
-        here = store.offset(state * words)
+        here = graph.store.offset(state * words)
         enabled = code.variable(
             code.call("lassos.noted", context, code.call("rouses", here)) & names
         )
-        cursor, end = code.variable(edge_starts[state]), edge_starts[state + 1]
+        cursor, end = code.variable(graph.edge_starts[state]), graph.edge_starts[state + 1]
         with code.loop() as loop:
             edge = cursor.get()
             loop.break_if((edge >= end) | enabled.get().differs(0))
-            after = store.offset(edge_targets[edge] * words)
+            after = graph.store.offset(graph.edge_targets[edge] * words)
             taken = fair_bits(code, context, edge, code.call("stirred", here, after))
             enabled.set(enabled.get() | taken & names)
             cursor.set(edge + 1)

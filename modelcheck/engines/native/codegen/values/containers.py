@@ -154,12 +154,14 @@ def without_element(emitter: FunctionEmitter, value: TypedValue, index: Value) -
     if width == 0:
         return TypedValue(value.type, (shorter, data))
     offset = builder.mul(index, emitter.constant(width))
-    below = builder.sub(
-        single_bit_mask(emitter, offset, data.type.width), emitter.constant(1, data.type.width)
-    )
+    below = _low_bits(emitter, offset, data.type.width)
     kept = builder.and_(data, below)
     shifted = builder.and_(shift_right(emitter, data, emitter.constant(width)), builder.not_(below))
     return TypedValue(value.type, (shorter, builder.or_(kept, shifted)))
+
+
+def _low_bits(emitter: FunctionEmitter, count: Value, width: int) -> Value:
+    return emitter.builder.sub(single_bit_mask(emitter, count, width), emitter.constant(1, width))
 
 
 def list_slice(
@@ -177,9 +179,7 @@ def list_slice(
     shifted = shift_right(emitter, data, builder.mul(start, emitter.constant(width)))
     end = builder.mul(length, emitter.constant(width))
     inside = builder.icmp_unsigned("<", end, emitter.constant(data.type.width))
-    mask = builder.sub(
-        single_bit_mask(emitter, end, data.type.width), emitter.constant(1, data.type.width)
-    )
+    mask = _low_bits(emitter, end, data.type.width)
     kept = builder.and_(shifted, mask)
     return TypedValue(value.type, (length, builder.select(inside, kept, shifted)))
 
