@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
+from operator import attrgetter
+from types import MethodType
 from typing import Any, Protocol, Self, TypeAlias, TypeVar
 
 from modelcheck.lang.defaults import assign_defaults
@@ -84,3 +86,10 @@ class Wiring:
     cls: type[Component]
     handlers: Mapping[str, Handler] = field(default_factory=dict[str, Handler])
     things: Mapping[str, object] = field(default_factory=dict[str, object])
+
+    def bound_handlers(self, owner: object) -> dict[str, object]:
+        """Return each callback argument as a method of the component's `owner`."""
+        return {
+            name: attrgetter(it)(owner) if isinstance(it, str) else MethodType(it, owner)
+            for name, it in self.handlers.items()
+        }

@@ -14,9 +14,10 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import lru_cache
 from itertools import islice
-from typing import TYPE_CHECKING, Final, NamedTuple, NoReturn, TypeAlias
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
-from modelcheck.lang.intrinsics import OutsideRunError, require
+from modelcheck.engines.python.choice_enumeration import ActionContext
+from modelcheck.lang.intrinsics import require
 from modelcheck.lang.order import in_order, place_of
 from modelcheck.logs.events import ANY, matches
 from modelcheck.semantics.results.state_analysis import Clause, FalseGuard
@@ -36,7 +37,6 @@ _Parser: TypeAlias = Callable[[str], ast.Module]
 """Returns the tree that runs for a path, in which processes are expanded."""
 _Scope: TypeAlias = dict[str, "PyObject"]
 
-_ONLY_IN_CLAIMS: Final = "old(...), happened(...) and possible(...) are for claims, not actions"
 _MAX_CLAUSES: Final = 6
 _MAX_CALL_DEPTH: Final = 3
 _OPERATORS: Final[dict[type[ast.cmpop], str]] = {
@@ -302,8 +302,10 @@ def _compile(node: ast.expr) -> CodeType:
     return compile(ast.fix_missing_locations(ast.Expression(node)), "<guard>", "eval")
 
 
-class LoggedChoices:
+class LoggedChoices(ActionContext):
     """An execution context in which `oneof` takes the logged options, or else the first ones."""
+
+    refusal = "old(...), happened(...) and possible(...) are for claims, not actions"
 
     def __init__(self, choices: Sequence[PyObject], *, is_silent: bool = True) -> None:
         self._choices = iter(choices)
@@ -313,15 +315,6 @@ class LoggedChoices:
     def choose(self, options: Sequence[object]) -> object:
         wanted, ordered = next(self._choices, ANY), sorted_options(options)
         return next((option for option in ordered if matches(wanted, option)), ordered[0])
-
-    def before(self, state: object) -> NoReturn:
-        raise OutsideRunError(_ONLY_IN_CLAIMS)
-
-    def happened(self, action: object, first: tuple[object, ...]) -> NoReturn:
-        raise OutsideRunError(_ONLY_IN_CLAIMS)
-
-    def possible(self, action: object, first: tuple[object, ...]) -> NoReturn:
-        raise OutsideRunError(_ONLY_IN_CLAIMS)
 
 
 def sorted_options(options: Sequence[object]) -> Sequence[object]:

@@ -11,11 +11,16 @@ from contextlib import contextmanager, suppress
 from copy import deepcopy
 from heapq import heapreplace
 from operator import attrgetter
-from typing import Final, NoReturn
+from typing import Final
 
 from modelcheck.conformance.search.problem import Branch
 from modelcheck.engines.model import INIT_ACTION
-from modelcheck.engines.python.choice_enumeration import InternedState, OutOfBounds, use_context
+from modelcheck.engines.python.choice_enumeration import (
+    ActionContext,
+    InternedState,
+    OutOfBounds,
+    use_context,
+)
 from modelcheck.engines.python.loaded_spec import Program, Runtime
 from modelcheck.engines.python.parameter_domains import Arguments
 from modelcheck.engines.python.transition_system import TransitionSystem
@@ -23,7 +28,7 @@ from modelcheck.engines.python.value_conversion import Labelled, format_exceptio
 from modelcheck.host.watchdog import LimitExceeded
 from modelcheck.ir.types import BagType, ListType, MapType, RecordType, Type, UnionType
 from modelcheck.lang import Disabled
-from modelcheck.lang.intrinsics import OutsideRunError, current_run
+from modelcheck.lang.intrinsics import current_run
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.lang.sequential import executions, make_result, public_methods, state_of
 from modelcheck.runtime.structure import PyObject, UnsupportedObject, decompose, leaf_key
@@ -223,7 +228,7 @@ def _item_count(value: PyObject) -> int:
     return len(value) + sum(len(item) for item in inner if hasattr(item, "__len__"))
 
 
-class _ScriptedChooser:
+class _ScriptedChooser(ActionContext):
     """The context of a step, which takes the choices of `script` if they are offered."""
 
     is_silent = True
@@ -246,15 +251,6 @@ class _ScriptedChooser:
         same = (option for option in equal if class_of(option) is class_of(wanted))
         self.chosen.append(next(same, equal[0]))
         return self.chosen[-1]
-
-    def before(self, state: object) -> NoReturn:
-        raise OutsideRunError(state)
-
-    def happened(self, action: object, first: tuple[object, ...]) -> NoReturn:
-        raise OutsideRunError(action, first)
-
-    def possible(self, action: object, first: tuple[object, ...]) -> NoReturn:
-        raise OutsideRunError(action, first)
 
 
 # --- Remove the entries that a plain instance gains, but that are no part of the spec's state.

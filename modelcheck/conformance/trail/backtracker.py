@@ -295,7 +295,9 @@ class RaceDetector:
                 yield from (step for step, pattern in scanners if matches(pattern, key))
 
     def _concurrent(self, history: _ByChain, container: int) -> Iterator[tuple[RunEvent, object]]:
-        for accesses in history.get(container, {}).values():
+        if container not in history:
+            return
+        for accesses in history[container].values():
             for access in reversed(accesses):
                 if self._precedes(access[0]):
                     break

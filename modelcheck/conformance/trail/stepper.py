@@ -7,7 +7,6 @@ from copy import deepcopy
 from dataclasses import replace
 from functools import partial
 from operator import attrgetter, call, is_
-from types import MethodType
 from typing import TypeAlias
 
 from modelcheck.conformance.search.matching import ObservationError
@@ -437,13 +436,7 @@ class TrackedState:
             vars(objects[owner])[name] = objects[wiring.path]
         for wiring in program.components:
             owner = objects[wiring.path.rpartition(".")[0]]
-            handlers = {
-                name: attrgetter(handler)(owner)
-                if isinstance(handler, str)
-                else MethodType(handler, owner)
-                for name, handler in wiring.handlers.items()
-            }
-            objects[wiring.path].__dict__.update(wiring.things, **handlers)
+            objects[wiring.path].__dict__.update(wiring.things, **wiring.bound_handlers(owner))
 
     def _new_object(self, cls: type, path: str) -> PyObject:
         namespace: dict[str, object] = {

@@ -10,7 +10,7 @@ from collections.abc import Generator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import cache
 from operator import attrgetter
-from typing import Protocol, TypeAlias, cast
+from typing import NoReturn, Protocol, TypeAlias, cast
 
 from modelcheck.engines.python import state_proxies
 from modelcheck.engines.python.codec import Codecs, describe_type_error
@@ -177,6 +177,21 @@ class _Predicates(Protocol):
     def happened(self, before: PyObject, action: PyObject, prefix: PyObject, /) -> bool: ...
     def possible(self, action: PyObject, prefix: PyObject, /) -> bool: ...
     def aligned_source(self, before: PyObject, after: PyObject, /) -> PyObject: ...
+
+
+class ActionContext:
+    """The base of the contexts that run only actions, and so refuse the intrinsics of claims."""
+
+    refusal = "only claims can use old(...), happened(...) and possible(...)"
+
+    def before(self, state: object) -> NoReturn:
+        raise OutsideRunError(self.refusal)
+
+    def happened(self, action: object, first: tuple[object, ...]) -> NoReturn:
+        raise OutsideRunError(self.refusal)
+
+    def possible(self, action: object, first: tuple[object, ...]) -> NoReturn:
+        raise OutsideRunError(self.refusal)
 
 
 class ChoiceEnumerator:

@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from operator import attrgetter
-from types import MethodType
 
 from modelcheck.engines.python.codec import Codec
 from modelcheck.engines.python.value_conversion import format_object, to_declared_value
@@ -130,13 +129,7 @@ def _component_builder(
     def build_component(owner: PyObject) -> PyObject:
         component: PyObject = object.__new__(proxy_class)
         component.modelcheck_state = owner.modelcheck_state
-        component.__dict__.update(wiring.things)
-        for attribute, handler in wiring.handlers.items():
-            component.__dict__[attribute] = (
-                attrgetter(handler)(owner)
-                if isinstance(handler, str)
-                else MethodType(handler, owner)
-            )
+        component.__dict__.update(wiring.things, **wiring.bound_handlers(owner))
         owner.__dict__[name] = component
         return component
 

@@ -216,11 +216,10 @@ class PythonFallback:
     def _targets_in_orbit(self, before: int, after: int) -> Iterator[tuple[InternedState, int]]:
         """Yield the successors of `before`, also packed, whose stored form is `after`."""
         source = self.to_interned(before)
-        for _, _, _, state in self.system.successors(source):
-            if not isinstance(state, StepError):
-                packed = self.pack_successor(source, state)
-                if self._canonical(packed) == after:
-                    yield state, packed
+        for state in target_states(self.system.successors(source)):
+            packed = self.pack_successor(source, state)
+            if self._canonical(packed) == after:
+                yield state, packed
 
     def _target_that_bails_out(self, before: int, after: int) -> int:
         """Undo the canonicalisation of the target of a step on which the claims bailed out."""

@@ -7,15 +7,15 @@ import sys
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from types import FrameType
-from typing import Final, NamedTuple, NoReturn, TextIO
+from typing import Final, NamedTuple, TextIO
 
+from modelcheck.engines.python.choice_enumeration import ActionContext
 from modelcheck.engines.python.tier import errors
 from modelcheck.engines.python.tier.heap import Heap, Node
 from modelcheck.engines.python.tier.instances import StateWasRead
 from modelcheck.engines.python.value_conversion import Labelled, format_exception, to_value
 from modelcheck.host.watchdog import LimitExceeded
 from modelcheck.ir.values import Atom, Value, format_value
-from modelcheck.lang.intrinsics import OutsideRunError
 from modelcheck.lang.order import is_a
 from modelcheck.runtime.control import MAX_ITERATIONS, IterationLimit, SkippedError
 from modelcheck.runtime.description import TypeHint
@@ -26,7 +26,6 @@ from modelcheck.source.span import SourceFile, Span, runs_generated_code
 MAX_CHOICES: Final = 500
 """The number of choices in one step after which it is taken not to end."""
 _MAX_CACHED_OFFERS: Final = 1 << 16
-_ONLY_IN_CLAIMS: Final = "only claims can use old(...), happened(...) and possible(...)"
 
 _MAX_OUTPUT_LINES: Final = 20
 _PACKAGE: Final = "modelcheck/"
@@ -129,7 +128,7 @@ class Options:
         return self._labels[node]
 
 
-class StepChooser:
+class StepChooser(ActionContext):
     """The context of a step, which enumerates its choices depth first by running it again."""
 
     def __init__(self, options: Options) -> None:
@@ -171,15 +170,6 @@ class StepChooser:
                 script.append((offer, chosen + 1))
                 return True
         return False
-
-    def before(self, state: object) -> NoReturn:
-        raise OutsideRunError(_ONLY_IN_CLAIMS)
-
-    def happened(self, action: object, first: tuple[object, ...]) -> NoReturn:
-        raise OutsideRunError(_ONLY_IN_CLAIMS)
-
-    def possible(self, action: object, first: tuple[object, ...]) -> NoReturn:
-        raise OutsideRunError(_ONLY_IN_CLAIMS)
 
 
 # --- Watch spec code while it runs: limit its output, and find the line at which it misbehaves.
