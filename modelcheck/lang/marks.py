@@ -15,6 +15,7 @@ NO_INIT = "_start_with_defaults"
 VARIANT = "__modelcheck_variant__"
 
 _Step = TypeVar("_Step", bound=Callable[..., None])
+_Method = TypeVar("_Method")
 _Claim = TypeVar("_Claim", bound=Callable[..., bool])
 _Temporal = TypeVar("_Temporal", bound=Callable[..., Formula])
 _C = TypeVar("_C", bound="type[Spec]")
@@ -113,12 +114,9 @@ def action(
     A `timeout` is enabled only if no ordinary action can change the state, like SPIN's `timeout`.
     Faults and other timeouts do not disable it.
     """
-    mark = Mark(Role.ACTION, fair=fair, by=by, fault=fault, hears=hears, timeout=timeout)
-
-    def decorate(method: _Step) -> _Step:
-        setattr(method, MARK, mark)
-        return method
-
+    decorate = _marking(
+        Mark(Role.ACTION, fair=fair, by=by, fault=fault, hears=hears, timeout=timeout)
+    )
     return decorate if method is None else decorate(method)
 
 
@@ -140,12 +138,7 @@ def invariant(
     A `lemma` is an auxiliary invariant for proofs. It is checked like any other, but a variant may
     violate it without declaring so.
     """
-    mark = Mark(Role.INVARIANT, lemma=lemma)
-
-    def decorate(method: _Claim) -> _Claim:
-        setattr(method, MARK, mark)
-        return method
-
+    decorate = _marking(Mark(Role.INVARIANT, lemma=lemma))
     return decorate if method is None else decorate(method)
 
 
@@ -179,13 +172,7 @@ def fair(kind: Literal["weak", "strong"], /) -> Callable[[_Claim], _Claim]:
     enabled ("weak") or is enabled infinitely often ("strong"). `@action(fair=...)` is shorthand for
     one set per combination of the action's arguments.
     """
-    mark = Mark(Role.FAIR, fair=kind)
-
-    def decorate(method: _Claim) -> _Claim:
-        setattr(method, MARK, mark)
-        return method
-
-    return decorate
+    return _marking(Mark(Role.FAIR, fair=kind))
 
 
 def cover(method: _Claim) -> _Claim:
@@ -218,12 +205,7 @@ def constraint(
     If it uses `old(self)`, it constrains steps (ACTION_CONSTRAINT). With `within=True` it is an
     accepted bound, and the verdict is `holds within` instead of `inconclusive`.
     """
-    mark = Mark(Role.CONSTRAINT, within=within)
-
-    def decorate(method: _Claim) -> _Claim:
-        setattr(method, MARK, mark)
-        return method
-
+    decorate = _marking(Mark(Role.CONSTRAINT, within=within))
     return decorate if method is None else decorate(method)
 
 
@@ -236,12 +218,7 @@ def refines(
     initial states, every step must map to an abstract step or a stuttering step, and every abstract
     action must be taken. With `fair=True`, fair behaviours must also map to fair behaviours.
     """
-
-    def decorate(method: Callable[[_S, _A], None]) -> Callable[[_S, _A], None]:
-        setattr(method, MARK, Mark(Role.REFINES, abstract=abstract, compares_fairness=fair))
-        return method
-
-    return decorate
+    return _marking(Mark(Role.REFINES, abstract=abstract, compares_fairness=fair))
 
 
 def variant(
@@ -289,3 +266,13 @@ def member_name(method: Any) -> str:  # noqa: ANN401  # a bound method, or an ob
         return method.__name__
     names = (name for name in dir(cls) if getattr(cls, name, None) is function)
     return next(names, method.__name__)
+
+
+def _marking(mark: Mark) -> Callable[[_Method], _Method]:
+    """Return a decorator that attaches `mark` to a method."""
+
+    def decorate(method: _Method) -> _Method:
+        setattr(method, MARK, mark)
+        return method
+
+    return decorate
