@@ -13,7 +13,7 @@ from itertools import combinations
 
 from modelcheck.proofs.first_order import signature
 from modelcheck.proofs.first_order.environment import CardinalityDefinition
-from modelcheck.proofs.first_order.induction import ForAllResult, ProvedForAllSizes
+from modelcheck.proofs.first_order.induction import InductionResult, ProvedForAllSizes
 from modelcheck.proofs.first_order.verification_conditions import Query, VerificationConditions
 from modelcheck.proofs.induction.certificate_obligations import InvalidCertificateError
 from modelcheck.proofs.induction.k_induction import EVALUATION
@@ -26,7 +26,7 @@ _UNSAT = proof.ExpectedStatus.UNSATISFIABLE
 
 
 def proof_outline(
-    conditions: VerificationConditions, outcomes: Mapping[str, ForAllResult]
+    conditions: VerificationConditions, outcomes: Mapping[str, InductionResult]
 ) -> list[proof.InductionProof]:
     """Return the inductions of the claims that are proved, with hints and without scripts."""
     proved = {

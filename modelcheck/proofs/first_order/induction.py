@@ -71,7 +71,7 @@ class _Core:
     axioms: frozenset[CardinalityAxiom] = frozenset()
 
 
-ForAllResult: TypeAlias = ProvedForAllSizes | NotInductive | Unknown
+InductionResult: TypeAlias = ProvedForAllSizes | NotInductive | Unknown
 
 
 @dataclass(eq=False)
@@ -87,7 +87,7 @@ class InductionProver:
     """The attempt number of the last search, which the next one starts from."""
     failures: dict[str, NotInductive | Unknown] = field(default_factory=dict)
 
-    def prove_all(self, candidates: Sequence[str] = ()) -> Mapping[str, ForAllResult]:
+    def prove_all(self, candidates: Sequence[str] = ()) -> Mapping[str, InductionResult]:
         """Return the outcome of every invariant and step invariant, and of `evaluation`.
 
         The proofs of the other claims avoid the lemmas in `candidates`, above all the first ones.

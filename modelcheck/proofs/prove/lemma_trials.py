@@ -12,8 +12,8 @@ from dataclasses import dataclass, field, replace
 
 from modelcheck.limits import Deadline
 from modelcheck.proofs.first_order.induction import (
-    ForAllResult,
     InductionProver,
+    InductionResult,
     NotInductive,
     ProvedForAllSizes,
 )
@@ -33,7 +33,7 @@ class Trial:
     claims: tuple[str, ...]
     lemmas: tuple[InferredLemma, ...]
     """The candidates that could be compiled and encoded."""
-    outcomes: Mapping[str, ForAllResult]
+    outcomes: Mapping[str, InductionResult]
     """By name, for those candidates and for all claims and lemmas of the spec."""
 
     @property

@@ -17,8 +17,8 @@ from modelcheck.limits import Deadline
 from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.encoding.type_invariants import erase_int_bounds
-from modelcheck.proofs.first_order.induction import ForAllResult, NotInductive, ProvedForAllSizes
 from modelcheck.proofs.first_order.induction import InductionProver as FirstOrderProver
+from modelcheck.proofs.first_order.induction import InductionResult, NotInductive, ProvedForAllSizes
 from modelcheck.proofs.first_order.transition_system import FirstOrderSystem
 from modelcheck.proofs.first_order.verification_conditions import (
     VerificationConditions,
@@ -130,7 +130,7 @@ class ParameterizedProver:
         return self._induction.check_consistency()
 
     @cached_property
-    def outcomes(self) -> Mapping[str, ForAllResult]:
+    def outcomes(self) -> Mapping[str, InductionResult]:
         """The outcome of each claim."""
         conditions, induction = self.conditions, self._induction
         _ = self.unchecked_axioms  # raises if they are contradictory
@@ -165,7 +165,7 @@ class ParameterizedProver:
         needs = {name: self._required_assumptions(name, outcomes[name]) for name in outcomes}
         return proofs, needs
 
-    def _outcome_to_proof(self, goal: Goal, outcome: ForAllResult) -> ProofResult:
+    def _outcome_to_proof(self, goal: Goal, outcome: InductionResult) -> ProofResult:
         match outcome:
             case ProvedForAllSizes(lemmas):
                 return Proved(1, tuple(sorted(lemmas)))
@@ -211,7 +211,7 @@ class ParameterizedProver:
         return result.verdict.trace if result and isinstance(result.verdict, Violated) else None
 
     def _required_assumptions(
-        self, name: str, outcome: ForAllResult
+        self, name: str, outcome: InductionResult
     ) -> tuple[AssumptionNecessity, ...]:
         """Report which assumptions a claim's proof uses, with counterexamples where found."""
         claims = {claim.name: claim for claim in self.spec.loaded.module.claims}
