@@ -31,19 +31,15 @@ _T = TypeVar("_T", MapType, ListType, BagType)
 def for_each_set_bit(emitter: FunctionEmitter, mask: Value) -> Generator[Value]:
     """Emit a loop over the indexes of the set bits of `mask`, from the lowest up."""
     builder, rest = emitter.builder, emitter.variable(mask)
-    head, inside, after = map(emitter.new_block, ("bits", "bit", "no_bit"))
-    emitter.continue_in(head)
-    current = builder.load(rest)
-    builder.cbranch(emitter.equals(current, 0), after, inside)
-    builder.position_at_end(inside)
-    lowest = builder.cttz(current, emitter.true())
-    without = builder.and_(current, builder.sub(current, emitter.constant(1, mask.type.width)))
-    builder.store(without, rest)
-    last = max(0, mask.maximum.bit_length() - 1)
-    with emitter.repeating(emitter.repetitions * (last + 1)):
-        yield llvm.bounded(emitter.resize(lowest, I64.width), last)
-    builder.branch(head)
-    builder.position_at_end(after)
+    with emitter.loop() as stop:
+        current = builder.load(rest)
+        emitter.jump_if(emitter.equals(current, 0), stop)
+        lowest = builder.cttz(current, emitter.true())
+        without = builder.and_(current, builder.sub(current, emitter.constant(1, mask.type.width)))
+        builder.store(without, rest)
+        last = max(0, mask.maximum.bit_length() - 1)
+        with emitter.repeating(emitter.repetitions * (last + 1)):
+            yield llvm.bounded(emitter.resize(lowest, I64.width), last)
 
 
 def spliced(
@@ -158,12 +154,14 @@ def without_element(emitter: FunctionEmitter, value: TypedValue, index: Value) -
     if width == 0:
         return TypedValue(value.type, (shorter, data))
     offset = builder.mul(index, emitter.constant(width))
-    below = builder.sub(
-        single_bit_mask(emitter, offset, data.type.width), emitter.constant(1, data.type.width)
-    )
+    below = _low_bits(emitter, offset, data.type.width)
     kept = builder.and_(data, below)
     shifted = builder.and_(shift_right(emitter, data, emitter.constant(width)), builder.not_(below))
     return TypedValue(value.type, (shorter, builder.or_(kept, shifted)))
+
+
+def _low_bits(emitter: FunctionEmitter, count: Value, width: int) -> Value:
+    return emitter.builder.sub(single_bit_mask(emitter, count, width), emitter.constant(1, width))
 
 
 def list_slice(
@@ -181,9 +179,7 @@ def list_slice(
     shifted = shift_right(emitter, data, builder.mul(start, emitter.constant(width)))
     end = builder.mul(length, emitter.constant(width))
     inside = builder.icmp_unsigned("<", end, emitter.constant(data.type.width))
-    mask = builder.sub(
-        single_bit_mask(emitter, end, data.type.width), emitter.constant(1, data.type.width)
-    )
+    mask = _low_bits(emitter, end, data.type.width)
     kept = builder.and_(shifted, mask)
     return TypedValue(value.type, (length, builder.select(inside, kept, shifted)))
 
