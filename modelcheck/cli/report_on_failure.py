@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Final, cast
 
@@ -14,8 +14,6 @@ from modelcheck.formats import OUTCOME, Renderers
 from modelcheck.source.diagnostic import InternalError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Generator, Iterable, Sequence
-
     from modelcheck.cli.error_handling import Failure
 
 _REPORT_OPTIONS: Final = ("form", "path", "as_json", "quiet", "color", "full")

@@ -9,7 +9,7 @@ from modelcheck.ir.claims import ClaimKind, ClaimNames
 from modelcheck.ir.expr import Expr, Located
 from modelcheck.ir.processes import Instance, Process, resumed_instance
 from modelcheck.ir.types import DIGEST_IF_SET, NEVER, IterableType
-from modelcheck.ir.values import Record
+from modelcheck.ir.values import Record, Value
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.span import Span
 
@@ -20,7 +20,6 @@ if TYPE_CHECKING:
     from modelcheck.ir.stmt import Function, Parameter
     from modelcheck.ir.temporal import FairKind, FairnessConstraint, Temporal
     from modelcheck.ir.types import MonotonicSort, Type, TypeDeclaration
-    from modelcheck.ir.values import Value
 
 
 @dataclass(frozen=True, slots=True)

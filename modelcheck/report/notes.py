@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Final
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.types import SortType
 from modelcheck.report.phrases import count_text
-from modelcheck.semantics.results.slowdown import Effect
+from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
 from modelcheck.semantics.results.verdict import Method, Reason
-from modelcheck.source.diagnostic import NotCompilable
+from modelcheck.source.diagnostic import Diagnostic, NotCompilable
 from modelcheck.source.quoting import escape_controls, format_size
 from modelcheck.source.span import NO_SPAN
 
@@ -20,7 +20,6 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Module
     from modelcheck.report.json_values import Json
     from modelcheck.report.results.outcome import Outcome
-    from modelcheck.semantics.results.slowdown import Cause, Slowdown
     from modelcheck.semantics.results.verdict import (
         CrossCheck,
         Disagreement,
@@ -29,7 +28,6 @@ if TYPE_CHECKING:
         Statistics,
         Tour,
     )
-    from modelcheck.source.diagnostic import Diagnostic
 
 
 _VACUITY_CHECKS: Final = {

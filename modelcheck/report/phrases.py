@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Module
 from modelcheck.ir.types import SortType
-from modelcheck.ir.values import MapValue, Record, format_value
-from modelcheck.semantics.results.verdict import Method, Reason, Violated
+from modelcheck.ir.values import MapValue, Record, Value, format_value
+from modelcheck.semantics.results.verdict import Method, PropertyResult, Reason, Violated
 from modelcheck.semantics.shifts import cycle_shift
 from modelcheck.semantics.trace import Binding, Trace, format_binding
 from modelcheck.source.quoting import escape_controls, shell_quote
@@ -19,9 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from modelcheck.ir.stmt import Function
-    from modelcheck.ir.values import Value
     from modelcheck.report.results.outcome import Outcome
-    from modelcheck.semantics.results.verdict import PropertyResult
 
 
 NOT_VIOLATED_YET: Final = "not violated in the states before the error"

@@ -13,7 +13,7 @@ from modelcheck.report.explanations.source_text import source_text, truncate
 from modelcheck.report.explanations.violations import explain_violation
 from modelcheck.report.json_diagnostics import json_line
 from modelcheck.report.json_report import SCHEMA, binding_json, call_json, explanation_json
-from modelcheck.report.terminal import LabeledRows, Style, table_lines
+from modelcheck.report.terminal import LabeledRows, RenderOptions, Style, table_lines
 from modelcheck.report.text.counterexamples import add_blocked_rows, add_deadlock_rows
 from modelcheck.report.traces.events import event_lines
 from modelcheck.report.traces.step_table import format_step
@@ -28,7 +28,6 @@ if TYPE_CHECKING:
 
     from modelcheck.ir.module import Typed
     from modelcheck.report.json_values import Json
-    from modelcheck.report.terminal import RenderOptions
     from modelcheck.semantics.results.analyses import PointOfNoReturn, StarvedAction, TraceAnalysis
     from modelcheck.source.span import SourceFile
 

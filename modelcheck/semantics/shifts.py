@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.ir import types as ty
 from modelcheck.ir.monotonic import monotonic_sorts, sorts_in
-from modelcheck.ir.values import BagValue, MapValue, Record
+from modelcheck.ir.values import BagValue, MapValue, Record, Value
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -15,7 +15,6 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Module
     from modelcheck.ir.stmt import Parameter
     from modelcheck.ir.types import MonotonicSort, Type
-    from modelcheck.ir.values import Value
     from modelcheck.semantics.trace import Binding, State, Trace
 
     Amounts: TypeAlias = Mapping[MonotonicSort, int]

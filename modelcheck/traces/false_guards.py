@@ -10,13 +10,13 @@ import ast
 import inspect
 import linecache
 import warnings
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import lru_cache
 from itertools import islice
 from typing import TYPE_CHECKING, Final, NamedTuple, NoReturn, TypeAlias
 
-from modelcheck.lang.intrinsics import OutsideRunError, require
+from modelcheck.lang.intrinsics import Disabled, OutsideRunError, require
 from modelcheck.lang.order import in_order, place_of
 from modelcheck.logs.events import ANY, matches
 from modelcheck.semantics.results.state_analysis import Clause, FalseGuard
@@ -24,10 +24,8 @@ from modelcheck.source.quoting import escape_controls
 from modelcheck.source.span import is_generated
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
     from types import CodeType, TracebackType
 
-    from modelcheck.lang.intrinsics import Disabled
     from modelcheck.runtime.structure import PyObject
     from modelcheck.traces.formatter import ObjectFormatter
 

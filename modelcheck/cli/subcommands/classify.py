@@ -16,14 +16,13 @@ from modelcheck.cli.report_on_failure import ReportCommand
 from modelcheck.cli.subcommands.conform import logs_in_folders
 from modelcheck.conformance.request import ClassifyRequest, LogKeys
 from modelcheck.formats import CLASSIFICATION, LOG_CLASSIFICATION
-from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.diagnostic import ConfigError, Diagnostic
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from modelcheck.cli.report_writer import ReportWriter
     from modelcheck.report.results.classification import Classification, Unclassified
-    from modelcheck.source.diagnostic import Diagnostic
 
 _EPILOG = """\b
 Examples:

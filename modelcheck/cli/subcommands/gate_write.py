@@ -12,7 +12,7 @@ import click
 
 from modelcheck.cli import output
 from modelcheck.cli.overwrite_guard import GeneratedFileKind, check_generated, check_unchanged
-from modelcheck.gate.manifest_update import plan_updates
+from modelcheck.gate.manifest_update import ManifestUpdate, plan_updates
 from modelcheck.runner.exit_status import worst_exit_code
 from modelcheck.source.exit_codes import ExitCode
 
@@ -21,7 +21,6 @@ if TYPE_CHECKING:
 
     from modelcheck.cli.report_writer import ReportWriter
     from modelcheck.gate.job import GateRequest
-    from modelcheck.gate.manifest_update import ManifestUpdate
     from modelcheck.gate.runner import GateObserver
     from modelcheck.report.progress import ProgressLine
 

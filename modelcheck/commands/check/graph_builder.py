@@ -13,14 +13,14 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final, NoReturn, TypeAlias
 
-from modelcheck.engines.model import StepError
-from modelcheck.engines.symmetry_group import permute_state
+from modelcheck.engines.model import StepError, Transition
+from modelcheck.engines.symmetry_group import Permutation, SymmetryGroup, permute_state
 from modelcheck.ir import types as ty
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Text, canonical_key, format_value
 from modelcheck.semantics.results import analyses
 from modelcheck.semantics.results.analyses import MAX_NODES
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.semantics.results.verdict import Limits, Reason
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
 from modelcheck.source.quoting import did_you_mean, quote_names
 
@@ -28,14 +28,11 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
     from modelcheck.engines.claim_hits import Hit
-    from modelcheck.engines.model import Transition
     from modelcheck.engines.python.choice_enumeration import InternedState
     from modelcheck.engines.python.spec_model import SpecModel
-    from modelcheck.engines.symmetry_group import Permutation, SymmetryGroup
     from modelcheck.ir.module import Field
     from modelcheck.ir.types import Type
     from modelcheck.ir.values import Key, Value
-    from modelcheck.semantics.results.verdict import Limits
     from modelcheck.semantics.trace import State
 
 

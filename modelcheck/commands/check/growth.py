@@ -10,13 +10,12 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.monotonic import monotonic_sorts
 from modelcheck.semantics.interpreter.environment import Misspeculation
-from modelcheck.semantics.results.verdict import Limits, Reason, Result
+from modelcheck.semantics.results.verdict import Growth, Limits, Reason, Result
 from modelcheck.semantics.state_measures import may_grow
 
 if TYPE_CHECKING:
     from modelcheck.limits import Progress, ProgressObserver
     from modelcheck.runner.spec_loading import PreparedSpec
-    from modelcheck.semantics.results.verdict import Growth
 
 PROBE_AFTER_S: Final = 2.0
 _FULL_PROBE_AFTER_S: Final = 10.0

@@ -19,8 +19,8 @@ from modelcheck.ir.monotonic import monotonic_sorts
 from modelcheck.ir.types import BoolType, EnumType, MapType
 from modelcheck.ir.values import canonical_key
 from modelcheck.runner.engine_selection import native_unavailable_reason
-from modelcheck.semantics.results.analyses import MAX_NODES, GraphMark
-from modelcheck.semantics.results.verdict import Reason, Violated
+from modelcheck.semantics.results.analyses import MAX_NODES, GraphMark, StateGraph
+from modelcheck.semantics.results.verdict import Reason, Result, Violated
 from modelcheck.semantics.shifts import shift_state, state_base
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.quoting import shell_quote
@@ -30,8 +30,6 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Field, Module
     from modelcheck.limits import ProgressObserver
     from modelcheck.runner.spec_loading import PreparedSpec
-    from modelcheck.semantics.results.analyses import StateGraph
-    from modelcheck.semantics.results.verdict import Result
     from modelcheck.semantics.trace import State
 
 _PYTHON_STATES: Final = 1000

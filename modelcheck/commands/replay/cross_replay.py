@@ -23,7 +23,7 @@ from modelcheck.report.text.replay import CrossReplaySummary
 from modelcheck.report.traces.step_table import format_step
 from modelcheck.runner.histories import explain_trace, with_events
 from modelcheck.semantics.shifts import cycle_shift
-from modelcheck.semantics.trace import Step, Trace
+from modelcheck.semantics.trace import Binding, ProjectedStep, Step, Trace
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.traces.safety_monitor import SafetyMonitor
 from modelcheck.traces.shifted_traces import normalise_counterexample
@@ -37,7 +37,6 @@ if TYPE_CHECKING:
     from modelcheck.ir.values import Value
     from modelcheck.loader.syntax.parameters import ParameterValue
     from modelcheck.runner.spec_loading import PreparedSpec
-    from modelcheck.semantics.trace import Binding, ProjectedStep
 
 
 class ClaimStatus(Enum):

@@ -11,9 +11,9 @@ from itertools import groupby
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 from xml.etree import ElementTree as ET
 
-from modelcheck.report.no_verdict import no_verdict_text
+from modelcheck.report.no_verdict import NoVerdict, no_verdict_text
 from modelcheck.report.notes import python_tier_note
-from modelcheck.report.results.outcome import filter_outcome
+from modelcheck.report.results.outcome import Outcome, filter_outcome
 from modelcheck.report.terminal import RenderOptions
 from modelcheck.report.text.check import text_report
 from modelcheck.report.text.gate import gate_counterexamples
@@ -24,9 +24,7 @@ from modelcheck.source.quoting import escape_controls, escape_controls_multiline
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from modelcheck.report.no_verdict import NoVerdict
     from modelcheck.report.results.gate import GateResult, GateRow, SkippedModel
-    from modelcheck.report.results.outcome import Outcome
     from modelcheck.source.diagnostic import Diagnostic
     from modelcheck.source.span import SourceFile
 

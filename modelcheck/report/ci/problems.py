@@ -13,8 +13,8 @@ from modelcheck.report.explanations.vacuity import untested_message, vacuity_spa
 from modelcheck.report.notes import python_tier_note
 from modelcheck.report.traces.events import event_lines, visible_changes
 from modelcheck.report.traces.step_table import format_step
-from modelcheck.semantics.results.verdict import Reason, Violated
-from modelcheck.semantics.trace import format_binding
+from modelcheck.semantics.results.verdict import PropertyResult, Reason, Violated
+from modelcheck.semantics.trace import Trace, format_binding
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -22,8 +22,6 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Module, Typed
     from modelcheck.report.no_verdict import NoVerdict
     from modelcheck.report.results.outcome import Outcome
-    from modelcheck.semantics.results.verdict import PropertyResult
-    from modelcheck.semantics.trace import Trace
     from modelcheck.source.diagnostic import Diagnostic
     from modelcheck.source.span import Span
 

@@ -17,14 +17,13 @@ from urllib.parse import quote
 
 from modelcheck import __version__
 from modelcheck.ir.claims import INVARIANT_KINDS
-from modelcheck.report.ci.problems import FlowStep, collect_problems, no_verdict_problems
+from modelcheck.report.ci.problems import FlowStep, Problem, collect_problems, no_verdict_problems
 from modelcheck.report.json_diagnostics import json_line
 from modelcheck.source.quoting import escape_controls_multiline
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from modelcheck.report.ci.problems import Problem
     from modelcheck.report.json_values import Json
     from modelcheck.report.no_verdict import NoVerdict
     from modelcheck.report.results.outcome import Outcome

@@ -10,14 +10,13 @@ from bisect import bisect_left
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.ir.values import Record
+from modelcheck.ir.values import Record, Value
 from modelcheck.report.processes.locations import Absent, Location, is_scalar, nested_items
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Hashable, Sequence
 
     from modelcheck.ir.module import Module
-    from modelcheck.ir.values import Value
     from modelcheck.semantics.trace import Trace
 
 

@@ -12,8 +12,8 @@ from modelcheck.ir.traversal import Node, children
 from modelcheck.ir.types import SetType, SortType
 from modelcheck.ir.values import Atom, Record, Value, sorted_canonically
 from modelcheck.semantics.interpreter.domains import enumerate_type
-from modelcheck.semantics.threads import Thread, plain_values
-from modelcheck.semantics.trace import process_name
+from modelcheck.semantics.threads import Thread, Threads, plain_values
+from modelcheck.semantics.trace import Binding, Step, Trace, process_name
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -22,8 +22,6 @@ if TYPE_CHECKING:
     from modelcheck.ir.processes import Instance
     from modelcheck.report.processes.locations import StateItem
     from modelcheck.report.processes.step_facts import StepFacts
-    from modelcheck.semantics.threads import Threads
-    from modelcheck.semantics.trace import Binding, Step, Trace
 
 
 _FAULT_LABELS: Final = {"crashed": "crashed", "traitors": "traitor"}

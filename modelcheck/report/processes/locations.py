@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir import values as val
 from modelcheck.ir.expr import MakeRecord
-from modelcheck.ir.stmt import Assign, LocalPlace
+from modelcheck.ir.stmt import Assign, LocalPlace, Place, Stmt
 from modelcheck.ir.types import BagType, IntType, ListType, MapType, SetType, SortType, Type
 from modelcheck.ir.values import Value
 
@@ -16,7 +16,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from modelcheck.ir.module import Module
-    from modelcheck.ir.stmt import Place, Stmt
     from modelcheck.semantics.trace import State
 
 

@@ -9,7 +9,7 @@ import ast
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from modelcheck.ir.module import OPAQUE, Typed
+from modelcheck.ir.module import OPAQUE, Module, Typed
 from modelcheck.ir.types import BagType, ListType, MapType, SetType, Type
 from modelcheck.ir.values import Atom, BagValue, MapValue, Value
 from modelcheck.report.explanations.source_text import method_definition
@@ -18,7 +18,6 @@ from modelcheck.report.processes.locations import ABSENT, Absent, Location, Memb
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from modelcheck.ir.module import Module
     from modelcheck.semantics.trace import Step, Trace
     from modelcheck.source.span import SourceFile
 

@@ -15,7 +15,7 @@ from modelcheck.report.terminal import LabeledRows, RenderOptions, Style, wrap_w
 from modelcheck.report.traces.events import hidden_fields
 from modelcheck.report.traces.step_table import step_table
 from modelcheck.semantics.results.verdict import LassoLoop, PropertyResult, Violated
-from modelcheck.semantics.trace import format_binding
+from modelcheck.semantics.trace import Trace, format_binding
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -23,7 +23,6 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Module
     from modelcheck.report.results.outcome import Outcome
     from modelcheck.semantics.results.state_analysis import DisabledAction
-    from modelcheck.semantics.trace import Trace
 
 _MAX_BLOCKED: Final = 12
 """With more entries than this, each guard is shown for only the first process that it blocks."""

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.values import canonical_key, format_value
 from modelcheck.report.phrases import count_text, inconclusive_reason_text, parameters_text
-from modelcheck.report.trace_formats.trace_selection import step_text
+from modelcheck.report.trace_formats.trace_selection import SelectedTrace, step_text
 from modelcheck.report.traces.state_diff import diff_states
 from modelcheck.source.quoting import escape_controls
 
@@ -16,7 +16,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
     from modelcheck.report.results.outcome import Outcome
-    from modelcheck.report.trace_formats.trace_selection import SelectedTrace
     from modelcheck.semantics.results.analyses import GraphEdge, GraphMark, GraphNode, StateGraph
     from modelcheck.semantics.trace import State, Step
 

@@ -5,16 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from modelcheck.ir.module import Module
+from modelcheck.ir.module import Module, Typed
 from modelcheck.ir.values import format_value
 from modelcheck.report.phrases import claim_description, docstring_summary, violation_title
-from modelcheck.semantics.trace import format_binding
+from modelcheck.semantics.trace import Binding, Step, Trace, format_binding
 from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:
-    from modelcheck.ir.module import Typed
     from modelcheck.report.results.outcome import Outcome
-    from modelcheck.semantics.trace import Binding, Step, Trace
 
 
 @dataclass(frozen=True, slots=True)

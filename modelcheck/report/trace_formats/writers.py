@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from modelcheck.report.no_verdict import no_verdict_object, no_verdict_text
+from modelcheck.report.no_verdict import NoVerdict, no_verdict_object, no_verdict_text
 from modelcheck.report.trace_formats.dot import dot_placeholder, render_dot, render_state_graph
 from modelcheck.report.trace_formats.itf import itf_placeholder, render_itf
 from modelcheck.report.trace_formats.mermaid import mermaid_placeholder, render_mermaid
@@ -14,7 +14,6 @@ from modelcheck.source.quoting import escape_controls
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from modelcheck.report.no_verdict import NoVerdict
     from modelcheck.report.results.outcome import Outcome
     from modelcheck.source.span import SourceFile
 

@@ -6,11 +6,10 @@ from typing import TYPE_CHECKING
 
 from modelcheck.ir.values import format_value
 from modelcheck.report.traces.state_diff import StateChange, diff_states
-from modelcheck.semantics.trace import format_operation, instance_text, process_name
+from modelcheck.semantics.trace import Event, Step, format_operation, instance_text, process_name
 
 if TYPE_CHECKING:
     from modelcheck.ir.module import Module
-    from modelcheck.semantics.trace import Event, Step
 
 
 def hidden_fields(module: Module, step: Step) -> frozenset[str]:
