@@ -218,11 +218,6 @@ def violation_lengths(result: Result) -> dict[str, TraceLength]:
     }
 
 
-def cover_depths(result: Result) -> dict[str, int]:
-    """Return the length of the witness of each reached cover."""
-    return {cover.name: cover.witness.depth for cover in result.covers if cover.witness is not None}
-
-
 def holding_names(result: Result) -> list[str]:
     """Return what a manifest lists under `holds`."""
     # This verdict only gets here if the manifest accepts the constraints, so it counts as holding.
@@ -268,7 +263,7 @@ class _Comparison:
         reported = {name: length for name, length in violated.items() if name not in exempt}
         yield from self._length_mismatches("violated", expected.violated, reported)
         if expected.has_covers:
-            yield from self._length_mismatches("covers", expected.covers, cover_depths(result))
+            yield from self._length_mismatches("covers", expected.covers, result.cover_depths)
         yield from self._unreachable_mismatches()
         yield from self._vacuity_mismatches()
 

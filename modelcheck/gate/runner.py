@@ -389,7 +389,7 @@ def _manifest_entries(actual: comparison.ActualResult, *, is_variant: bool) -> d
     missed = (f"{mapping.name}.{action}" for mapping in coverage for action in mapping.missed)
     optional: dict[str, TomlValue] = {
         "violated": {**comparison.violation_lengths(result)},
-        "covers": {**comparison.cover_depths(result)},
+        "covers": {**result.cover_depths},
         "unreachable": [*(cover.name for cover in result.covers if cover.witness is None), *missed],
         "dead": [action.name for action in result.actions if not action.taken],
     }

@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TypeAlias
 
-from modelcheck.ir.expr import Call, Expr, Located
+from modelcheck.ir.expr import Call, Expr, FieldRead, Local, Located
 from modelcheck.ir.types import DIGEST_IF_SET, Type
 
 
@@ -43,6 +43,13 @@ Place: TypeAlias = FieldPlace | LocalPlace | KeyPlace
 def root_place(place: Place) -> FieldPlace | LocalPlace:
     """Return the field or local at the base of an lvalue."""
     return root_place(place.base) if isinstance(place, KeyPlace) else place
+
+
+def read_variable(place: FieldPlace | LocalPlace) -> Expr:
+    """Return the expression that reads a field or a local."""
+    if isinstance(place, FieldPlace):
+        return FieldRead(place.name, old=False, type=place.type, span=place.span)
+    return Local(place.name, place.type, span=place.span)
 
 
 @dataclass(frozen=True, slots=True)

@@ -19,7 +19,7 @@ from typing import Final, NamedTuple, TypeAlias
 
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.syntax.base_classes import defined_names, imported_names
-from modelcheck.loader.syntax.traversal import child_nodes, walk
+from modelcheck.loader.syntax.traversal import attribute_chain, child_nodes, walk
 
 _CACHE_SIZE: Final = 512
 """Syntax nodes whose references are cached; the specs of a file share most of them."""
@@ -193,8 +193,7 @@ def _referenced_chains(root: ast.AST) -> frozenset[tuple[str, ...]]:
     pending = [root]
     while pending:
         node = pending.pop()
-        chain = _attribute_chain(node)
-        if chain is not None:
+        if chain := attribute_chain(node):
             chains.add(chain)
             continue
         match node:
@@ -208,17 +207,6 @@ def _referenced_chains(root: ast.AST) -> frozenset[tuple[str, ...]]:
                 pass
         pending += child_nodes(node)
     return frozenset(chains)
-
-
-def _attribute_chain(node: ast.AST) -> tuple[str, ...] | None:
-    match node:
-        case ast.Name(id=name, ctx=ast.Load()):
-            return (name,)
-        case ast.Attribute(value=value, attr=attribute):
-            prefix = _attribute_chain(value)
-            return None if prefix is None else (*prefix, attribute)
-        case _:
-            return None
 
 
 def _parse_string_annotations(annotation: ast.expr) -> Iterator[ast.expr]:

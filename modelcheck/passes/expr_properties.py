@@ -8,7 +8,6 @@ from typing import assert_never
 
 from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
-from modelcheck.ir.stmt import FieldPlace, LocalPlace
 from modelcheck.ir.traversal import Node, is_expr, walk, walk_with_callees
 from modelcheck.ir.type_relations import element_type
 from modelcheck.ir.types import ListType, RecordType, Type
@@ -25,6 +24,14 @@ def is_nondeterministic(expr: Expr) -> bool:
 def may_choose(*code: Node) -> bool:
     """Return whether the code, or a helper that it calls, contains a choice."""
     return any(isinstance(node, ex.OneOf) for node in walk_with_callees(*code))
+
+
+def depends_on_choice(value: Expr, chosen: Container[str]) -> bool:
+    """Return whether `value` itself contains a choice, or reads one of the locals `chosen`."""
+    return any(
+        isinstance(node, ex.OneOf) or (isinstance(node, ex.Local) and node.name in chosen)
+        for node in walk(value)
+    )
 
 
 def is_total(expr: Expr, available: frozenset[Expr] = frozenset()) -> bool:
@@ -72,13 +79,6 @@ def strip_narrowing(expr: Expr) -> Expr:
     while isinstance(expr, ex.Narrow):
         expr = expr.operand
     return expr
-
-
-def read_place(place: FieldPlace | LocalPlace) -> Expr:
-    """Return the expression that reads a field or a local."""
-    if isinstance(place, FieldPlace):
-        return ex.FieldRead(place.name, False, place.type, span=place.span)
-    return ex.Local(place.name, place.type, span=place.span)
 
 
 def compared_types(node: Node) -> tuple[Type, ...]:

@@ -29,7 +29,6 @@ from modelcheck.passes.expr_properties import (
     is_nondeterministic,
     is_partial_operator,
     is_small,
-    read_place,
     used_local_names,
 )
 from modelcheck.passes.simplify import substitute
@@ -165,7 +164,7 @@ def _make_pruning_fill_loop(
             return None
     if _place_variable(place) in _variables_read(value) or _may_raise(value, total_maps):
         return None
-    span, map_expr = statement.span, read_place(place)
+    span, map_expr = statement.span, st.read_variable(place)
     weakened_guards = [
         st.Require(weakened, span=test.span)
         for test, guard_total_maps in guards

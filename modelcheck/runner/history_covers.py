@@ -16,7 +16,6 @@ if TYPE_CHECKING:
     from modelcheck.compiler.pipeline import LoadedSpec
     from modelcheck.manifests.parameters import RawParameters
     from modelcheck.runtime.description import ObjectDescription
-    from modelcheck.semantics.results.verdict import Result
 
 _PACKAGE: Final = "modelcheck.guarantees."
 
@@ -58,11 +57,6 @@ _TRIVIAL_UNLESS_REACHED: Final[Mapping[str, tuple[tuple[str, ...] | None, str]]]
 def with_promises(parameters: RawParameters, value: str) -> RawParameters:
     """Return `parameters` with this value for `History.promises`."""
     return tuple({**dict(parameters), PROMISES_PARAMETER: value}.items())
-
-
-def witness_depths(result: Result) -> dict[str, int]:
-    """Return the length of the shortest trace to each cover that was reached."""
-    return {cover.name: cover.witness.depth for cover in result.covers if cover.witness is not None}
 
 
 def recovery_text(history: HistoryField) -> str:

@@ -110,7 +110,7 @@ class _CoverSearch:
             limits = Limits(limit, None, self.deadline.remaining_s, self.deadline.max_bytes)
             options = Options(limits, properties=pending, picks_best_traces=False)
             result = search_and_cross_check(spec, options, engine)
-            self.depths |= history_covers.witness_depths(result)
+            self.depths |= result.cover_depths
             result = relative_to_constraints(result, module, self.request.within)
             self.is_exhaustive = result.is_exhaustive_within_constraints and not result.violations
 

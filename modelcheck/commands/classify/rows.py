@@ -24,7 +24,6 @@ from modelcheck.runner.history_covers import (
     HistoryField,
     recovery_text,
     with_promises,
-    witness_depths,
 )
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.results.vacuity import ForcedFault
@@ -51,7 +50,7 @@ def history_row(
     result = outcome.result
     claims = {claim.name: claim for claim in result.properties}
     error = next((claim for claim in result.properties if claim.kind is ClaimKind.EVALUATION), None)
-    reached = history.reached(witness_depths(result))
+    reached = history.reached(result.cover_depths)
     has_recovery = RECOVERY in reached
     judge = _Judge(outcome, history, limits, has_error=error is not None, reached=reached)
     guarantees = tuple(

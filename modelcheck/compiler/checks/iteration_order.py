@@ -22,7 +22,7 @@ from modelcheck.ir.traversal import Node, children, is_expr, walk
 from modelcheck.ir.type_relations import unorderable_component
 from modelcheck.ir.values import Atom, scalars_in
 from modelcheck.loader.errors import checks
-from modelcheck.passes.expr_properties import may_choose
+from modelcheck.passes.expr_properties import depends_on_choice, may_choose
 from modelcheck.source.diagnostic import Diagnostic
 
 
@@ -211,11 +211,7 @@ def _fixed_by(condition: Expr, targets: set[str]) -> set[str]:
             return {
                 name
                 for variable, value in ((left, right), (right, left))
-                if not any(
-                    isinstance(node, ex.OneOf)
-                    or (isinstance(node, ex.Local) and node.name in targets)
-                    for node in walk(value)
-                )
+                if not depends_on_choice(value, targets)
                 for name in _determined_by_key(variable)
             }
         case _:

@@ -8,8 +8,7 @@ actions and claims are trusted; locals and helpers are analysed for the values t
 
 from __future__ import annotations
 
-import operator
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sized
+from collections.abc import Iterable, Iterator, Mapping, Sized
 from dataclasses import dataclass, field, replace
 from itertools import product
 from typing import Final, TypeAlias, assert_never
@@ -26,16 +25,10 @@ from modelcheck.ir.type_relations import union_members
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import BagValue, MapValue, Record, Value, is_tuple, tuple_name
 from modelcheck.loader.errors import checks
+from modelcheck.semantics.interpreter.operations import arithmetic
 from modelcheck.source.diagnostic import Diagnostic, InternalError
 from modelcheck.source.span import Span
 
-_FOLDED: Final[Mapping[ArithOp, Callable[[int, int], int]]] = {
-    ArithOp.ADD: operator.add,
-    ArithOp.SUB: operator.sub,
-    ArithOp.MUL: operator.mul,
-    ArithOp.FLOORDIV: operator.floordiv,
-    ArithOp.MOD: operator.mod,
-}
 _USE_A_DIFFERENCE: Final = "use the difference between two of them, or a remainder by a period"
 
 
@@ -643,7 +636,7 @@ def _fold(expr: ir.Arith, left: int | None, right: int | None) -> int | None:
     # A zero on the right is not folded, since it may be a divisor.
     if left is None or not right or any(isinstance(node, ir.Local) for node in walk(expr)):
         return None
-    return _FOLDED[expr.op](left, right)
+    return arithmetic(expr.op, left, right)
 
 
 def _constant_size(expr: Expr) -> int | None:

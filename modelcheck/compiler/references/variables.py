@@ -9,6 +9,7 @@ from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.stmt import Assign, For, Function, LocalPlace, Stmt
 from modelcheck.ir.traversal import Node, walk
+from modelcheck.passes.normalisation import fresh_names
 
 
 def local_names(nodes: Iterable[Node]) -> set[str]:
@@ -43,22 +44,12 @@ def is_value_of_locals(expr: Expr) -> bool:
     return all(isinstance(node, kinds) and not is_mutable_inside(node.type) for node in walk(expr))
 
 
-class NameSupply:
+class NameSupply(fresh_names.NameSupply):
     """Names that a function does not use."""
 
     def __init__(self, function: Function) -> None:
-        self._used = local_names(function.body) | {
-            parameter.name for parameter in function.parameters
-        }
-
-    def fresh(self, hint: str) -> str:
-        """Return an unused variation of `hint`."""
-        name, index = hint, 1
-        while name in self._used:
-            index += 1
-            name = f"{hint}_{index}"
-        self._used.add(name)
-        return name
+        parameters = {parameter.name for parameter in function.parameters}
+        super().__init__(local_names(function.body) | parameters)
 
     def save(self, value: Expr, hint: str, out: list[Stmt]) -> ex.Local:
         """Append an assignment of `value` to a fresh local, and return a read of that."""

@@ -10,7 +10,7 @@ from typing import Final
 from modelcheck.loader.errors.checks import ExternalInput
 from modelcheck.loader.errors.expressions import GlobalStatement
 from modelcheck.loader.lints import source_index
-from modelcheck.loader.syntax.traversal import walk
+from modelcheck.loader.syntax.traversal import attribute_chain, walk
 from modelcheck.source.diagnostic import Diagnostic
 
 _RANDOM: Final = ("is random", "write `oneof(options)`, which tries every option")
@@ -66,19 +66,15 @@ def check_effects(spec: source_index.SpecSource) -> Iterator[Diagnostic]:
 
 def _qualified_name(node: ast.AST, function: source_index.Function) -> str:
     """Return the qualified name of an imported object or builtin, or else ""."""
-    attributes: list[str] = []
-    while isinstance(node, ast.Attribute):
-        attributes.insert(0, node.attr)
-        node = node.value
-    if not isinstance(node, ast.Name):
+    if not (chain := attribute_chain(node)):
         return ""
-    file = function.file
-    if node.id in function.locals:
-        root = source_index.qualified_imports(function.nodes).get(node.id)
-    elif node.id in file.variables or node.id in file.definitions:
+    (name, *attributes), file = chain, function.file
+    if name in function.locals:
+        root = source_index.qualified_imports(function.nodes).get(name)
+    elif name in file.variables or name in file.definitions:
         root = None
     else:
-        root = file.imports.get(node.id, f"builtins.{node.id}")
+        root = file.imports.get(name, f"builtins.{name}")
     return "" if root is None else ".".join([root, *attributes])
 
 

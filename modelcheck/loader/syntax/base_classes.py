@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Final, TypeAlias, cast
 
 from modelcheck.loader.syntax.parser import parse, read_source
-from modelcheck.loader.syntax.traversal import scope_statements, unqualified_name, walk
+from modelcheck.loader.syntax.traversal import all_names, scope_statements, unqualified_name, walk
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 _LANGUAGE: Final = "modelcheck"
@@ -235,22 +235,17 @@ def _statement_bindings(statement: ast.stmt) -> Iterator[tuple[str, Binding]]:
         case ast.Import() | ast.ImportFrom():
             yield from imported_names([statement])
         case ast.Assign(targets=targets, value=value):
-            for node in targets:
-                yield from ((name, value) for name in _target_names(node))
+            yield from ((name, value) for name in all_names(*targets))
         case ast.AnnAssign(target=target, value=ast.expr() as value):
-            yield from ((name, value) for name in _target_names(target))
+            yield from ((name, value) for name in all_names(target))
         case ast.For(target=target):
-            yield from ((name, statement) for name in _target_names(target))
+            yield from ((name, statement) for name in all_names(target))
         case ast.With(items=items):
             for child in items:
                 if child.optional_vars is not None:
-                    yield from ((name, statement) for name in _target_names(child.optional_vars))
+                    yield from ((name, statement) for name in all_names(child.optional_vars))
         case _:
             pass
-
-
-def _target_names(target: ast.expr) -> Iterator[str]:
-    return (node.id for node in ast.walk(target) if isinstance(node, ast.Name))
 
 
 def imports_language(path: Path, text: str, seen: set[Path]) -> bool:

@@ -17,17 +17,15 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from copy import deepcopy
 from dataclasses import replace
 from enum import Enum
-from typing import Any, Final, NamedTuple, TypeAlias, TypeVar, cast
+from typing import Any, Final, NamedTuple, TypeAlias, cast
 
 from modelcheck.lang.marks import Role
 from modelcheck.lang.monotonic import is_monotonic
 from modelcheck.lang.sorts import Sort
 from modelcheck.loader.syntax.canonical_iteration import canonicalise_iteration
 from modelcheck.loader.syntax.leading_guards import Guard, MethodSite, leading_guards, names_in
-from modelcheck.loader.syntax.traversal import is_name, module_classes, walk
+from modelcheck.loader.syntax.traversal import is_name, located, module_classes, walk
 from modelcheck.runtime.domains import INTEGERS, KEYS, MEMBERS, substrings
-
-_E = TypeVar("_E", bound=ast.expr)
 
 _Bound: TypeAlias = tuple[ast.expr, int, tuple[Guard, ...]]
 """An inclusive bound as an expression plus an offset, and the guards that imply it."""
@@ -131,7 +129,7 @@ def within_bounds(collection: ast.expr, low: int | None, high: int | None) -> as
     element = ast.Name(ELEMENT, ast.Load())
     test = ast.Compare(ast.Constant(low), [ast.LtE(), ast.LtE()], [element, ast.Constant(high)])
     members = ast.comprehension(ast.Name(ELEMENT, ast.Store()), collection, [test], 0)
-    return _located(ast.SetComp(ast.Name(ELEMENT, ast.Load()), [members]), collection)
+    return located(ast.SetComp(ast.Name(ELEMENT, ast.Load()), [members]), collection)
 
 
 def without_hashing(expression: ast.expr) -> ast.expr:
@@ -143,7 +141,7 @@ class _SetsAsLists(ast.NodeTransformer):
     def visit_SetComp(self, node: ast.SetComp) -> ast.expr:
         self.generic_visit(node)
         is_generated = names_in(node.elt) in ({ELEMENT}, {_TUPLE})
-        return _located(ast.ListComp(node.elt, node.generators), node) if is_generated else node
+        return located(ast.ListComp(node.elt, node.generators), node) if is_generated else node
 
 
 def domain_hint(definition: ast.FunctionDef, name: str, site: MethodSite, role: Role) -> str:
@@ -303,7 +301,7 @@ class _DomainFinder:
         for guard, left, op, right in self._comparisons():
             for one, other in ((left, right), (right, left)):
                 if isinstance(op, ast.Eq) and is_name(one, name):
-                    yield _located(ast.List([other], ast.Load()), other), (guard,), True
+                    yield located(ast.List([other], ast.Load()), other), (guard,), True
         if self._is_integer(name) and self.site.resolve(ast.Name("range")) is range:
             for low, below, first in self._bounds(name, known, {name}, is_upper=False):
                 for high, above, second in self._bounds(name, known, {name}, is_upper=True):
@@ -312,7 +310,7 @@ class _DomainFinder:
                         ast.Name(INTEGERS if self.is_untyped else "range", ast.Load()), limits, []
                     )
                     is_direct = len(first) == len(second) == 1
-                    yield _located(call, first[0].test), (*first, *second), is_direct
+                    yield located(call, first[0].test), (*first, *second), is_direct
         for guard, left, op, right in self._comparisons():
             if isinstance(op, ast.In) and (
                 items := self._items(name, left, self._members(right) if self.is_untyped else right)
@@ -321,7 +319,7 @@ class _DomainFinder:
         for guard in self.guards:
             if table := _table_containing(name, guard.test, self.site, frozenset(self.parameters)):
                 keys = ast.Call(ast.Name(KEYS, ast.Load()), [table], [])
-                yield _located(keys, table) if self.is_untyped else table, (guard,), False
+                yield located(keys, table) if self.is_untyped else table, (guard,), False
 
     def _is_integer(self, name: str) -> bool:
         annotation = self.parameters[name]
@@ -331,12 +329,12 @@ class _DomainFinder:
     def _members(self, container: ast.expr) -> ast.expr:
         """Return the values that are `in` a container: for a string, its substrings."""
         if self.is_untyped:
-            return _located(ast.Call(ast.Name(MEMBERS, ast.Load()), [container], []), container)
+            return located(ast.Call(ast.Name(MEMBERS, ast.Load()), [container], []), container)
         if isinstance(container, ast.Constant) and isinstance(container.value, str):
             parts: list[ast.expr] = [
                 ast.Constant(substring) for substring in substrings(container.value)
             ]
-            return _located(ast.List(parts, ast.Load()), container)
+            return located(ast.List(parts, ast.Load()), container)
         return container
 
     def _items(self, name: str, pattern: ast.expr, container: ast.expr) -> ast.expr | None:
@@ -402,12 +400,8 @@ class _DomainFinder:
         return [parameter for parameter in self.parameters if parameter in names]
 
 
-def _located(node: _E, source: ast.expr) -> _E:
-    return ast.fix_missing_locations(ast.copy_location(node, source))
-
-
 def _plus(node: ast.expr, offset: int) -> ast.expr:
-    return _located(ast.BinOp(node, ast.Add(), ast.Constant(offset)), node) if offset else node
+    return located(ast.BinOp(node, ast.Add(), ast.Constant(offset)), node) if offset else node
 
 
 def _once(conditions: Iterable[ast.expr]) -> ast.comprehension:
@@ -419,7 +413,7 @@ def _once(conditions: Iterable[ast.expr]) -> ast.comprehension:
 def _union(loops: list[ast.comprehension], collection: ast.expr) -> ast.expr:
     """Return the members of `collection` over all iterations of `loops`."""
     members = ast.comprehension(ast.Name(ELEMENT, ast.Store()), collection, [], 0)
-    return _located(ast.SetComp(ast.Name(ELEMENT, ast.Load()), [*loops, members]), collection)
+    return located(ast.SetComp(ast.Name(ELEMENT, ast.Load()), [*loops, members]), collection)
 
 
 # --- Recognise guards that are false for a missing key, such as `self.status.get(job) == "done"`.

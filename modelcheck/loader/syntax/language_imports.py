@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from modelcheck import API_MODULES, lang
 from modelcheck.loader.errors.loading import UnknownApiName
-from modelcheck.loader.syntax.traversal import bound_names, scope_statements, walk
+from modelcheck.loader.syntax.traversal import attribute_chain, bound_names, scope_statements, walk
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.quoting import did_you_mean
 from modelcheck.source.span import SourceFile, Span, char_column
@@ -229,15 +229,8 @@ def _unknown_name_hint(api_name: str) -> str:
     )
 
 
-def _dotted_name(expression: ast.expr) -> str | None:
-    match expression:
-        case ast.Name(id=name):
-            return name
-        case ast.Attribute(value=value, attr=attribute):
-            prefix = _dotted_name(value)
-            return prefix and f"{prefix}.{attribute}"
-        case _:
-            return None
+def _dotted_name(expression: ast.expr) -> str:
+    return ".".join(attribute_chain(expression))
 
 
 # --- Add missing imports: to a help, for the code that it suggests, and to a file's text.

@@ -5,7 +5,9 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cache, lru_cache
-from typing import Final, TypeGuard, cast
+from typing import Final, TypeGuard, TypeVar, cast
+
+_N = TypeVar("_N", bound=ast.AST)
 
 CACHED_MODULES: Final = 64
 """The size of a cache by module.  A load cycles through up to 20 bundled ones, and the user's."""
@@ -32,10 +34,7 @@ def names_in_functions(tree: ast.Module) -> frozenset[str]:
     functions = (
         node for scope in scopes for node in scope.body if isinstance(node, ast.FunctionDef)
     )
-    nodes = (
-        node for function in functions for statement in function.body for node in walk(statement)
-    )
-    return frozenset(node.id for node in nodes if isinstance(node, ast.Name))
+    return frozenset(name for function in functions for name in all_names(*function.body))
 
 
 def bound_names(nodes: Iterable[ast.AST]) -> Iterator[str]:
@@ -65,6 +64,27 @@ def unqualified_name(node: ast.AST) -> str:
             return name
         case _:
             return ""
+
+
+def attribute_chain(node: ast.AST) -> tuple[str, ...]:
+    """Return `("a", "b", "c")` for `a.b.c`, where `a` is read, and `()` for any other node."""
+    match node:
+        case ast.Name(id=name, ctx=ast.Load()):
+            return (name,)
+        case ast.Attribute(value=value, attr=attribute) if prefix := attribute_chain(value):
+            return (*prefix, attribute)
+        case _:
+            return ()
+
+
+def all_names(*trees: ast.AST) -> list[str]:
+    """Return every occurrence of a name in the trees, bound or free, breadth first."""
+    return [node.id for tree in trees for node in walk(tree) if isinstance(node, ast.Name)]
+
+
+def located(node: _N, origin: ast.AST) -> _N:
+    """Return generated syntax with the source location of `origin`."""
+    return ast.fix_missing_locations(ast.copy_location(node, origin))
 
 
 def named_assignments(

@@ -20,7 +20,7 @@ from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.type_relations import unbounded_join
 from modelcheck.ir.types import NONE, BagType, ListType, MapType, Type
 from modelcheck.passes.effects import may_disable_or_fail, never_falls_through
-from modelcheck.passes.expr_properties import is_nondeterministic, is_small, is_trivial, read_place
+from modelcheck.passes.expr_properties import is_nondeterministic, is_small, is_trivial
 from modelcheck.passes.normalisation import predicated_ops
 from modelcheck.passes.normalisation.fresh_names import NameSupply
 from modelcheck.passes.normalisation.let_inlining import inline_lets
@@ -243,7 +243,7 @@ class SymbolicExecutor(ABC):
         if keys:
             value = self.bind_temporary(value, _key_name_hint(root.name, keys[-1][0]), span)
         containers: list[tuple[Expr, Expr]] = []
-        root_value = self.translate(read_place(root))
+        root_value = self.translate(st.read_variable(root))
         for depth, (key, base) in enumerate(keys):
             container = root_value if depth == 0 else self._read_element(containers[-1], base.type)
             translated = self.translate(key)

@@ -98,11 +98,7 @@ def _add_cover_commands(rows: LabeledRows, outcome: Outcome, options: RenderOpti
     """Add `mc debug` commands for the selected covers, and a hint on how to see the others."""
     if outcome.result.stopped is verdicts.Reason.STOPPED:
         return
-    reached = {
-        cover.name: cover.witness.depth
-        for cover in outcome.result.covers
-        if cover.witness is not None
-    }
+    reached = outcome.result.cover_depths
     for name, depth in reached.items():
         if name in options.selected:
             rows.add_lines("look", phrases.debug_command_lines(outcome, name, depth))

@@ -8,12 +8,12 @@ from dataclasses import dataclass
 from itertools import groupby
 from typing import Final, TypeAlias
 
-from modelcheck.ir.expr import Call, Conditional, Convert, Expr, Local, OneOf
+from modelcheck.ir.expr import Call, Conditional, Convert, OneOf
 from modelcheck.ir.module import Bind, Typed
 from modelcheck.ir.stmt import Assign, CallStmt, For, Function, If, KeyPlace, Place, Return, Stmt
-from modelcheck.ir.traversal import Node, children, walk
+from modelcheck.ir.traversal import Node, children
 from modelcheck.ir.values import Value, format_value
-from modelcheck.passes.expr_properties import may_choose
+from modelcheck.passes.expr_properties import depends_on_choice, may_choose
 from modelcheck.semantics.interpreter import environment
 from modelcheck.semantics.interpreter.evaluation import execute
 from modelcheck.semantics.interpreter.transition_system import named_fields
@@ -32,16 +32,9 @@ def nondeterministic_init_fields(module: Typed) -> frozenset[str]:
     init = normalise(module).init
     chosen: set[str] = set()
     for clause in init.clauses:
-        if isinstance(clause, Bind) and _depends_on_choice(clause.value, chosen):
+        if isinstance(clause, Bind) and depends_on_choice(clause.value, chosen):
             chosen.add(clause.name)
-    return frozenset(name for name, value in init.updates if _depends_on_choice(value, chosen))
-
-
-def _depends_on_choice(value: Expr, chosen: set[str]) -> bool:
-    return any(
-        isinstance(node, OneOf) or (isinstance(node, Local) and node.name in chosen)
-        for node in walk(value)
-    )
+    return frozenset(name for name, value in init.updates if depends_on_choice(value, chosen))
 
 
 @dataclass(frozen=True, slots=True)

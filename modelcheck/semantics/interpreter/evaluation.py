@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum
 from itertools import islice
-from typing import TypeAlias, assert_never
+from typing import TypeAlias, TypeVar, assert_never
 
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
@@ -28,6 +28,8 @@ from modelcheck.semantics.interpreter.environment import (
     EvaluationError,
     Misspeculation,
 )
+
+_T = TypeVar("_T")
 
 _MAX_SHOWN_RANGE = 4096
 
@@ -347,39 +349,23 @@ def _evaluate_quantifier(expr: ex.Quantified, env: Env) -> bool:
     return all(bodies) if expr.quantifier is ex.Quantifier.ALL else any(bodies)
 
 
-def _evaluate_int(expr: Expr, env: Env) -> int:
-    value = evaluate(expr, env)
-    if isinstance(value, int):
-        return value
-    raise _type_error(value, "an integer")
+def _typed_evaluator(cls: type[_T], expected: str) -> Callable[[Expr, Env], _T]:
+    """Return a form of `evaluate` that raises unless the value is a `cls`."""
+
+    def evaluate_typed(expr: Expr, env: Env) -> _T:
+        value = evaluate(expr, env)
+        if isinstance(value, cls):
+            return value
+        raise _type_error(value, expected)
+
+    return evaluate_typed
 
 
-def _evaluate_set(expr: Expr, env: Env) -> frozenset[Value]:
-    value = evaluate(expr, env)
-    if isinstance(value, frozenset):
-        return value
-    raise _type_error(value, "a set")
-
-
-def _evaluate_map(expr: Expr, env: Env) -> val.MapValue:
-    value = evaluate(expr, env)
-    if isinstance(value, val.MapValue):
-        return value
-    raise _type_error(value, "a dict")
-
-
-def _evaluate_bag(expr: Expr, env: Env) -> val.BagValue:
-    value = evaluate(expr, env)
-    if isinstance(value, val.BagValue):
-        return value
-    raise _type_error(value, "a bag")
-
-
-def _evaluate_list(expr: Expr, env: Env) -> tuple[Value, ...]:
-    value = evaluate(expr, env)
-    if isinstance(value, tuple):
-        return value
-    raise _type_error(value, "a list")
+_evaluate_int = _typed_evaluator(int, "an integer")
+_evaluate_set: Callable[[Expr, Env], frozenset[Value]] = _typed_evaluator(frozenset, "a set")
+_evaluate_map = _typed_evaluator(val.MapValue, "a dict")
+_evaluate_bag = _typed_evaluator(val.BagValue, "a bag")
+_evaluate_list: Callable[[Expr, Env], tuple[Value, ...]] = _typed_evaluator(tuple, "a list")
 
 
 def _type_error(value: Value, expected: str) -> operations.OperationError:
@@ -590,7 +576,7 @@ def assign(place: st.Place, value: Value, env: Env) -> Env:
 
 def _assign_key(place: st.KeyPlace, value: Value, env: Env) -> Env:
     root, key_exprs = _split_place(place)
-    containers = [_read_place(root, env)]
+    containers = [evaluate(st.read_variable(root), env)]
     keys: list[Value] = []
 
     def describe_container() -> str:
@@ -611,9 +597,3 @@ def _split_place(place: st.KeyPlace) -> tuple[st.FieldPlace | st.LocalPlace, tup
         root, keys = _split_place(place.base)
         return root, (*keys, place.key)
     return place.base, (place.key,)
-
-
-def _read_place(place: st.FieldPlace | st.LocalPlace, env: Env) -> Value:
-    if isinstance(place, st.FieldPlace):
-        return evaluate(ex.FieldRead(place.name, old=False, type=place.type, span=place.span), env)
-    return evaluate(ex.Local(place.name, place.type, span=place.span), env)

@@ -427,6 +427,11 @@ class Result:
         """The counterexamples, by the name of the claim."""
         return {claim.name: verdict for claim, verdict in self.violations}
 
+    @property
+    def cover_depths(self) -> dict[str, int]:
+        """The length of the witness of each cover that was reached."""
+        return {it.name: it.witness.depth for it in self.covers if it.witness is not None}
+
     def proof(self, name: str) -> ClaimProof | None:
         """Return the proof of the claim `name`, if one was attempted."""
         return next((proof for proof in self.proofs if proof.name == name), None)

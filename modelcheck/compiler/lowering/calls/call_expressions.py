@@ -27,7 +27,6 @@ from modelcheck.compiler.lowering.expressions.comprehensions import lower_iterab
 from modelcheck.compiler.lowering.expressions.real_numbers import with_real_arithmetic
 from modelcheck.compiler.lowering.expressions.records import RecordDisplay, lower_record_constructor
 from modelcheck.compiler.lowering.primitives.builtin_functions import BUILTINS, UNSUPPORTED_BUILTINS
-from modelcheck.compiler.lowering.primitives.higher_order import located
 from modelcheck.compiler.lowering.primitives.intrinsics import INTRINSICS
 from modelcheck.compiler.lowering.primitives.iterator_builtins import lower_fromkeys
 from modelcheck.compiler.lowering.primitives.itertools_functions import flatten
@@ -43,6 +42,7 @@ from modelcheck.lang.monotonic import is_monotonic
 from modelcheck.loader.errors import expressions
 from modelcheck.loader.errors.typing import UnsupportedType, VoidResultUsed
 from modelcheck.loader.syntax.language_imports import REPLACEMENTS
+from modelcheck.loader.syntax.traversal import located
 from modelcheck.loader.user_modules import is_component_module
 from modelcheck.passes.expr_properties import may_choose
 from modelcheck.source.quoting import did_you_mean, quote_names

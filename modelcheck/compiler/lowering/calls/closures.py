@@ -19,14 +19,14 @@ from modelcheck.compiler.lowering.core import scope as scopes
 from modelcheck.compiler.lowering.core.arguments import match_arguments, signature_error
 from modelcheck.compiler.lowering.core.context import LoweringError
 from modelcheck.compiler.lowering.core.effects import has_effect, is_mutable_inside, may_mutate
-from modelcheck.compiler.lowering.primitives.higher_order import inline_function, located
+from modelcheck.compiler.lowering.primitives.higher_order import inline_function
 from modelcheck.compiler.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.compiler.lowering.resolution.source_lookup import find_definition, named_lambda
 from modelcheck.ir.expr import Call, Expr
 from modelcheck.ir.types import NONE
 from modelcheck.loader.errors.expressions import NestedDefinition, RecursiveHelper
 from modelcheck.loader.syntax.leading_guards import names_in
-from modelcheck.loader.syntax.traversal import walk
+from modelcheck.loader.syntax.traversal import located, walk
 
 _REDUCE: Final = """\
 def reduce(ITEMS):

@@ -19,13 +19,14 @@ from modelcheck.compiler.lowering.expressions.comprehensions import lower_iterab
 from modelcheck.compiler.lowering.expressions.operators import check_orderable
 from modelcheck.compiler.lowering.primitives.builtin_functions import BUILTINS
 from modelcheck.compiler.lowering.primitives.collections import MethodLowering, MethodTable
-from modelcheck.compiler.lowering.primitives.higher_order import as_operation, located
+from modelcheck.compiler.lowering.primitives.higher_order import as_operation
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.stmt import Return
 from modelcheck.ir.type_relations import erase_bounds
 from modelcheck.ir.types import Type
+from modelcheck.loader.syntax.traversal import located
 from modelcheck.passes.expr_properties import is_total
 
 _COPY_HOOKS: Final = ("__copy__", "__deepcopy__", "__reduce", "__getstate__", "__setstate__")

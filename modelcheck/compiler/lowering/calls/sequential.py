@@ -27,7 +27,6 @@ from modelcheck.compiler.lowering.core.effects import is_mutable_inside
 from modelcheck.compiler.lowering.core.narrowing import make_union
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.core.unions import narrow_checked
-from modelcheck.compiler.lowering.primitives.higher_order import located
 from modelcheck.compiler.lowering.resolution import type_analysis
 from modelcheck.compiler.lowering.resolution.constants import to_ir_constant
 from modelcheck.compiler.lowering.resolution.name_resolution import lookup_qualified
@@ -56,6 +55,7 @@ from modelcheck.ir.types import Type
 from modelcheck.lang import sequential
 from modelcheck.loader.errors.expressions import UnsupportedCall
 from modelcheck.loader.errors.typing import UnsupportedType, WrongArguments
+from modelcheck.loader.syntax.traversal import located
 from modelcheck.passes.expr_properties import may_choose
 from modelcheck.source.span import Span
 

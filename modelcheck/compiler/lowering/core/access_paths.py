@@ -59,10 +59,8 @@ def read_place(place: st.Place) -> Expr:
     """
     span = place.span
     match place:
-        case st.FieldPlace(name=name, type=type_):
-            return ex.FieldRead(name, old=False, type=type_, span=span)
-        case st.LocalPlace(name=name, type=type_):
-            return ex.Local(name, type_, span=span)
+        case st.FieldPlace() | st.LocalPlace():
+            return st.read_variable(place)
         case st.KeyPlace(base=base, key=key, type=type_):
             container = read_place(base)
             if isinstance(base.type, ty.UnionType) and container_type(place) != base.type:

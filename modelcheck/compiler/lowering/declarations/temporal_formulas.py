@@ -42,6 +42,7 @@ from modelcheck.loader.errors.temporal import (
     NotAFormula,
     StateReadOutsidePredicate,
 )
+from modelcheck.loader.syntax.traversal import all_names
 from modelcheck.loader.user_modules import is_component_module
 from modelcheck.passes.temporal_analysis import reads_state
 from modelcheck.source.span import is_generated
@@ -242,7 +243,7 @@ def _lower_quantified_formula(
     comprehension: ast.GeneratorExp | ast.ListComp, quantifier: ex.Quantifier, body: _FormulaContext
 ) -> temporal.Formula:
     scope = body.scope
-    names = {name for clause in comprehension.generators for name in _names(clause.target)}
+    names = {name for clause in comprehension.generators for name in all_names(clause.target)}
     inner = _FormulaContext(scope, body.on_function, body.loop_variables | names)
     generators, operand = lower_generators(
         comprehension.generators, scope, lambda: _lower_formula_expr(comprehension.elt, inner)
@@ -419,7 +420,7 @@ def _formula_expected_error(
     hint = f"write `lambda: {text}`"
     if is_result:
         hint = f"write `always(lambda: {text})`, or use `eventually`"
-    elif captured := [name for name in _names(node) if name in loop_variables]:
+    elif captured := [name for name in all_names(node) if name in loop_variables]:
         hint += f", and build the formula in a method with the parameter `{captured[0]}`"
     elif isinstance(node, ast.Call) and not node.args and _referenced_method(node.func, scope):
         uncalled = f"remove the call, as in `{ast.unparse(node.func)}`, or {hint}"
@@ -431,17 +432,15 @@ def _formula_expected_error(
 def _junction_hint(connective: str, formulas: ast.expr) -> str:
     """Suggest `all_of` or `any_of`, without a lambda that captures a loop variable (MC242)."""
     if isinstance(formulas, ast.GeneratorExp | ast.ListComp):
-        targets = [name for generator in formulas.generators for name in _names(generator.target)]
+        targets = [
+            name for generator in formulas.generators for name in all_names(generator.target)
+        ]
         lambdas = (node for node in ast.walk(formulas.elt) if isinstance(node, ast.Lambda))
-        if any(name in targets for predicate in lambdas for name in _names(predicate)):
+        if any(name in targets for predicate in lambdas for name in all_names(predicate)):
             call = f"self.formula({', '.join(targets)})"
             loops = "".join(map(ast.unparse, formulas.generators))
             return f"write `{connective}(*({call}{loops}))`, with a method that returns the formula"
     return f"write `{connective}(*{ast.unparse(formulas)})`"
-
-
-def _names(node: ast.expr) -> list[str]:
-    return [child.id for child in ast.walk(node) if isinstance(child, ast.Name)]
 
 
 def _formula_operand_text(node: ast.expr, scope: Scope) -> str:

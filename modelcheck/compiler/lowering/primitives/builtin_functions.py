@@ -49,6 +49,7 @@ from modelcheck.ir.type_relations import (
 )
 from modelcheck.ir.types import Type
 from modelcheck.loader.errors.typing import NotACondition, TypeMismatch
+from modelcheck.loader.syntax.traversal import located
 from modelcheck.passes.expr_properties import may_choose
 from modelcheck.source.span import Span, is_generated
 
@@ -264,7 +265,7 @@ def _lower_list_call(node: ast.Call, scope: Scope, expected: Type | None) -> Exp
 def _lower_tuple_call(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     operands, _ = match_arguments(node, scope, "tuple(xs)", min_args=0, max_args=1)
     if not operands:
-        empty = higher_order.located(ast.Tuple([], ast.Load()), node)
+        empty = located(ast.Tuple([], ast.Load()), node)
         return dispatch.lower_expr(empty, scope, expected)
     items = key_functions.tuples_as_records(comprehensions.lower_iterable(operands[0], scope))
     collection_literals.check_hashable(element_type(items.type), "an item of a tuple", items)
@@ -325,7 +326,7 @@ def _counts_as_elements(node: ast.Call) -> ast.Call:
     items: list[ast.expr] = [
         ast.Constant(key) for key, count in counts.items() for _ in range(count)
     ]
-    return higher_order.located(ast.Call(node.func, [ast.List(items, ast.Load())], []), node)
+    return located(ast.Call(node.func, [ast.List(items, ast.Load())], []), node)
 
 
 def _lower_counter_call(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:

@@ -11,7 +11,7 @@ import ast
 import operator
 from collections.abc import Mapping
 from itertools import filterfalse
-from typing import Final, TypeVar
+from typing import Final
 
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.arguments import match_arguments, signature_error
@@ -19,8 +19,7 @@ from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.types import Type
-
-_N = TypeVar("_N", bound=ast.AST)
+from modelcheck.loader.syntax.traversal import located
 
 _OPERATORS: Final[Mapping[object, ast.operator | ast.cmpop]] = {
     operator.add: ast.Add(),
@@ -35,11 +34,6 @@ _OPERATORS: Final[Mapping[object, ast.operator | ast.cmpop]] = {
     operator.gt: ast.Gt(),
     operator.ge: ast.GtE(),
 }
-
-
-def located(node: _N, origin: ast.AST) -> _N:
-    """Return generated syntax with the source location of `origin`."""
-    return ast.fix_missing_locations(ast.copy_location(node, origin))
 
 
 def inline_function(

@@ -13,12 +13,13 @@ from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.expressions import collection_literals
 from modelcheck.compiler.lowering.expressions.comprehensions import lower_iterable
 from modelcheck.compiler.lowering.primitives import key_functions
-from modelcheck.compiler.lowering.primitives.higher_order import as_generator_expression, located
+from modelcheck.compiler.lowering.primitives.higher_order import as_generator_expression
 from modelcheck.compiler.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.type_relations import assignable_join, element_type
 from modelcheck.ir.types import INT, IterableType, ListType, MapType, Type, is_mutable
+from modelcheck.loader.syntax.traversal import located
 from modelcheck.passes.expr_properties import is_total
 from modelcheck.source.span import Span
 

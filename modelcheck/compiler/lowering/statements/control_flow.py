@@ -14,7 +14,6 @@ from modelcheck.compiler.lowering.core.context import Block, LoweringError
 from modelcheck.compiler.lowering.core.scope import Scope, block_locals
 from modelcheck.compiler.lowering.core.type_errors import format_type
 from modelcheck.compiler.lowering.expressions import comprehensions, lvalues
-from modelcheck.compiler.lowering.primitives.higher_order import located
 from modelcheck.compiler.lowering.statements.side_effect_hoisting import new_temporary
 from modelcheck.compiler.lowering.variable_inference import rebinding_error
 from modelcheck.ir import type_relations
@@ -25,6 +24,7 @@ from modelcheck.ir.stmt import Assign, Break, For, If, LocalPlace, Stmt
 from modelcheck.ir.types import Type
 from modelcheck.loader.errors.typing import NotNarrowed
 from modelcheck.loader.syntax.component_arguments import is_selected, selects_claims
+from modelcheck.loader.syntax.traversal import located
 from modelcheck.source.span import is_in_source_order
 
 

@@ -21,7 +21,6 @@ from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.core.unions import narrow_operand
 from modelcheck.compiler.lowering.expressions import lvalues
 from modelcheck.compiler.lowering.primitives.dicts import lower_popped_pair
-from modelcheck.compiler.lowering.primitives.higher_order import located
 from modelcheck.compiler.lowering.primitives.lists import lower_elements, lower_pop_index
 from modelcheck.compiler.lowering.primitives.sets import arbitrary_member
 from modelcheck.ir import expr as ex
@@ -32,6 +31,7 @@ from modelcheck.ir.type_relations import assignable_join, dict_shapes
 from modelcheck.ir.types import INT, BagType, ListKind, ListType, MapType, SetType
 from modelcheck.loader.errors.expressions import InvalidAssignmentTarget
 from modelcheck.loader.errors.typing import NotNarrowed
+from modelcheck.loader.syntax.traversal import located
 from modelcheck.passes.expr_properties import may_choose
 from modelcheck.source.span import Span
 

@@ -21,7 +21,6 @@ from modelcheck.compiler.lowering.core.context import Block, LoweringError
 from modelcheck.compiler.lowering.core.effects import NeedsStatement
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.core.unions import Builtin, operand_class
-from modelcheck.compiler.lowering.primitives.higher_order import located
 from modelcheck.compiler.lowering.resolution.name_resolution import MISSING, lookup_qualified
 from modelcheck.ir.expr import Call, Domain, Expr, Index, ListLiteral, Lookup
 from modelcheck.ir.traversal import walk
@@ -29,6 +28,7 @@ from modelcheck.ir.type_relations import union_members
 from modelcheck.ir.types import BagType, ListType, MapType, SetType, Type
 from modelcheck.lang import require
 from modelcheck.loader.errors.expressions import TryStatement
+from modelcheck.loader.syntax.traversal import located
 from modelcheck.passes.expr_properties import is_total
 
 _CATCHABLE: Final = (KeyError, IndexError, LookupError)
