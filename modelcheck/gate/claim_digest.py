@@ -18,6 +18,7 @@ from collections.abc import Iterator, Mapping, MutableMapping, MutableSequence, 
 from types import FunctionType, ModuleType
 from typing import Final, TypeAlias, cast
 
+from modelcheck.ir.graph_search import depth_first
 from modelcheck.lang import Component, Spec
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.spec_file import LoadedFile
@@ -119,13 +120,10 @@ def _selects_claims(cls: object, seen: set[type]) -> bool:
 
 
 def _dependency_closure(roots: list[_Tokens], definitions: _Definitions) -> Iterator[_Tokens]:
-    worklist, seen = [*roots], set[str]()
-    while worklist:
-        parts = worklist.pop()
-        yield parts
-        for name in {*parts} & definitions.keys() - seen:
-            seen.add(name)
-            worklist += definitions[name]
+    def dependencies(parts: _Tokens) -> Iterator[_Tokens]:
+        return (used for name in {*parts} & definitions.keys() for used in definitions[name])
+
+    return depth_first(roots, dependencies, id)
 
 
 def _record_definition(
@@ -177,16 +175,14 @@ def _record_collection_updates(
     }
     statements = [*scope_statements(tree.body)]
     functions = {node.name: node for node in statements if isinstance(node, ast.FunctionDef)}
+
+    def mentioned(name: str) -> set[str]:
+        return names_in(functions[name]) if name in functions else set()
+
     if collections:
         for statement in statements:
             if isinstance(statement, ast.For | ast.While | ast.Expr | ast.Delete):
-                names = {*names_in(statement)}
-                pending = [*names]
-                for name in pending:  # grows during iteration
-                    if name in functions:
-                        pending += names_in(functions[name]) - names
-                        names.update(pending)
-                for name in names & collections:
+                for name in collections.intersection(depth_first(names_in(statement), mentioned)):
                     definitions.setdefault(name, []).append(tuple(_serialise(statement, api)))
 
 

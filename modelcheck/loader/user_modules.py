@@ -14,6 +14,7 @@ from types import ModuleType
 from typing import Final
 
 from modelcheck import lang
+from modelcheck.ir.graph_search import depth_first
 
 PACKAGE_FOLDER: Final = Path(lang.__file__).parents[1]
 COMPONENT_PACKAGES: Final = ("components", "guarantees")
@@ -142,12 +143,7 @@ def _is_ignored(folder: Path) -> bool:
 
 def _with_imports(spec: Path) -> set[Path]:
     folders = [Path(os.path.realpath(spec)).parent, *sys.path]
-    found, pending = {spec}, [spec]
-    while pending:
-        new = set(_imported_files(pending.pop(), folders)) - found
-        found |= new
-        pending += new
-    return found
+    return {*depth_first([spec], lambda file: _imported_files(file, folders))}
 
 
 def _imported_files(file: Path, folders: list[str | Path]) -> Iterator[Path]:
