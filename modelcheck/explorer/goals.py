@@ -13,7 +13,6 @@ from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.engines.python.spec_model import spec_model
 from modelcheck.engines.replay import RejectedStep, replay_trace
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.limits import ProgressObserver
 from modelcheck.report.phrases import count_text, steps_text
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec
@@ -42,13 +41,12 @@ class Goal:
 class PathResult:
     """The outcome of `find_path`, with a sentence for the user.
 
-    `trace` is the given trace with its extension to `goal`.  If it is a lasso, the steps after
+    `trace` is the given trace with its extension to the goal.  If it is a lasso, the steps after
     number `loop` repeat.  Without a trace, only `is_exhaustive` means that there is none.
     """
 
     message: str
     trace: Trace | None = None
-    goal: Goal | None = None
     loop: int | None = None
     is_exhaustive: bool = False
     binding: Binding = ()
@@ -72,7 +70,6 @@ def find_path(
     trace: Trace,
     goal: str | None,
     limits: verdicts.Limits = SEARCH_LIMITS,
-    observer: ProgressObserver | None = None,
 ) -> PathResult:
     """Extend `trace` to the cover or violation `goal`, or for `None` to any safety violation.
 
@@ -97,11 +94,11 @@ def find_path(
         options = Options(
             limits, frozenset({target.name}), keep_going=not is_liveness, goal=target.name
         )
-    result = _search(replace(spec, transformed=program), options, observer)
+    result = _search(replace(spec, transformed=program), options)
     return _found(spec, trace, target, result) or _not_found(trace, target, result, limits)
 
 
-def _search(spec: PreparedSpec, options: Options, observer: ProgressObserver | None) -> Result:
+def _search(spec: PreparedSpec, options: Options) -> Result:
     """Search in Python for as long as compiling would take, and then natively."""
     start, limits = time.monotonic(), options.limits
     if not spec.loaded.reasons and (limits.seconds is None or limits.seconds > _PYTHON_ENGINE_S):
@@ -111,7 +108,7 @@ def _search(spec: PreparedSpec, options: Options, observer: ProgressObserver | N
             return result
     remaining = limits.remaining_after(time.monotonic() - start)
     return search_and_cross_check(
-        spec, replace(options, limits=remaining), EngineOptions(cross_check=0), observer
+        spec, replace(options, limits=remaining), EngineOptions(cross_check=0)
     )
 
 
@@ -133,7 +130,7 @@ def _found(
     for cover in result.covers:
         if cover.witness is not None:
             message = f"{cover.name} is reached {_distance(cover.witness)}."
-            return PathResult(message, _joined(spec, trace, cover.witness), target)
+            return PathResult(message, _joined(spec, trace, cover.witness))
     violations = [
         (Goal(claim.name, claim.kind), verdict)
         for claim, verdict in result.violations
@@ -149,7 +146,7 @@ def _found(
             if not is_counterexample(spec.program, goal.name, lasso):
                 continue
         message = _violation_text(goal, violated, loop)
-        return PathResult(message, whole, goal, loop, binding=violated.binding)
+        return PathResult(message, whole, loop, binding=violated.binding)
     return None
 
 

@@ -67,7 +67,6 @@ def plain_trace_view(
     sources: Mapping[str, SourceFile],
     trace: Trace,
     timelines: tuple[view_model.ClaimTimeline, ...] | None = None,
-    lost: int | None = None,
     *,
     analyser: StepAnalyser | None = None,
     claims: tuple[Function, ...] = (),
@@ -75,9 +74,9 @@ def plain_trace_view(
 ) -> view_model.TraceView:
     """Return the view model of a trace that is not shown for any one claim.
 
-    `timelines` defaults to those of the invariants.  `lost` is as in `TraceView`.  Steps are
-    labelled with their changes to the fields that `claims` read.  In a lasso, the steps after
-    number `loop` repeat, and they are the violating ones.
+    `timelines` defaults to those of the invariants.  Steps are labelled with their changes to the
+    fields that `claims` read.  In a lasso, the steps after number `loop` repeat, and they are the
+    violating ones.
     """
     if timelines is None:
         timelines = claim_timelines(module, sources, trace, None)
@@ -92,7 +91,7 @@ def plain_trace_view(
     if loop is not None:
         violating_steps = tuple(range(min(loop + 1, trace.depth), trace.depth + 1))
     context = TraceContext(
-        functions=claims, timelines=timelines, violating_steps=violating_steps, loop=loop, lost=lost
+        functions=claims, timelines=timelines, violating_steps=violating_steps, loop=loop
     )
     return build_trace_view(module, sources, trace, context, analyser)
 

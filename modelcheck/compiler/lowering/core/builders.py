@@ -70,10 +70,10 @@ def size(items: Expr) -> Expr:
     return ex.Size(items, span=items.span)
 
 
-def indexes(stop: Expr, start: Expr | None = None, step: int = 1) -> Expr:
-    """Build `range(start, stop, step)`."""
+def indexes(stop: Expr, step: int = 1) -> Expr:
+    """Build `range(0, stop, step)`."""
     span, type_ = stop.span, ty.IterableType(ty.INT, ordered=True)
-    return ex.Range(start or integer(0, span), stop, integer(step, span), type_, span=span)
+    return ex.Range(integer(0, span), stop, integer(step, span), type_, span=span)
 
 
 def as_list(items: Expr) -> Expr:
