@@ -2,16 +2,12 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 import click
 
 from modelcheck.cli import options
 from modelcheck.cli.output import emit
+from modelcheck.manifests.parameters import RawParameters
 from modelcheck.source.exit_codes import ExitCode
-
-if TYPE_CHECKING:
-    from modelcheck.manifests.parameters import RawParameters
 
 _EPILOG = """\b
 Examples:

@@ -8,15 +8,17 @@ from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import product
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import Final, TypeAlias
 
 from modelcheck.commands.check.growth import GrowthWatch
 from modelcheck.commands.classify.rows import history_row
 from modelcheck.commands.sweep import split_ranges
+from modelcheck.compiler.pipeline import LoadedSpec
 from modelcheck.engines.native.search.memory import MemoryBudget
 from modelcheck.engines.options import Options, ShownCovers, default_workers
 from modelcheck.host.supervisor import run_in_parallel
 from modelcheck.ir.types import SortType
+from modelcheck.limits import ProgressObserver
 from modelcheck.manifests.manifest import ClassifyModel
 from modelcheck.manifests.parser import read_classify_model
 from modelcheck.report.notes import slowdown_notes
@@ -27,6 +29,7 @@ from modelcheck.report.results.classification import (
     Row,
     Unclassified,
 )
+from modelcheck.report.results.sweep import Point
 from modelcheck.runner import spec_loading, spec_runner
 from modelcheck.runner.engine_selection import preload_engines, search_and_cross_check
 from modelcheck.runner.exit_status import worst_exit_code
@@ -38,12 +41,6 @@ from modelcheck.runner.spec_runner import SpecContext
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.exit_codes import ExitCode
-
-if TYPE_CHECKING:
-    from modelcheck.compiler.pipeline import LoadedSpec
-    from modelcheck.limits import ProgressObserver
-    from modelcheck.report.results.sweep import Point
-
 
 _Job: TypeAlias = "tuple[spec_loading.Target, Point]"
 
