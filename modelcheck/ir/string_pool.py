@@ -7,13 +7,11 @@ No IR operation makes a new string, so every string at run time occurs in a cons
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import fields, is_dataclass, replace
-from functools import cache
-from operator import is_
-from typing import Any, cast
+from typing import cast
 
 from modelcheck.ir.expr import Constant, Literal
 from modelcheck.ir.module import Module, Typed
+from modelcheck.ir.traversal import map_parts, part_names
 from modelcheck.ir.types import STR, StrType
 from modelcheck.ir.values import scalars_in
 
@@ -45,16 +43,7 @@ def resolve_strings(module: Typed, pool: tuple[str, ...]) -> Typed:
 
     def visit(node: object) -> object:
         if id(node) not in results:
-            before = _parts(node)
-            after = tuple(resolved if part == STR else visit(part) for part in before)
-            if all(map(is_, before, after)):
-                results[id(node)] = node
-            elif names := _field_names(type(node)):
-                results[id(node)] = replace(
-                    cast("Any", node), **dict(zip(names, after, strict=True))
-                )
-            else:
-                results[id(node)] = after
+            results[id(node)] = resolved if node == STR else map_parts(node, visit, with_types=True)
         return results[id(node)]
 
     return cast("Typed", visit(module)) if pool else module
@@ -64,11 +53,4 @@ def _parts(node: object) -> Sequence[object]:
     """Return the items of a tuple or the fields of a dataclass."""
     if type(node) is tuple:
         return cast("tuple[object, ...]", node)
-    return [getattr(node, name) for name in _field_names(type(node))]
-
-
-@cache
-def _field_names(cls: type) -> tuple[str, ...]:
-    if not is_dataclass(cls):
-        return ()
-    return tuple(field.name for field in fields(cls) if field.init and field.name != "span")
+    return [getattr(node, name) for name in part_names(type(node))]

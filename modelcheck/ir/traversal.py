@@ -7,7 +7,9 @@ callee of a `Call` is not a child, or a walk would visit its body once per call.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import fields, replace
+from dataclasses import fields, is_dataclass, replace
+from functools import cache
+from operator import is_
 from typing import Any, TypeAlias, TypeGuard, TypeVar, cast, get_args
 
 from modelcheck.ir.expr import Call, Expr, Fold, Generator, Let, Local
@@ -107,6 +109,28 @@ def replace_children(node: _N, transform: Callable[[Node], Node]) -> _N:
         if after is not before:
             changed[name] = after
     return replace(node, **changed) if changed else node
+
+
+def map_parts(node: Any, visit: Callable[[object], object], *, with_types: bool = False) -> object:  # noqa: ANN401  # any IR class
+    """Return a tuple or a dataclass with `visit` applied to its parts, or itself if unchanged.
+
+    Spans are left out, and so are the fields named `type`, unless `with_types`.
+    """
+    if type(node) is tuple:
+        items = tuple(map(visit, node))
+        return node if all(map(is_, node, items)) else items
+    names = (name for name in part_names(type(node)) if with_types or name != "type")
+    parts = {name: visit(getattr(node, name)) for name in names}
+    is_same = all(part is getattr(node, name) for name, part in parts.items())
+    return node if is_same else replace(node, **parts)
+
+
+@cache
+def part_names(cls: type) -> tuple[str, ...]:
+    """Return the constructor's fields other than `span`, if `cls` is a dataclass."""
+    if not is_dataclass(cls):
+        return ()
+    return tuple(field.name for field in fields(cls) if field.init and field.name != "span")
 
 
 def rewrite(expr: Expr, rule: Callable[[Expr], Expr]) -> Expr:

@@ -193,6 +193,8 @@ def _referenced_chains(root: ast.AST) -> frozenset[tuple[str, ...]]:
     pending = [root]
     while pending:
         node = pending.pop()
+        if isinstance(node, ast.Name) and not isinstance(node.ctx, ast.Load):
+            continue
         if chain := attribute_chain(node):
             chains.add(chain)
             continue

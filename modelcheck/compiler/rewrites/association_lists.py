@@ -17,7 +17,6 @@ from typing import TypeVar, cast
 
 from modelcheck.compiler.lowering.core.access_paths import read_place
 from modelcheck.compiler.lowering.core.builders import bind, iterator
-from modelcheck.compiler.rewrites.function_map import map_parts
 from modelcheck.ir import expr as ir
 from modelcheck.ir import stmt as st
 from modelcheck.ir import types as ty
@@ -25,6 +24,7 @@ from modelcheck.ir.expr import Expr
 from modelcheck.ir.iteration_order import has_defined_order
 from modelcheck.ir.module import Field, Refinement, Typed
 from modelcheck.ir.stmt import Stmt
+from modelcheck.ir.traversal import map_parts
 from modelcheck.ir.type_relations import erase_bounds, nested_types
 from modelcheck.ir.types import Type
 from modelcheck.loader.errors.typing import UnsupportedType

@@ -67,9 +67,9 @@ def unqualified_name(node: ast.AST) -> str:
 
 
 def attribute_chain(node: ast.AST) -> tuple[str, ...]:
-    """Return `("a", "b", "c")` for `a.b.c`, where `a` is read, and `()` for any other node."""
+    """Return `("a", "b", "c")` for `a.b.c`, and `()` for any other node."""
     match node:
-        case ast.Name(id=name, ctx=ast.Load()):
+        case ast.Name(id=name):
             return (name,)
         case ast.Attribute(value=value, attr=attribute) if prefix := attribute_chain(value):
             return (*prefix, attribute)

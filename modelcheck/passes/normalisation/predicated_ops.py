@@ -12,7 +12,7 @@ has a value only where that condition holds.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from enum import Enum
 from functools import partial
 from typing import TypeAlias, assert_never
@@ -24,48 +24,43 @@ from modelcheck.ir.type_relations import make_optional, unbounded_join
 from modelcheck.ir.types import NONE, ListType, SetType, Type
 from modelcheck.passes.expr_properties import is_total
 from modelcheck.passes.simplify import conjunction, disjunction, negation, simplify, substitute
-from modelcheck.source.span import NO_SPAN, Span
 
 PathCondition: TypeAlias = tuple[Expr, ...]
 
 
 @dataclass(frozen=True, slots=True)
-class LetOp:
+class LetOp(ex.Located):
     """Evaluates `value` and binds it to `name`."""
 
     name: str
     value: Expr
     path: PathCondition
-    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class GuardOp:
+class GuardOp(ex.Located):
     """Disables the step if `test` is false."""
 
     test: Expr
     path: PathCondition
-    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class FailOp:
+class FailOp(ex.Located):
     """Raises an evaluation error if `test` is true."""
 
     test: Expr
     why: str
     path: PathCondition
-    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
-class ReturnOp:
+class ReturnOp(ex.Located):
     """Returns `value` from the body if `test` is true."""
 
     test: Expr
     value: Expr
     path: PathCondition = ()
-    span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
 PredicatedOp: TypeAlias = LetOp | GuardOp | FailOp | ReturnOp
