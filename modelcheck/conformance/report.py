@@ -7,7 +7,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import PurePath
 from typing import TYPE_CHECKING, Final, assert_never
 
-from modelcheck.report.json_diagnostics import json_line
 from modelcheck.report.json_values import Json
 from modelcheck.report.phrases import count_text
 from modelcheck.report.results.conformance import (
@@ -234,40 +233,37 @@ def shorten(items: Iterable[str], options: RenderOptions) -> list[str]:
 
 def conformance_json(result: Conformance) -> str:
     """Return the report as one line of JSON; only `seconds` is nondeterministic."""
-    from modelcheck.report.json_report import SCHEMA
+    from modelcheck.report.json_report import timed_report
 
     split: Json = {"by": result.split, "keys": result.keys, "key": result.key}
-    return json_line(
-        {
-            "schema": SCHEMA,
-            "conform": result.log,
-            "spec": result.spec,
-            "files": list(result.files),
-            "verdict": result.verdict.value,
-            "reason": result.reason_code,
-            "detail": result.reason,
-            "exit_code": result.exit_code,
-            "events": result.events,
-            "explained": result.explained,
-            "open_calls": result.open_calls,
-            "divergence": _divergence_json(result.divergence),
-            "order": result.order,
-            "sizes": dict(result.sizes + result.kept),
-            "spec_sizes": dict(result.spec_sizes),
-            "parameters": dict(result.parameters),
-            "false_assumptions": list(result.false_assumptions),
-            "split": None if result.split is None else split,
-            "inferred": list(result.inferred),
-            "skipped": {lines.kind: lines.count for lines in result.skipped},
-            "ignored": dict(result.ignored),
-            "unchecked": dict(result.unchecked),
-            "hidden": dict(result.hidden),
-            "unseen": list(result.unseen),
-            "claims": _claims_json(result),
-            "visited": result.visited,
-            "seconds": {"total": round(result.seconds, 3)},
-        }
-    )
+    report: dict[str, Json] = {
+        "conform": result.log,
+        "spec": result.spec,
+        "files": list(result.files),
+        "verdict": result.verdict.value,
+        "reason": result.reason_code,
+        "detail": result.reason,
+        "exit_code": result.exit_code,
+        "events": result.events,
+        "explained": result.explained,
+        "open_calls": result.open_calls,
+        "divergence": _divergence_json(result.divergence),
+        "order": result.order,
+        "sizes": dict(result.sizes + result.kept),
+        "spec_sizes": dict(result.spec_sizes),
+        "parameters": dict(result.parameters),
+        "false_assumptions": list(result.false_assumptions),
+        "split": None if result.split is None else split,
+        "inferred": list(result.inferred),
+        "skipped": {lines.kind: lines.count for lines in result.skipped},
+        "ignored": dict(result.ignored),
+        "unchecked": dict(result.unchecked),
+        "hidden": dict(result.hidden),
+        "unseen": list(result.unseen),
+        "claims": _claims_json(result),
+        "visited": result.visited,
+    }
+    return timed_report(report, result.seconds)
 
 
 def _divergence_json(divergence: Divergence | None) -> Json:

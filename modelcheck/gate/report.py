@@ -23,7 +23,7 @@ from modelcheck.report.ci.markdown import join_markdown_sections, markdown_secti
 from modelcheck.report.ci.problems import Problem, problem_from_diagnostic
 from modelcheck.report.ci.sarif import sarif_fragment, sarif_log
 from modelcheck.report.json_diagnostics import diagnostic_json, json_line
-from modelcheck.report.json_report import SCHEMA
+from modelcheck.report.json_report import timed_report
 from modelcheck.report.json_values import Json
 from modelcheck.report.markdown import COMMENT_LIMIT
 from modelcheck.report.no_verdict import (
@@ -82,16 +82,14 @@ def _gate_problems(gate: GateResult) -> list[Problem]:
 def gate_json(gate: GateResult) -> str:
     """Return the gate's jobs, diagnostics and skipped models as one line of JSON."""
     report: dict[str, Json] = {
-        "schema": SCHEMA,
         "gate": gate.path,
         "exit_code": gate.exit_code,
         "as_declared": not gate.failed_rows,
         "runs": [_job_json(row) for row in gate.rows],
         "not_run": [{"spec": skipped.spec, "model": skipped.model} for skipped in gate.not_run],
         "notes": list(gate.notes),
-        "seconds": {"total": round(gate.seconds, 3)},
     }
-    return json_line(report)
+    return timed_report(report, gate.seconds)
 
 
 def _job_json(row: GateRow) -> Json:

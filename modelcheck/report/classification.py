@@ -9,7 +9,7 @@ from itertools import accumulate, takewhile
 from typing import Final, TypeAlias
 
 from modelcheck.report.json_diagnostics import diagnostic_json, json_line
-from modelcheck.report.json_report import SCHEMA
+from modelcheck.report.json_report import timed_report
 from modelcheck.report.json_values import Json
 from modelcheck.report.markdown import code_span, escape, markdown_table
 from modelcheck.report.no_verdict import NoVerdict, no_verdict_object
@@ -425,17 +425,14 @@ def _add_commands(rows: LabeledRows, results: Sequence[classification.Row]) -> N
 
 def classification_json(result: classification.Classification) -> str:
     """Return the report as one line of JSON; only `seconds` is nondeterministic."""
-    return json_line(
-        {
-            "schema": SCHEMA,
-            "classify": list(result.specs),
-            "exit_code": result.exit_code,
-            "histories": [_row_json(row) for row in result.rows],
-            "unclassified": [_unclassified_json(model) for model in result.unclassified],
-            "interrupted": result.is_interrupted,
-            "seconds": {"total": round(result.seconds, 3)},
-        }
-    )
+    report: dict[str, Json] = {
+        "classify": list(result.specs),
+        "exit_code": result.exit_code,
+        "histories": [_row_json(row) for row in result.rows],
+        "unclassified": [_unclassified_json(model) for model in result.unclassified],
+        "interrupted": result.is_interrupted,
+    }
+    return timed_report(report, result.seconds)
 
 
 def no_verdict_classification_json(no_verdict: NoVerdict) -> str:

@@ -31,6 +31,11 @@ if TYPE_CHECKING:
 SCHEMA = "modelcheck/1"
 
 
+def timed_report(members: dict[str, Json], seconds: float) -> str:
+    """Return a report as one line of JSON: the schema, `members`, and the total time."""
+    return json_line({"schema": SCHEMA, **members, "seconds": {"total": round(seconds, 3)}})
+
+
 def json_report(outcome: Outcome) -> str:
     """Return the report as one line of JSON, without a trailing newline."""
     return json_line(report_object(outcome))

@@ -8,7 +8,7 @@ from enum import Enum
 
 from modelcheck.ir.module import Typed
 from modelcheck.report.json_diagnostics import json_line
-from modelcheck.report.json_report import SCHEMA, trace_json
+from modelcheck.report.json_report import timed_report, trace_json
 from modelcheck.report.json_values import Json
 from modelcheck.report.no_verdict import NoVerdict, no_verdict_object
 from modelcheck.report.phrases import steps_text
@@ -193,16 +193,14 @@ def _count_by_status(result: MutationResult, labels: Mapping[MutantStatus, str])
 def mutants_json(result: MutationResult) -> str:
     """Return the report as one line of JSON; only `seconds` is nondeterministic."""
     report: dict[str, Json] = {
-        "schema": SCHEMA,
         "mutate": result.spec,
         "exit_code": result.exit_code,
         "score": result.score,
         "floor": result.floor,
         "counts": {status.value: len(result.with_status(status)) for status in MutantStatus},
         "mutants": [_mutant_json(result, mutant) for mutant in result.mutants],
-        "seconds": {"total": round(result.seconds, 3)},
     }
-    return json_line(report)
+    return timed_report(report, result.seconds)
 
 
 def no_verdict_mutants_json(no_verdict: NoVerdict) -> str:

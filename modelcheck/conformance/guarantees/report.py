@@ -14,8 +14,7 @@ from modelcheck.report.ci.markdown import markdown_verdict_section
 from modelcheck.report.ci.problems import Problem
 from modelcheck.report.ci.sarif import sarif_fragment
 from modelcheck.report.classification import textbook_name
-from modelcheck.report.json_diagnostics import json_line
-from modelcheck.report.json_report import SCHEMA
+from modelcheck.report.json_report import timed_report
 from modelcheck.report.phrases import count_text
 from modelcheck.report.results.classification import GuaranteeResult, GuaranteeVerdict, Row
 from modelcheck.report.terminal import LabeledRows, RenderOptions, Style, wrap_words
@@ -165,24 +164,21 @@ def _notes(history: History) -> Iterator[str]:
 def log_json(result: LogClassification) -> str:
     """Return the report as one line of JSON; only `seconds` is nondeterministic."""
     request = result.request
-    return json_line(
-        {
-            "schema": SCHEMA,
-            "classify": [*sorted(request.logs)],
-            "files": list(result.files),
-            "exit_code": result.exit_code,
-            "histories": [_history_json(history) for history in result.histories],
-            "promises": list(request.promises),
-            "complete": request.is_complete,
-            "crashed": list(request.crashed),
-            "senders": list(request.senders),
-            "split": result.split,
-            "inferred": list(result.inferred),
-            "skipped": {lines.kind: lines.count for lines in result.skipped},
-            "ignored": dict(result.ignored),
-            "seconds": {"total": round(result.seconds, 3)},
-        }
-    )
+    report: dict[str, Json] = {
+        "classify": [*sorted(request.logs)],
+        "files": list(result.files),
+        "exit_code": result.exit_code,
+        "histories": [_history_json(history) for history in result.histories],
+        "promises": list(request.promises),
+        "complete": request.is_complete,
+        "crashed": list(request.crashed),
+        "senders": list(request.senders),
+        "split": result.split,
+        "inferred": list(result.inferred),
+        "skipped": {lines.kind: lines.count for lines in result.skipped},
+        "ignored": dict(result.ignored),
+    }
+    return timed_report(report, result.seconds)
 
 
 def _history_json(history: History) -> Json:
