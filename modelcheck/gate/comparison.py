@@ -22,7 +22,6 @@ from modelcheck.manifests.toml_editor import inline_toml
 from modelcheck.report.explanations.vacuity import untested_message, vacuity_line
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.runner.exit_status import required_breaks, spec_status
-from modelcheck.runner.history_covers import witness_depths
 from modelcheck.semantics.results.vacuity import RecoveryByFault
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Result
 from modelcheck.source.diagnostic import Diagnostic
@@ -264,7 +263,7 @@ class _Comparison:
         reported = {name: length for name, length in violated.items() if name not in exempt}
         yield from self._length_mismatches("violated", expected.violated, reported)
         if expected.has_covers:
-            yield from self._length_mismatches("covers", expected.covers, witness_depths(result))
+            yield from self._length_mismatches("covers", expected.covers, result.cover_depths)
         yield from self._unreachable_mismatches()
         yield from self._vacuity_mismatches()
 

@@ -30,7 +30,7 @@ class BitField:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class PackedStates:
-    """`size` packed states in one buffer; `is_complete` if these are all reachable states.
+    """`size` packed states in one buffer.
 
     `cells` locates each integer leaf of the state, in the order of `type_leaves`.
     """
@@ -39,7 +39,6 @@ class PackedStates:
     bytes_per_state: int
     packed: bytes
     cells: tuple[BitField, ...]
-    is_complete: bool
 
     @property
     def all_ones(self) -> BitSlice:

@@ -369,7 +369,7 @@ def python_reachable_states(program: Program, limits: Limits) -> PackedStates:
     deadline = time.monotonic() + (math.inf if limits.seconds is None else limits.seconds)
     max_states = math.inf if limits.states is None else limits.states
     with use_context(system.context):
-        seen, is_complete = bounded_bfs(
+        seen, _ = bounded_bfs(
             system, lambda seen: len(seen) >= max_states or time.monotonic() >= deadline
         )
         states = [system.instances.to_values(state) for state in seen]
@@ -387,4 +387,4 @@ def python_reachable_states(program: Program, limits: Limits) -> PackedStates:
         ]
     size = layout.words * WORD_BITS // 8
     packed = b"".join(pack_state(state, layout).to_bytes(size, "little") for state in states)
-    return to_packed_states(packed, layout, is_complete=is_complete and len(states) == len(seen))
+    return to_packed_states(packed, layout)

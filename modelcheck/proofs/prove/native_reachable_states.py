@@ -37,4 +37,4 @@ def native_reachable_states(
             message = "a limit was reached while compiling"
             raise Unsupported(message) from None
     result, layout = safety.result, safety.code.layout
-    return to_packed_states(result.store.to_bytes(), layout, is_complete=result.stopped is None)
+    return to_packed_states(result.store.to_bytes(), layout)

@@ -576,7 +576,7 @@ def assign(place: st.Place, value: Value, env: Env) -> Env:
 
 def _assign_key(place: st.KeyPlace, value: Value, env: Env) -> Env:
     root, key_exprs = _split_place(place)
-    containers = [_read_place(root, env)]
+    containers = [evaluate(st.read_variable(root), env)]
     keys: list[Value] = []
 
     def describe_container() -> str:
@@ -597,9 +597,3 @@ def _split_place(place: st.KeyPlace) -> tuple[st.FieldPlace | st.LocalPlace, tup
         root, keys = _split_place(place.base)
         return root, (*keys, place.key)
     return place.base, (place.key,)
-
-
-def _read_place(place: st.FieldPlace | st.LocalPlace, env: Env) -> Value:
-    if isinstance(place, st.FieldPlace):
-        return evaluate(ex.FieldRead(place.name, old=False, type=place.type, span=place.span), env)
-    return evaluate(ex.Local(place.name, place.type, span=place.span), env)

@@ -36,6 +36,7 @@ NON_SEMANTIC_FIELDS = {
     "fixed",
     "histories",
     "processes",
+    "aliases",
 }
 """Fields that no step or claim depends on: documentation, locations and derived data."""
 SPELLING_FIELDS = {"IntType": {"is_literal"}, "BagType": {"is_count_declared"}}

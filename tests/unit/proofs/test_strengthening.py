@@ -162,7 +162,7 @@ def test_columnar_evaluation_agrees_with_the_packed_states() -> None:
     states = [tuple(random_value(each, random) for each in FIELDS.values()) for _ in range(100)]
     size = layout.words * 8
     packed = b"".join(pack_state(each, layout).to_bytes(size, "little") for each in states)
-    population = PackedStates(len(states), size, packed, scalar_fields(layout), is_complete=True)
+    population = PackedStates(len(states), size, packed, scalar_fields(layout))
 
     algebra = Algebra.for_types(BitVectorEncoding(), [P, COLOUR], never_cancel)
     all_leaves = [leaf for name, type_ in FIELDS.items() for leaf in type_leaves(type_, name)]

@@ -374,7 +374,7 @@ def _unrank_map(rank: int, keys: int, values: int) -> Iterator[tuple[int, int]]:
 _PresenceConditions: TypeAlias = tuple[tuple[BitField, tuple[int, ...]], ...]
 
 
-def to_packed_states(states: bytes, layout: Layout, *, is_complete: bool) -> PackedStates:
+def to_packed_states(states: bytes, layout: Layout) -> PackedStates:
     """Return concatenated states with their scalar fields.
 
     Those need a dense layout, so sparse states are converted, as many as is affordable.
@@ -385,9 +385,9 @@ def to_packed_states(states: bytes, layout: Layout, *, is_complete: bool) -> Pac
         tuple(replace(slot.field, type=value_type(slot.field.type)) for slot in layout.slots)
     )
     if dense.slots == layout.slots:
-        return PackedStates(count, size, states, scalar_fields(layout), is_complete=is_complete)
+        return PackedStates(count, size, states, scalar_fields(layout))
     if dense.used_bits > _MAX_DENSE_STATE_BITS:
-        return PackedStates(0, size, b"", (), is_complete=False)
+        return PackedStates(0, size, b"", ())
     kept = min(count, _MAX_REPACKED_BITS // dense.used_bits)
     dense_size = dense.words * WORD_BITS // 8
     sparse = (int.from_bytes(states[n * size : (n + 1) * size], "little") for n in range(kept))
@@ -395,8 +395,7 @@ def to_packed_states(states: bytes, layout: Layout, *, is_complete: bool) -> Pac
         pack_state(unpack_state(state, layout), dense).to_bytes(dense_size, "little")
         for state in sparse
     )
-    is_complete = is_complete and kept == count
-    return PackedStates(kept, dense_size, packed, scalar_fields(dense), is_complete=is_complete)
+    return PackedStates(kept, dense_size, packed, scalar_fields(dense))
 
 
 def scalar_fields(layout: Layout) -> tuple[BitField, ...]:
