@@ -99,6 +99,7 @@ def test_a_module_of_pure_definitions_is_hermetic(more: str) -> None:
         "M: Final = (lambda: 1)()",
         "M: Final = hash('text')",
         "M: Final = [*{'north', 'south'}]",
+        "M: Final = [*set(['north', 'south'])]",
         "M: Final = len.__name__",
         "M: Final = len(f'{Process}')",
         "if N:\n    M = 2",
