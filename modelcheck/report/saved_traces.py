@@ -406,6 +406,14 @@ def is_compatible(saved: SavedTrace, module: Module) -> bool:
     return any(fields & state for state in states) if states else bool(taken & actions)
 
 
+def has_other_history(saved: SavedTrace, module: Module) -> bool:
+    """Return whether the saved fields differ from those of `module`, but only in histories."""
+    state = saved.steps[0].get("state")
+    changed = {*state} ^ {field.name for field in module.fields} if is_json_object(state) else ()
+    prefixes = tuple(f"{history.path}." for history in module.histories)
+    return bool(changed) and all(name.startswith(prefixes) for name in changed)
+
+
 def _project_steps(saved: SavedTrace, module: Module) -> Iterator[ProjectedStep]:
     for number, raw in enumerate(saved.steps):
         action = raw.get("action")

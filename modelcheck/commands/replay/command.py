@@ -94,10 +94,12 @@ def load_or_cross_replay(
 ) -> LoadedTrace | cross_replay.CrossReplay:
     """Load a trace like `load_saved_trace`, or cross-replay it if it is of another class.
 
+    So is a trace from before a change of `promises`, which decide the fields of a history.
     Raises: as `load_saved_trace`, but MC333 only if that class is of another protocol.
     """
     saved, prepared, file = load_trace_and_spec(spec, parameters, path, name, of_others=True)
-    if saved.spec == prepared.loaded.module.name:
+    module = prepared.loaded.module
+    if saved.spec == module.name and not saved_traces.has_other_history(saved, module):
         return _decode_saved_trace(saved, prepared, parameters)
 
     return cross_replay.cross_replay(prepared, saved, file.parameters)
