@@ -1,127 +1,70 @@
 """ISIS total-order multicast: receivers propose priorities, and the sender picks the largest.
 
-Every message is multicast to a group of receivers, which must all deliver in the same order
-although the network reorders messages. A receiver puts a message in its hold-back queue and
-proposes a priority higher than any it has seen. The sender collects the proposals and announces the
-largest as the agreed priority. A receiver delivers a message once its priority is agreed and it is
-at the head of the queue.
-
 Source: K. Birman and T. Joseph, "Reliable communication in the presence of failures", ACM
 TOCS 5(1), 1987 (the protocol ABCAST).
 
-Assumptions: links are perfect and may reorder; no process crashes (a crashed receiver would block
-the senders); each sender is outside the group and sends one message.
+Assumptions: links are perfect and may reorder; nobody crashes; senders are outside the group.
 """
 
-from __future__ import annotations
-
 from enum import Enum
-from typing import Annotated, Final, NamedTuple, TypeAlias
+from typing import Annotated, NamedTuple
 
 from annotated_types import Interval, MaxLen
-from orders import are_comparable, are_in_order
-
+from modelcheck import Formula, Ordered, Spec, Symmetric, action, init, require, the
+from modelcheck import aliases, cover, final, invariant, leads_to, temporal, variant
 from modelcheck.guarantees import BroadcastHistory
-from modelcheck.lang import (
-    Formula,
-    Ordered,
-    Spec,
-    Symmetric,
-    action,
-    cover,
-    final,
-    init,
-    invariant,
-    leads_to,
-    require,
-    temporal,
-    the,
-    variant,
-)
 
-BASE: Final[int] = 0
-"""The largest number that every receiver has proposed before the first message."""
+BASE = 0  # the number that every receiver has reached before the first message
 
 
-class Message(Symmetric, size=2):
-    """A message, which also identifies its sender."""
+class Message(Symmetric, size=2): ...  # each has a sender of its own
 
 
-class Receiver(Ordered, size=2):
-    """A group member.  Its identifier breaks ties, so members are not interchangeable."""
+class Receiver(Ordered, size=2): ...  # ordered, because identifiers break ties
 
 
-Number: TypeAlias = Annotated[int, Interval(ge=0, le=BASE + len(Message) * len(Receiver))]
-"""Each proposal adds at most one to an earlier number; there is one per message and receiver."""
+Number = Annotated[int, Interval(ge=0, le=BASE + len(Message) * len(Receiver))]
+Log = Annotated[list[Message], MaxLen(len(Message) + 1)]  # only `mc prove` needs these two bounds
+Phase = Enum("Phase", ["IDLE", "ASKED", "AGREED"])
 
 
-class Phase(Enum):
-    """The progress of a message's sender."""
-
-    IDLE = "idle"
-    ASKED = "asked"
-    AGREED = "agreed"
-
-
-class Priority(NamedTuple):
-    """A position in the total order, compared by number and then by proposer."""
-
+class Priority(NamedTuple):  # compared by number, then by proposer
     number: Number
     proposer: Receiver
 
 
-class Request(NamedTuple):
-    """The message in transit to a receiver, which must propose a priority."""
-
+class Request(NamedTuple):  # round 1: from the sender to each receiver
     message: Message
     receiver: Receiver
 
 
-class Proposal(NamedTuple):
-    """A proposed priority in transit to the sender."""
-
+class Proposal(NamedTuple):  # round 2: back to the sender
     message: Message
     priority: Priority
 
 
-class Agreement(NamedTuple):
-    """The agreed priority in transit to a receiver."""
-
+class Agreement(NamedTuple):  # round 3: to each receiver again
     message: Message
     receiver: Receiver
     priority: Priority
 
 
-class Entry(NamedTuple):
-    """An entry of a hold-back queue."""
-
+class Entry(NamedTuple):  # in a receiver's hold-back queue
     priority: Priority
     agreed: bool
 
 
+@aliases(all_delivered_when_quiet="validity_when_quiet")
 class Isis(Spec):
     """Every receiver delivers the same messages in the same order."""
 
-    phase: dict[Message, Phase]
-    proposals: dict[Message, set[Priority]]
-    network: set[Request | Proposal | Agreement]
-    largest_proposed: dict[Receiver, Number]
-    largest_agreed: dict[Receiver, Number]
-    queue: dict[Receiver, dict[Message, Entry]]
-    log: dict[Receiver, Annotated[list[Message], MaxLen(len(Message) + 1)]]
-    # A default, so that a subclass can replace it and still call `start`.
-    history: BroadcastHistory[Receiver, Message] = BroadcastHistory(Receiver, open_group=True)
-
-    @init
-    def start(self) -> None:
-        """No message has been sent; the receivers have previously proposed up to `BASE`."""
-        self.phase = {m: Phase.IDLE for m in Message}
-        self.proposals = {m: set() for m in Message}
-        self.network = set()
-        self.largest_proposed = {r: BASE for r in Receiver}
-        self.largest_agreed = {r: 0 for r in Receiver}
-        self.queue = {r: {} for r in Receiver}
-        self.log = {r: [] for r in Receiver}
+    phase: dict[Message, Phase] = {m: Phase.IDLE for m in Message}
+    proposals: dict[Message, set[Priority]] = {m: set() for m in Message}
+    network: set[Request | Proposal | Agreement] = set()
+    largest_proposed: dict[Receiver, Number] = {r: BASE for r in Receiver}
+    largest_agreed: dict[Receiver, Number] = {r: 0 for r in Receiver}
+    queue: dict[Receiver, dict[Message, Entry]] = {r: {} for r in Receiver}
+    log: dict[Receiver, Log] = {r: [] for r in Receiver}
 
     @action
     def multicast(self, m: Message) -> None:
@@ -167,61 +110,49 @@ class Isis(Spec):
 
     def drain(self, r: Receiver) -> None:
         """Deliver the head of the queue while its priority is agreed."""
-        for _ in range(len(Message)):
-            if len(self.queue[r]) == 0:
+        for _ in range(len(self.queue[r])):  # a `while` would make the proof slower
+            m = self.head(r)
+            if not self.queue[r][m].agreed:
                 break
-            head = the(m for m in self.queue[r] if self.comes_first(r, m))
-            if not self.queue[r][head].agreed:
-                break
-            self.deliver(r, head)
+            self.deliver(r, m)
+
+    def head(self, r: Receiver) -> Message:
+        """Return the queued message with the lowest priority."""
+        lowest = min(entry.priority for entry in self.queue[r].values())
+        return the(m for m in self.queue[r] if self.queue[r][m].priority == lowest)
 
     def deliver(self, r: Receiver, m: Message) -> None:
-        """Deliver the message to the application."""
+        """Hand the message to the application."""
         del self.queue[r][m]
         self.log[r].append(m)
         self.history.deliver(r, m)
 
-    def comes_first(self, r: Receiver, m: Message) -> bool:
-        """Whether `m` is at the head of the hold-back queue of `r`."""
-        return all(self.precedes(r, m, other) for other in self.queue[r] if other != m)
+    # --- Claims
 
-    def precedes(self, r: Receiver, first: Message, second: Message) -> bool:
-        """Whether `first` comes before `second` in the queue of `r`."""
-        return self.queue[r][first].priority < self.queue[r][second].priority
+    history: BroadcastHistory[Receiver, Message]  # observes the protocol, which never reads it
 
-    def delivered_in_order(self, r: Receiver, first: Message, second: Message) -> bool:
-        """Whether `r` has delivered both messages, `first` before `second`."""
-        return are_in_order(self.log[r], first, second)
+    @init
+    def start(self) -> None:
+        """No message has been sent; the history claims these standard guarantees."""
+        self.history = BroadcastHistory(
+            Receiver,
+            promises=(
+                "total_order",
+                "pairwise_total_order",
+                "no_duplication",
+                "no_creation",
+                "validity_when_quiet",
+            ),
+            open_group=True,
+            is_quiet=self.quiet,
+        )
 
     @final
     def quiet(self) -> bool:
         """No message is in flight, so a state without successors is not a deadlock."""
-        return len(self.network) == 0
+        return not self.network
 
-    @invariant
-    def total_order(self, a: Receiver, b: Receiver) -> bool:
-        """One receiver's deliveries are a prefix of the other's."""
-        return are_comparable(self.log[a], self.log[b])
-
-    @invariant
-    def pairwise_total_order(
-        self, a: Receiver, b: Receiver, first: Message, second: Message
-    ) -> bool:
-        """Two receivers that have delivered the same two messages did so in the same order."""
-        return not (
-            self.delivered_in_order(a, first, second) and self.delivered_in_order(b, second, first)
-        )
-
-    @invariant
-    def no_duplication(self, r: Receiver, m: Message) -> bool:
-        """No receiver delivers a message twice."""
-        return self.log[r].count(m) <= 1
-
-    @invariant
-    def all_delivered_when_quiet(self, r: Receiver, m: Message) -> bool:
-        """At quiescence, every receiver has delivered every multicast message."""
-        return not self.quiet() or self.phase[m] == Phase.IDLE or m in self.log[r]
-
+    # The promise `validity` says the same, but is checked without symmetry reduction.
     @temporal
     def delivery(self, r: Receiver, m: Message) -> Formula:
         """Every multicast message is eventually delivered by every receiver."""
@@ -244,15 +175,11 @@ class Isis(Spec):
     @cover
     def second_message_first(self, first: Message, second: Message) -> bool:
         """Every receiver delivers `second` before `first`, for some pair of messages."""
-        return all(self.delivered_in_order(r, second, first) for r in Receiver)
+        return all(self.history.delivered_before(r, second, first) for r in Receiver)
 
     @cover
     def worked_example_agreed(self, first: Message, second: Message) -> bool:
-        """Two messages both get the agreed number `BASE` + 2, so the proposers break the tie.
-
-        With `BASE` = 1 this is the example from the lecture notes, in which the agreed priorities
-        are (3, P4) and (3, P3).
-        """
+        """Two messages both get the agreed number `BASE` + 2, so their proposers order them."""
         last = Priority(BASE + 2, max(Receiver))
         earlier = Priority(BASE + 2, min(Receiver))
         return all(
@@ -260,6 +187,8 @@ class Isis(Spec):
             and Agreement(second, r, earlier) in self.network
             for r in Receiver
         )
+
+    # --- Lemmas: with them, `mc prove` shows the promises by induction
 
     def priorities(self, r: Receiver, m: Message) -> set[Priority]:
         """Return the priority of `m` in the queue of `r`, and any agreed one in transit to `r`."""
@@ -338,7 +267,7 @@ class Isis(Spec):
             agreed.number <= self.largest_agreed[r]
             and (second not in self.queue[r] or agreed < self.queue[r][second].priority)
             and (
-                not self.delivered_in_order(r, first, second)
+                not self.history.delivered_before(r, first, second)
                 or second not in self.queue[other]
                 or agreed < max(self.priorities(other, second))
             )
@@ -356,59 +285,59 @@ class Isis(Spec):
         return (
             m not in self.queue[r]
             or not self.queue[r][m].agreed
-            or (
-                self.queue[r][m].priority.number <= self.largest_agreed[r]
-                and not self.comes_first(r, m)
-            )
+            or (self.queue[r][m].priority.number <= self.largest_agreed[r] and m != self.head(r))
         )
 
     @invariant(lemma=True)
     def recorded_only_if_sent(self, m: Message) -> bool:
-        """The history has no broadcast that is still to come, so it records none twice."""
-        return not self.history.was_broadcast(m) or self.phase[m] != Phase.IDLE
+        """The history has exactly the multicast messages, none of them from a receiver."""
+        is_from_outside = not any(self.history.was_broadcast_by(r, m) for r in Receiver)
+        return is_from_outside and self.history.was_broadcast(m) == (self.phase[m] != Phase.IDLE)
+
+    @invariant(lemma=True)
+    def recorded_deliveries(self, r: Receiver, m: Message) -> bool:
+        """The history has exactly the deliveries in the log."""
+        return self.history.has_delivered(r, m) == (
+            m in self.log[r]
+        ) and not self.history.has_duplicate(r)
 
 
 @variant(breaks=("total_order", "pairwise_total_order"))
 class WithoutTieBreak(Isis):
-    """Agree on a number without a proposer: ties are broken by local arrival order.
+    """Agree on a number without its proposer, and order equal numbers by their arrival.
 
-    The proposer of an agreed priority is always the least receiver, so it breaks no tie.
+    Two messages can get the same number and reach two receivers in opposite orders.
     """
 
-    arrival: dict[Receiver, dict[Message, Annotated[int, Interval(ge=0, le=len(Message))]]]
-
-    @init
-    def start(self) -> None:
-        """The protocol's initial state, with no arrivals."""
-        super().start()
-        self.arrival = {r: {} for r in Receiver}
+    arrival: dict[Receiver, dict[Message, Number]] = {r: {} for r in Receiver}
 
     @action(fair="weak")
     def propose(self, r: Receiver, m: Message) -> None:
-        """Propose, and record the message's position in the arrival order."""
+        """Propose, and record how many messages have arrived before this one."""
         super().propose(r, m)
         self.arrival[r][m] = len(self.queue[r]) - 1 + len(self.log[r])
 
     def agree(self, m: Message, priority: Priority) -> None:
-        """Announce only the number."""
+        """Announce the number with a fixed proposer, which breaks no tie."""
         super().agree(m, Priority(priority.number, min(Receiver)))
 
+    def head(self, r: Receiver) -> Message:
+        """Compare by number, then by arrival."""
+        rank = {m: (self.queue[r][m].priority.number, self.arrival[r][m]) for m in self.queue[r]}
+        return the(m for m in rank if rank[m] == min(rank.values()))
+
     def deliver(self, r: Receiver, m: Message) -> None:
-        """Deliver, and discard the arrival position."""
+        """Deliver, and forget the arrival."""
         super().deliver(r, m)
         del self.arrival[r][m]
-
-    def precedes(self, r: Receiver, first: Message, second: Message) -> bool:
-        """Compare by number, then by local arrival."""
-        number, other = self.queue[r][first].priority.number, self.queue[r][second].priority.number
-        return number < other or (
-            number == other and self.arrival[r][first] < self.arrival[r][second]
-        )
 
 
 @variant(breaks=("total_order", "pairwise_total_order"))
 class WithoutHoldingBack(Isis):
-    """Deliver a message as soon as its priority is agreed, ignoring the hold-back queue."""
+    """Deliver a message as soon as its priority is agreed, even if it is not at the head.
+
+    Each receiver then delivers in the order in which the agreements happen to arrive.
+    """
 
     @action(fair="weak")
     def learn(self, r: Receiver, news: Agreement) -> None:
@@ -421,7 +350,10 @@ class WithoutHoldingBack(Isis):
 
 @variant(breaks=("total_order", "pairwise_total_order"))
 class WithoutLearningNumbers(Isis):
-    """Propose only above one's own proposals, ignoring agreed numbers."""
+    """Propose only above one's own proposals, ignoring agreed numbers.
+
+    A new message can then get a lower priority than one that its proposer has already delivered.
+    """
 
     @action(fair="weak")
     def learn(self, r: Receiver, news: Agreement) -> None:
@@ -434,7 +366,10 @@ class WithoutLearningNumbers(Isis):
 
 @variant(breaks=("total_order", "pairwise_total_order"))
 class FirstProposalWins(Isis):
-    """Agree on the first proposal received, and ignore the others."""
+    """Agree on the first proposal received, instead of the largest.
+
+    A queued message can then move forward, past one that its receiver has already delivered.
+    """
 
     @action(fair="weak")
     def collect(self, m: Message, answer: Proposal) -> None:

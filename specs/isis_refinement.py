@@ -53,20 +53,28 @@ def node(r: Receiver) -> Node:
 class IsisRefinement(Isis):
     """Every step of `Isis` is a sequence of steps of `IsisPriorities`."""
 
-    name: dict[Message, Msg]
+    name: dict[Message, Msg] = {}
     """The name of each message in the proved spec, from its multicast on."""
-    proposed: Ghost[dict[Node, dict[Msg, int]]]
+    proposed: Ghost[dict[Node, dict[Msg, int]]] = {n: {m: 0 for m in Msg} for n in Node}
     """The proposed numbers, or 0; the protocol discards them, like the agreed priorities."""
-    agreed: Ghost[dict[Msg, Rank]]
-    history: LoggingHistory[Receiver, Message] = LoggingHistory(Receiver, open_group=True)  # pyright: ignore[reportIncompatibleVariableOverride]
+    agreed: Ghost[dict[Msg, Rank]] = {}
+    history: LoggingHistory[Receiver, Message]  # pyright: ignore[reportIncompatibleVariableOverride]
 
     @init
     def start(self) -> None:
-        """No message has a name or a priority."""
-        super().start()
-        self.name = {}
-        self.proposed = {n: {m: 0 for m in Msg} for n in Node}
-        self.agreed = {}
+        """Make the promises of `Isis`, in a history whose deliveries a mapping can read."""
+        self.history = LoggingHistory(
+            Receiver,
+            promises=(
+                "total_order",
+                "pairwise_total_order",
+                "no_duplication",
+                "no_creation",
+                "validity_when_quiet",
+            ),
+            open_group=True,
+            is_quiet=self.quiet,
+        )
 
     @action
     def multicast(self, m: Message) -> None:
@@ -120,9 +128,11 @@ class DeliveringBackwards(IsisRefinement):
 
     def drain(self, r: Receiver) -> None:
         """Deliver the messages ahead of every tentative one, in descending order of priority."""
-        for _ in range(len(Message)):
-            tentative = {m for m in self.queue[r] if not self.queue[r][m].agreed}
-            ready = {m for m in self.queue[r] if all(self.precedes(r, m, t) for t in tentative)}
-            if len(ready) == 0:
-                break
-            self.deliver(r, the(m for m in ready if not any(self.precedes(r, m, n) for n in ready)))
+        queue = dict(self.queue[r])
+        tentative = {entry.priority for entry in queue.values() if not entry.agreed}
+        ready = {m for m in queue if all(queue[m].priority < other for other in tentative)}
+        while ready:
+            highest = max(queue[m].priority for m in ready)
+            last = the(m for m in ready if queue[m].priority == highest)
+            ready.remove(last)
+            self.deliver(r, last)

@@ -36,7 +36,7 @@ def isis_cover_depths(
 
 
 def order_violation_depths(total: int, pairwise: int) -> dict[str, int]:
-    return {"total_order": total, "pairwise_total_order": pairwise}
+    return {"history.total_order": total, "history.pairwise_total_order": pairwise}
 
 
 ISIS = [

@@ -77,7 +77,8 @@ def test_protocol_names_are_completed() -> None:
 @pytest.mark.parametrize(
     ("protocol", "helpers"),
     [
-        ("isis", ["orders.py"]),
+        ("isis", []),
+        ("leader_total_order", ["orders.py"]),
         ("specs/flooding_multicast.py", ["promises.py"]),
         ("all_n/bracha", []),
         ("bracha_broadcast", ["all_n/__init__.py", "all_n/bracha.py", "all_n/bracha.toml"]),
@@ -155,7 +156,7 @@ def test_a_renamed_copy_with_imports_holds_and_keeps_the_digest_of_its_claims(pr
 
 @pytest.mark.parametrize("newline", [b"\n", b"\r\n"])
 def test_an_identical_helper_is_kept(newline, capsys) -> None:
-    assert run(["init", "first", "--from", "isis"]) == 0
+    assert run(["init", "first", "--from", "leader_total_order"]) == 0
     helper = Path("orders.py").read_bytes().replace(b"\n", newline)
     Path("orders.py").write_bytes(helper)
     assert run(["init", "second", "--from", "fifo_broadcast"]) == 0
@@ -166,10 +167,10 @@ def test_an_identical_helper_is_kept(newline, capsys) -> None:
 @pytest.mark.parametrize(
     ("protocol", "existing"),
     [
-        ("isis", "orders.py"),
-        ("isis", "orders.py/notes.txt"),
-        ("isis", "orders/__init__.py"),
-        ("isis", "orders/protocol.py"),
+        ("leader_total_order", "orders.py"),
+        ("leader_total_order", "orders.py/notes.txt"),
+        ("leader_total_order", "orders/__init__.py"),
+        ("leader_total_order", "orders/protocol.py"),
         ("bracha_broadcast", "all_n.py"),
         ("bracha_broadcast", "all_n/bracha.toml"),
     ],
@@ -195,7 +196,12 @@ def test_an_existing_file_is_not_overwritten(existing, capsys) -> None:
 
 @pytest.mark.parametrize(
     ("name", "protocol"),
-    [("orders", "isis"), ("Orders", "isis"), ("enum", "isis"), ("all_n", "bracha_broadcast")],
+    [
+        ("orders", "leader_total_order"),
+        ("Orders", "leader_total_order"),
+        ("enum", "isis"),
+        ("all_n", "bracha_broadcast"),
+    ],
 )
 def test_the_name_of_an_imported_module_is_rejected(name, protocol, capsys) -> None:
     assert run(["init", name, "--from", protocol]) == 2

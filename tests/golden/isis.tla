@@ -4,15 +4,14 @@
 (*****************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets, TLC
 
-CONSTANTS
-    Message,   \* A message, which also identifies its sender.
-    Receiver,  \* A group member.  Its identifier breaks ties, so members are
-               \* not interchangeable.
-    BASE
+CONSTANTS Message, Receiver, BASE
 
 Min(S) == CHOOSE x \in S : \A y \in S : x <= y
 
 Max(S) == CHOOSE x \in S : \A y \in S : x >= y
+
+\* The least element of S, and the largest, in an order of its own.
+Least(S, Before(_, _)) == CHOOSE x \in S : \A y \in S : ~Before(y, x)
 
 Greatest(S, Before(_, _)) == CHOOSE x \in S : \A y \in S : ~Before(x, y)
 
@@ -24,7 +23,12 @@ Range(f) == {f[x] : x \in DOMAIN f}
 \* The function f without a value for x.
 Without(f, x) == [y \in DOMAIN f \ {x} |-> f[y]]
 
-IsPrefix(s, t) == Len(s) <= Len(t) /\ s = SubSeq(t, 1, Len(s))
+\* x, which must be in S.
+Present(x, S) ==
+    IF x \in S THEN x ELSE Assert(FALSE, "an element that is not there")
+
+\* The first n elements of s, or all of them if there are fewer.
+First(s, n) == SubSeq(s, 1, IF n < Len(s) THEN n ELSE Len(s))
 
 \* The first place of x in the sequence s.
 Position(s, x) ==
@@ -36,37 +40,33 @@ Sum(f) == IF DOMAIN f = {} THEN 0
           ELSE LET x == CHOOSE x \in DOMAIN f : TRUE
                IN  f[x] + Sum([y \in DOMAIN f \ {x} |-> f[y]])
 
-\* The progress of a message's sender.
 Phase == {"IDLE", "ASKED", "AGREED"}
 
-\* A position in the total order, compared by number and then by proposer.
 Priority == [number : 0..4, proposer : Receiver]
 
 LessPriority(a, b) ==
     a.number < b.number \/ (a.number = b.number /\ a.proposer < b.proposer)
 
-\* The message in transit to a receiver, which must propose a priority.
 Request == [type : {"Request"}, message : Message, receiver : Receiver]
 
-\* A proposed priority in transit to the sender.
 Proposal == [type : {"Proposal"}, message : Message, priority : Priority]
 
-\* The agreed priority in transit to a receiver.
 Agreement ==
     [type : {"Agreement"},
      message : Message,
      receiver : Receiver,
      priority : Priority]
 
-\* An entry of a hold-back queue.
 Entry == [priority : Priority, agreed : BOOLEAN]
 
 VARIABLES phase, proposals, network, largest_proposed, largest_agreed, queue,
-          log, history_messages, history_has_delivery
+          log, history_sent, history_submitted, history_delivered, history_log,
+          history_created_at, history_duplicated_at
 
 vars ==
     <<phase, proposals, network, largest_proposed, largest_agreed, queue,
-      log, history_messages, history_has_delivery>>
+      log, history_sent, history_submitted, history_delivered, history_log,
+      history_created_at, history_duplicated_at>>
 
 TypeOK ==
     /\ phase \in [Message -> Phase]
@@ -80,11 +80,16 @@ TypeOK ==
            /\ \A m \in DOMAIN queue[r] : queue[r][m] \in Entry
     /\ DOMAIN log = Receiver
     /\ \A r \in Receiver : log[r] \in Seq(Message) /\ Len(log[r]) <= 3
-    /\ history_messages \subseteq Message
-    /\ history_has_delivery \in BOOLEAN
+    /\ history_sent \in [Receiver -> SUBSET Message]
+    /\ DOMAIN history_submitted \subseteq Message
+    /\ \A m \in DOMAIN history_submitted : history_submitted[m] \in Message
+    /\ history_delivered \in [Receiver -> SUBSET Message]
+    /\ DOMAIN history_log = Receiver
+    /\ \A r \in Receiver : history_log[r] \in Seq(Message)
+    /\ history_created_at \subseteq Receiver
+    /\ history_duplicated_at \subseteq Receiver
 
-\* No message has been sent; the receivers have previously proposed up to
-\* `BASE`.
+\* No message has been sent; the history claims these standard guarantees.
 Init ==
     /\ phase = [m \in Message |-> "IDLE"]
     /\ proposals = [m \in Message |-> {}]
@@ -93,10 +98,16 @@ Init ==
     /\ largest_agreed = [r \in Receiver |-> 0]
     /\ queue = [r \in Receiver |-> <<>>]
     /\ log = [r \in Receiver |-> <<>>]
-    /\ history_messages = {}
-    /\ history_has_delivery = FALSE
+    /\ history_sent = [p \in Receiver |-> {}]
+    /\ history_submitted = <<>>
+    /\ history_delivered = [p \in Receiver |-> {}]
+    /\ history_log = [p \in Receiver |-> <<>>]
+    /\ history_created_at = {}
+    /\ history_duplicated_at = {}
 
-history__was_broadcast(message) == message \in history_messages
+history__was_broadcast(message) ==
+    \/ message \in DOMAIN history_submitted
+    \/ \E p \in Receiver : message \in history_sent[p]
 
 \* A sender multicasts its message to every receiver.
 multicast(m) ==
@@ -107,9 +118,10 @@ multicast(m) ==
     /\ network' = network
                   \union {[type |-> "Request", message |-> m, receiver |-> r]
                            : r \in Receiver}
-    /\ history_messages' = history_messages \union {m}
+    /\ history_submitted' = (m :> m) @@ history_submitted
     /\ UNCHANGED <<proposals, largest_proposed, largest_agreed, queue, log,
-                   history_has_delivery>>
+                   history_sent, history_delivered, history_log,
+                   history_created_at, history_duplicated_at>>
 
 \* A receiver queues the message and proposes a priority above any it has seen.
 propose(r, m) ==
@@ -127,8 +139,9 @@ propose(r, m) ==
                                                      proposer |-> r],
                                        agreed |-> FALSE])
                                 @@ @]
-    /\ UNCHANGED <<phase, proposals, largest_agreed, log, history_messages,
-                   history_has_delivery>>
+    /\ UNCHANGED <<phase, proposals, largest_agreed, log, history_sent,
+                   history_submitted, history_delivered, history_log,
+                   history_created_at, history_duplicated_at>>
 
 \* The sender receives a proposal, and picks the largest once it has all of
 \* them.
@@ -152,7 +165,8 @@ collect(m, answer) ==
               ELSE /\ network' = network \ {answer}
                    /\ UNCHANGED phase
     /\ UNCHANGED <<largest_proposed, largest_agreed, queue, log,
-                   history_messages, history_has_delivery>>
+                   history_sent, history_submitted, history_delivered,
+                   history_log, history_created_at, history_duplicated_at>>
 
 \* A receiver records the agreed priority, and delivers every deliverable
 \* message.
@@ -160,41 +174,70 @@ learn(r, news) ==
     /\ news.type = "Agreement"
     /\ news \in network
     /\ news.receiver = r
-    /\ LET RECURSIVE Loop(_, _, _, _)
-           Loop(n, queue_2, log_2, history_has_delivery_2) ==
-               IF n = 0 \/ DOMAIN queue_2[r] = {}
-               THEN [queue_2 |-> queue_2,
+    /\ LET queue_2 == (news.message :> [priority |-> news.priority,
+                                        agreed |-> TRUE])
+                      @@ queue[r]
+           RECURSIVE Loop(_, _, _, _, _, _, _)
+           Loop(n, queue_3, log_2, history_created_at_2, history_duplicated_at_2, history_delivered_2, history_log_2) ==
+               IF n = 0
+               THEN [queue_3 |-> queue_3,
                      log_2 |-> log_2,
-                     history_has_delivery_2 |-> history_has_delivery_2]
-               ELSE LET head ==
-                            The({m \in DOMAIN queue_2[r] :
-                                   \A other \in DOMAIN queue_2[r] :
-                                       other # m
-                                       => LessPriority(queue_2[r][m].priority,
-                                                       queue_2[r][other].priority)})
-                    IN  IF queue_2[r][head].agreed
+                     history_created_at_2 |-> history_created_at_2,
+                     history_duplicated_at_2 |-> history_duplicated_at_2,
+                     history_delivered_2 |-> history_delivered_2,
+                     history_log_2 |-> history_log_2]
+               ELSE LET m == LET lowest ==
+                                     Least({entry.priority
+                                             : entry \in Range(queue_3[r])},
+                                           LessPriority)
+                             IN  The({m \in DOMAIN queue_3[r] :
+                                        queue_3[r][m].priority = lowest})
+                    IN  IF queue_3[r][m].agreed
                         THEN Loop(n - 1,
-                                  [queue_2 EXCEPT ![r] = Without(@, head)],
-                                  [log_2 EXCEPT ![r] = Append(@, head)],
-                                  TRUE)
-                        ELSE [queue_2 |-> queue_2,
+                                  [queue_3 EXCEPT
+                                    ![r] =
+                                        Without(@,
+                                                Present(m,
+                                                        DOMAIN queue_3[r]))],
+                                  [log_2 EXCEPT ![r] = Append(@, m)],
+                                  IF history__was_broadcast(m)
+                                  THEN history_created_at_2
+                                  ELSE history_created_at_2 \union {r},
+                                  IF m \in history_delivered_2[r]
+                                  THEN history_duplicated_at_2 \union {r}
+                                  ELSE history_duplicated_at_2,
+                                  [history_delivered_2 EXCEPT
+                                    ![r] = @ \union {m}],
+                                  IF Cardinality({i \in DOMAIN history_log_2[r] :
+                                                    history_log_2[r][i] = m})
+                                     <= 1
+                                  THEN [history_log_2 EXCEPT
+                                         ![r] = Append(@, m)]
+                                  ELSE history_log_2)
+                        ELSE [queue_3 |-> queue_3,
                               log_2 |-> log_2,
-                              history_has_delivery_2 |-> history_has_delivery_2]
-           loop == Loop(Cardinality(Message),
-                        [queue EXCEPT
-                          ![r] =
-                              (news.message :> [priority |-> news.priority,
-                                                agreed |-> TRUE])
-                              @@ @],
+                              history_created_at_2 |-> history_created_at_2,
+                              history_duplicated_at_2 |-> history_duplicated_at_2,
+                              history_delivered_2 |-> history_delivered_2,
+                              history_log_2 |-> history_log_2]
+           loop == Loop(Cardinality(DOMAIN queue_2),
+                        [queue EXCEPT ![r] = queue_2],
                         log,
-                        history_has_delivery)
+                        history_created_at,
+                        history_duplicated_at,
+                        history_delivered,
+                        history_log)
        IN  /\ network' = network \ {news}
            /\ largest_agreed' =
                   [largest_agreed EXCEPT ![r] = Max({@, news.priority.number})]
-           /\ queue' = loop.queue_2
+           /\ queue' = loop.queue_3
            /\ log' = loop.log_2
-           /\ history_has_delivery' = loop.history_has_delivery_2
-    /\ UNCHANGED <<phase, proposals, largest_proposed, history_messages>>
+           /\ history_delivered' = loop.history_delivered_2
+           /\ history_log' = loop.history_log_2
+           /\ history_created_at' = loop.history_created_at_2
+           /\ history_duplicated_at' = loop.history_duplicated_at_2
+    /\ UNCHANGED <<phase, proposals, largest_proposed, history_sent,
+                   history_submitted>>
 
 Next ==
     \/ \E m \in Message : multicast(m)
@@ -215,49 +258,14 @@ Spec == Init /\ [][Next]_vars /\ Fairness
 
 -------------------------------------------------------------------------------
 
-\* Whether `first` comes before `second` in the queue of `r`.
-precedes(r, first, second) ==
-    LessPriority(queue[r][first].priority, queue[r][second].priority)
-
-\* Whether `m` is at the head of the hold-back queue of `r`.
-comes_first(r, m) ==
-    \A other \in DOMAIN queue[r] : other # m => precedes(r, m, other)
-
-\* Whether both messages are in the log, `first` before `second`.
-are_in_order(the_log, first, second) ==
-    /\ first \in Range(the_log)
-    /\ second \in Range(the_log)
-    /\ Position(the_log, first) < Position(the_log, second)
-
-\* Whether `r` has delivered both messages, `first` before `second`.
-delivered_in_order(r, first, second) == are_in_order(log[r], first, second)
+\* Return the queued message with the lowest priority.
+head(r) ==
+    LET lowest ==
+            Least({entry.priority : entry \in Range(queue[r])}, LessPriority)
+    IN  The({m \in DOMAIN queue[r] : queue[r][m].priority = lowest})
 
 \* No message is in flight, so a state without successors is not a deadlock.
 quiet == network = {}
-
-\* Whether one log is a prefix of the other, as total order requires.
-are_comparable(first, second) ==
-    IsPrefix(first, second) \/ IsPrefix(second, first)
-
-\* One receiver's deliveries are a prefix of the other's.
-total_order == \A a, b \in Receiver : are_comparable(log[a], log[b])
-
-\* Two receivers that have delivered the same two messages did so in the same
-\* order.
-pairwise_total_order ==
-    \A a, b \in Receiver, first, second \in Message :
-        ~(/\ delivered_in_order(a, first, second)
-          /\ delivered_in_order(b, second, first))
-
-\* No receiver delivers a message twice.
-no_duplication ==
-    \A r \in Receiver, m \in Message :
-        Cardinality({i \in DOMAIN log[r] : log[r][i] = m}) <= 1
-
-\* At quiescence, every receiver has delivered every multicast message.
-all_delivered_when_quiet ==
-    \A r \in Receiver, m \in Message :
-        quiet => phase[m] = "IDLE" \/ m \in Range(log[r])
 
 \* Every receiver has delivered every message.
 done == \A r \in Receiver : Len(log[r]) = Cardinality(Message)
@@ -270,16 +278,23 @@ held_back_final ==
         /\ queue[r][m].agreed
         /\ \E other \in Range(queue[r]) : ~other.agreed
 
+history__delivered_before(process, first, second) ==
+    Position(history_log[process], first)
+    < Position(history_log[process], second)
+
+\* Return whether `process` has delivered both messages, and `first` earlier.
+history_delivered_before(process, first, second) ==
+    /\ first \in Range(history_log[process])
+    /\ second \in Range(history_log[process])
+    /\ history__delivered_before(process, first, second)
+
 \* Every receiver delivers `second` before `first`, for some pair of messages.
 second_message_first ==
     \E first, second \in Message :
-        \A r \in Receiver : delivered_in_order(r, second, first)
+        \A r \in Receiver : history_delivered_before(r, second, first)
 
-\* Two messages both get the agreed number `BASE` + 2, so the proposers break
-\* the tie.
-\*
-\* With `BASE` = 1 this is the example from the lecture notes, in which the
-\* agreed priorities are (3, P4) and (3, P3).
+\* Two messages both get the agreed number `BASE` + 2, so their proposers order
+\* them.
 worked_example_agreed ==
     \E first, second \in Message :
         LET last == [number |-> BASE + 2, proposer |-> Max(Receiver)]
@@ -380,7 +395,7 @@ delivered_by_priority ==
                 IN  /\ agreed.number <= largest_agreed[r]
                     /\ second \in DOMAIN queue[r]
                        => LessPriority(agreed, queue[r][second].priority)
-                    /\ /\ delivered_in_order(r, first, second)
+                    /\ /\ history_delivered_before(r, first, second)
                        /\ second \in DOMAIN queue[other]
                        => LessPriority(agreed,
                                        Greatest(priorities(other, second),
@@ -398,20 +413,88 @@ numbers_are_few ==
 first_is_still_open ==
     \A r \in Receiver, m \in Message :
         m \in DOMAIN queue[r] /\ queue[r][m].agreed
-        => /\ queue[r][m].priority.number <= largest_agreed[r]
-           /\ ~comes_first(r, m)
+        => queue[r][m].priority.number <= largest_agreed[r] /\ m # head(r)
 
 \* Return whether `message` was broadcast or submitted.
 history_was_broadcast(message) == history__was_broadcast(message)
 
-\* The history has no broadcast that is still to come, so it records none
-\* twice.
+\* Return whether `process` has broadcast `message`.
+history_was_broadcast_by(process, message) == message \in history_sent[process]
+
+\* The history has exactly the multicast messages, none of them from a
+\* receiver.
 recorded_only_if_sent ==
-    \A m \in Message : ~history_was_broadcast(m) \/ phase[m] # "IDLE"
+    \A m \in Message :
+        /\ \A r \in Receiver : ~history_was_broadcast_by(r, m)
+        /\ history_was_broadcast(m) = (phase[m] # "IDLE")
+
+\* Return whether `process` has delivered `message`.
+history_has_delivered(process, message) ==
+    message \in history_delivered[process]
+
+\* Return whether `process` has delivered some message twice.
+history_has_duplicate(process) == process \in history_duplicated_at
+
+\* The history has exactly the deliveries in the log.
+recorded_deliveries ==
+    \A r \in Receiver, m \in Message :
+        /\ history_has_delivered(r, m) = (m \in Range(log[r]))
+        /\ ~history_has_duplicate(r)
+
+\* Return true: by default, every process is correct.
+never_fails(process) == TRUE
+
+\* A process delivers only messages that were broadcast.
+history_no_creation ==
+    \A process \in Receiver : process \notin history_created_at
+
+\* A process delivers a message at most once.
+history_no_duplication ==
+    \A process \in Receiver : process \notin history_duplicated_at
+
+\* Return whether `process` has delivered those of `messages` that it must.
+history__has_all(process, messages) ==
+    \A m \in messages : m \in history_delivered[process]
+
+history__has_submitted(process) ==
+    history__has_all(process, DOMAIN history_submitted)
+
+\* Correct processes that deliver the same two messages do so in the same
+\* order.
+history_pairwise_total_order ==
+    \A process, other \in Receiver :
+        \/ ~(never_fails(process) /\ never_fails(other))
+        \/ \A m1 \in Range(history_log[process]), m2 \in Range(history_log[process]) :
+               /\ m1 \in Range(history_log[other])
+               /\ m2 \in Range(history_log[other])
+               => ~(/\ history__delivered_before(process, m1, m2)
+                    /\ history__delivered_before(other, m2, m1))
+
+\* Of the deliveries of two correct processes, one sequence is a prefix of the
+\* other.
+history_total_order ==
+    \A process, other \in Receiver :
+        never_fails(process) /\ never_fails(other)
+        => (LET first == history_log[process]
+                second == history_log[other]
+            IN  First(first, Len(second)) = First(second, Len(first)))
+
+\* When all is quiet, every correct process has delivered what a correct one
+\* broadcast.
+history_validity_when_quiet ==
+    \A sender, process \in Receiver :
+        quiet /\ never_fails(process)
+        => /\ never_fails(sender)
+              => history__has_all(process, history_sent[sender])
+           /\ history__has_submitted(process)
+
+\* Some process broadcasts a message.
+history_some_broadcast ==
+    DOMAIN history_submitted # {} \/ (\E p \in Receiver : history_sent[p] # {})
 
 \* Some process delivers a message; for FIFO or causal order, one that was
 \* broadcast.
-history_some_delivery == history_has_delivery
+history_some_delivery == \E p \in Receiver : history_delivered[p] # {}
 
 \* A run ends only where that is fine.
 NoDeadlock == quiet \/ ENABLED Next

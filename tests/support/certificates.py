@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from modelcheck.limits import Deadline
 from modelcheck.proofs.induction.k_induction import candidate_lemmas, claim_goals, no_error_goal
 from modelcheck.proofs.prove.recheck import build_certificate
+from modelcheck.proofs.prove.relational_form import form_for_proof
 from modelcheck.proofs.prove.smt_encoding import encode_spec
 from modelcheck.proofs.smt.cancellation import never_cancel
 from modelcheck.runner.spec_loading import load_target, prepare_spec, resolve_single_target
@@ -30,8 +31,8 @@ def build_test_certificate(
     """
     target = resolve_single_target(spec)
     file, (spec_class,) = load_target(target, ())
-    prepared = prepare_spec(target, (), file, spec_class)
-    theory = encode_spec(prepared, file, for_all, Deadline(None))
+    prepared = form_for_proof(prepare_spec(target, (), file, spec_class), for_all)
+    theory = encode_spec(prepared, prepared.loaded.file, for_all, Deadline(None))
     if inductions is None:
         together = InductionProof(tuple(each.name for each in candidate_lemmas(theory.system)), 1)
         alone = (*claim_goals(theory.system), no_error_goal(theory.system))

@@ -227,7 +227,7 @@ def test_a_terminal_gets_colour() -> None:
 
 def test_the_debugger_stops_inside_the_chosen_step_in_user_code() -> None:
     child = spawn_in_terminal("debug", f"{ISIS}::WithoutTieBreak", "--property", "total_order")
-    child.expect(r"step 12 of 12 for total_order: Receiver2 learn")
+    child.expect(r"step 12 of 12 for history.total_order: Receiver2 learn")
     child.expect(r"state before the step:")
     child.expect(r"isis\.py\(\d+\)learn\(\)")
     child.expect(re.escape("(Pdb) "))
@@ -239,7 +239,7 @@ def test_the_debugger_stops_inside_the_chosen_step_in_user_code() -> None:
     child.sendline("c")
     child.expect("step completed")
     child.expect(re.escape("log[Receiver2]: + Message2"))
-    child.expect("total_order, with a = Receiver1, b = Receiver2, is false after the step")
+    child.expect("history.total_order, with process = Receiver1, other = Receiver2, is false")
     assert wait_for_exit(child) == 0
 
 
@@ -261,7 +261,7 @@ def test_stepping_and_the_stack_show_only_user_code() -> None:
     )
     frames = re.findall(r"^[> ] (.*)\(\d+\)\w+\(\)", printed, re.MULTILINE)
     assert {Path(each).name for each in frames} == {"isis.py"}
-    assert "isis.py(170)drain()" in printed
+    assert "isis.py(111)drain()" in printed
 
 
 RAISING = """
@@ -356,6 +356,14 @@ def test_replay_names_the_first_step_that_is_not_allowed(
     printed = capsys.readouterr().out.splitlines()
     assert printed[0].startswith("not allowed  step 3, ")
     assert printed[1].startswith("because ")
+
+
+@pytest.mark.thorough
+def test_dump_encodes_the_order_of_deliveries_as_a_proof_does(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    assert run(["dump", str(ROOT / ISIS), "--stage", "smt", "-p", "Message=1"]) == 0
+    assert "history.delivery_pairs" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize("stage", ["typed", "normal"])

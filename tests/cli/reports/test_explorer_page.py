@@ -21,7 +21,7 @@ pytestmark = pytest.mark.thorough
 
 ISIS = ROOT / "specs" / "isis.py"
 EXAMPLE = ROOT / "specs" / "traces" / "isis_lecture_example.json"
-LECTURE = [
+EXAMPLE_STEPS = [
     ("Message1", "multicast"),
     ("Message2", "multicast"),
     ("Receiver1", "propose(Message1)"),
@@ -159,30 +159,30 @@ def saved_steps(path: Path) -> list[dict[str, Any]]:
     return [{key: each[key] for key in ("action", "arguments", "state")} for each in trace]
 
 
-def assert_is_the_lecture_example(path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def assert_is_the_worked_example(path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert saved_steps(path) == saved_steps(EXAMPLE)
     assert run(["replay", str(ISIS), str(path)]) == 0
     assert capsys.readouterr().out.startswith("allowed    14 steps of Isis")
 
 
-def test_the_lecture_example_can_be_clicked_saved_and_replayed(
+def test_the_worked_example_can_be_clicked_saved_and_replayed(
     isis: Explorer, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    isis.take(*LECTURE)
+    isis.take(*EXAMPLE_STEPS)
     assert "Reached: done" in isis.text("#status")
     assert "Final state" in isis.text("#status")
     assert isis.tab.locator(".message.got").count() == 12  # 3 kinds, 2 messages, 2 receivers
     with isis.tab.expect_download() as download:
         isis.click("Save")
     download.value.save_as(tmp_path / "saved.json")
-    assert_is_the_lecture_example(tmp_path / "saved.json", capsys)
+    assert_is_the_worked_example(tmp_path / "saved.json", capsys)
 
 
-def test_the_lecture_example_can_be_entered_with_the_keyboard_alone(
+def test_the_worked_example_can_be_entered_with_the_keyboard_alone(
     isis: Explorer, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     focused = "[document.activeElement.parentNode.ariaLabel, document.activeElement.textContent]"
-    for step in LECTURE:
+    for step in EXAMPLE_STEPS:
         isis.press("/", "ArrowDown")
         for _ in range(4):
             if tuple(isis.tab.evaluate(focused)) == step:
@@ -193,7 +193,7 @@ def test_the_lecture_example_can_be_entered_with_the_keyboard_alone(
     with isis.tab.expect_download() as download:
         isis.press("Enter")
     download.value.save_as(tmp_path / "saved.json")
-    assert_is_the_lecture_example(tmp_path / "saved.json", capsys)
+    assert_is_the_worked_example(tmp_path / "saved.json", capsys)
 
 
 def test_the_focus_stays_among_the_steps_while_keys_take_and_undo_them(isis: Explorer) -> None:
@@ -214,7 +214,7 @@ def test_a_loaded_trace_branches_at_any_step_and_the_back_button_restores_it(
     isis.wait_for("#notice", "14 steps")
     isis.tab.click(".chart li[data-step='2'] .what")
     isis.wait_for("#steps", "You are at step 2 of 14")
-    isis.take(LECTURE[2])
+    isis.take(EXAMPLE_STEPS[2])
     assert len(isis.actions) == 14
     isis.take(("Receiver2", "propose(Message1)"))
     assert isis.actions == ["multicast", "multicast", "propose", "propose"]
@@ -249,7 +249,7 @@ def test_an_undecided_step_is_not_shown_as_safe(isis: Explorer) -> None:
     doomed = {"outlook": "unavoidable", "text": "x will fail"}
     marks = {"steps": {"multicast(Message2)": doomed}, "trace": []}
     isis.tab.route("**/marks", lambda route: route.fulfill(json=marks))
-    isis.take(LECTURE[0])
+    isis.take(EXAMPLE_STEPS[0])
     isis.wait_for("#marks", "Not known: whether a violation is unavoidable after 2 of these steps")
     assert isis.text(".step:has(.outlook)") == "multicast ⚠ x will fail"
 
@@ -257,10 +257,11 @@ def test_an_undecided_step_is_not_shown_as_safe(isis: Explorer) -> None:
 def test_the_page_goes_on_without_an_action_that_was_stopped(isis: Explorer) -> None:
     stopped = {"error": "too slow", "kind": "step", "actions": ["propose"]}
     isis.tab.route("**/view", lambda route: route.fulfill(json=stopped), times=1)
-    isis.take(LECTURE[0])
+    isis.take(EXAMPLE_STEPS[0])
     isis.click("Go on without propose")
     assert (isis.actions, isis.text(".step")) == (["multicast"], "multicast")
-    assert isis.text("#status") == "Left out until you save the spec: propose"
+    reached = "✓ Reached: history.some_broadcast"
+    assert isis.text("#status") == f"{reached} Left out until you save the spec: propose"
 
 
 def test_a_search_does_not_block_stepping_and_can_be_cancelled(isis: Explorer) -> None:
@@ -268,7 +269,7 @@ def test_a_search_does_not_block_stepping_and_can_be_cancelled(isis: Explorer) -
     isis.tab.route("**/search", lambda route: held.append(route))  # noqa: PLW0108  # needs a function
     isis.tab.select_option("#target", "done")
     isis.click("Go")
-    isis.take(LECTURE[0])
+    isis.take(EXAMPLE_STEPS[0])
     assert held[0].request.post_data_json == {"trace": ["init"], "target": "done"}
     with isis.tab.expect_response("**/cancel"):
         isis.click("Cancel")

@@ -157,7 +157,7 @@ def test_the_diagram_has_a_text_alternative_for_screen_readers(browser_tab: Page
     steps = browser_tab.get_by_role("region", name="Trace, one step per line").get_by_role(
         "listitem"
     )
-    assert "log + Message" in (steps.nth(12).text_content() or "")
+    assert "delivers Message" in (steps.nth(12).text_content() or "")
     assert "the claim is violated" in (steps.nth(12).text_content() or "")
 
 

@@ -20,6 +20,7 @@ from support.oracles.engine_comparison import compare_engines_temporal
 from support.spec_library import lower_cached_spec, main_spec_name, spec_names
 
 from modelcheck.engines.native.abi.packing import unpack_state
+from modelcheck.engines.native.capacities.widening import Capacities
 from modelcheck.engines.native.jit.tiered_compilation import compile_spec
 from modelcheck.engines.native.search.bfs import parallel_bfs
 from modelcheck.engines.native.search.initial_states import enumerate_initial_states
@@ -104,7 +105,8 @@ def test_the_engines_visit_the_same_states(path: str) -> None:
     program = spec_loading.build_program(
         lower_cached_spec(ROOT / path, main_spec_name(ROOT / path))
     )
-    code = compile_spec(program.module, TRIVIAL_GROUP, Cache(None), max_budget_bytes(None))
+    module = Capacities(program).module
+    code = compile_spec(module, TRIVIAL_GROUP, Cache(None), max_budget_bytes(None))
     system = TransitionSystem(program)
     with use_context(system.context):
         reference = PythonFallback(system, code.layout, code.bits, None)
@@ -118,7 +120,9 @@ def test_the_engines_visit_the_same_states(path: str) -> None:
 
 def test_switching_to_the_optimised_kernel_mid_search_changes_nothing() -> None:
     program = load_program(ROOT / "specs/isis.py", "Isis")
-    code = compile_spec(program.module, TRIVIAL_GROUP, Cache(None), max_budget_bytes(None))
+    code = compile_spec(
+        Capacities(program).module, TRIVIAL_GROUP, Cache(None), max_budget_bytes(None)
+    )
     assert code.compile_optimised is not None  # this spec is large enough for tiering
     better = cache(code.compile_optimised)
     system = TransitionSystem(program)

@@ -15,6 +15,7 @@ from support.engines import explore_native, load_program
 
 from modelcheck.engines.native.abi.bailouts import Unsupported
 from modelcheck.engines.native.abi.kernel_structs import IDS_32, IDS_64
+from modelcheck.engines.native.capacities.widening import Capacities
 from modelcheck.engines.native.codegen.entry_points import compile_actions
 from modelcheck.engines.native.jit.tiered_compilation import compile_spec
 from modelcheck.engines.options import Engine, EngineOptions, OptLevel
@@ -54,8 +55,9 @@ def test_each_state_id_width_has_its_own_cache_entry(tmp_path: Path) -> None:
     program, cache = load_program(ISIS, "Isis"), Cache(tmp_path)
     native = EngineOptions(uses_symmetry=False, workers=1, custom_cache=cache)
     small, large = 1 << 30, 1 << 50
+    module = Capacities(program).module
     actual = [
-        compile_spec(program.module, TRIVIAL_GROUP, cache, budget).kernel.id_format
+        compile_spec(module, TRIVIAL_GROUP, cache, budget).kernel.id_format
         for budget in (small, large, small, large)
     ]
     assert actual == [IDS_32, IDS_64, IDS_32, IDS_64]
@@ -193,7 +195,7 @@ def test_too_many_covers_fall_back_to_the_python_engine_with_a_note(
 
 
 def test_too_many_actions_are_unsupported() -> None:
-    module = load_program(ISIS, "Isis").module
+    module = Capacities(load_program(ISIS, "Isis")).module
     many = replace(module, actions=module.actions[:1] * 65_536)
     with pytest.raises(Unsupported) as refused:
         compile_actions(many)

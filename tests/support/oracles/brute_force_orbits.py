@@ -12,6 +12,7 @@ from modelcheck.engines.model import StepError
 from modelcheck.engines.native import llvm
 from modelcheck.engines.native.abi.packing import pack_state, unpack_state
 from modelcheck.engines.native.abi.state_layout import Layout, layout_fields
+from modelcheck.engines.native.capacities.widening import Capacities
 from modelcheck.engines.native.llvm.binding import binding
 from modelcheck.engines.native.symmetry.canonical import emit_canonical
 from modelcheck.engines.python.choice_enumeration import use_context
@@ -101,7 +102,7 @@ def count_orbits(program: Program) -> tuple[int, int, int]:
     Asserts that every orbit is wholly reachable and contains its one canonical state.
     """
     group = symmetry_group(program.module)
-    canonical = Canonicaliser.compile(program.module.fields, group)
+    canonical = Canonicaliser.compile(Capacities(program).module.fields, group)
     group_elements = list(all_permutations(group))
     states = {pack_state(each, canonical.layout): each for each in reachable_states(program)}
     orbits = 0

@@ -105,7 +105,7 @@ def test_a_trace_has_plain_python_values() -> None:
 def test_a_failing_result_is_falsy_and_must_hold_raises_its_report() -> None:
     result = check_in_process(CheckRequest(f"{SPECS}/isis.py::WithoutTieBreak"))
     assert not result
-    assert repr(result) == f"<{SPECS}/isis.py::WithoutTieBreak: violated (total_order)>"
+    assert repr(result) == f"<{SPECS}/isis.py::WithoutTieBreak: violated (history.total_order)>"
     with pytest.raises(AssertionError, match=r"12 steps \(shortest trace\)"):
         result.must_hold()
 

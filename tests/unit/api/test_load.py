@@ -280,7 +280,7 @@ def test_stepping_reaches_as_many_states_as_a_hand_count() -> None:
     assert [each.is_final for each in states].count(True) == 1
 
 
-def test_the_lecture_example_of_isis_replays_to_its_recorded_state() -> None:
+def test_the_worked_example_of_isis_replays_to_its_recorded_state() -> None:
     path = SPECS / "traces" / "isis_lecture_example.json"
     (steps,) = (each["trace"] for each in json.loads(path.read_text())["covers"] if each["trace"])
     with pytest.raises(StepError, match="the trace was saved with BASE=1, not BASE=0"):

@@ -50,16 +50,6 @@ COMPARISONS = {
         {"Process": "2", "K": "2,1"},
         ("WithoutDependencies", "DependingOnOwnDeliveries", "DependingOnItself", "WithoutBuffer"),
     ),
-    "isis": Comparison(
-        {
-            "total_order": "total_order",
-            "pairwise_total_order": "pairwise_total_order",
-            "no_duplication": "no_duplication",
-            "validity": "delivery",
-        },
-        {},
-        ("WithoutTieBreak", "WithoutHoldingBack", "WithoutLearningNumbers", "FirstProposalWins"),
-    ),
     "bracha_broadcast": Comparison(
         {
             "consistency": "agreement",

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from support.engines import load_program
 
+from modelcheck.engines.native.capacities.widening import Capacities
 from modelcheck.engines.native.jit.compiler import compile_module
 from modelcheck.engines.native.jit.tiered_compilation import compile_spec
 from modelcheck.engines.native.search.memory import max_budget_bytes
@@ -31,8 +32,8 @@ def test_code_is_compiled_unoptimised_first_and_optimised_once_on_demand(
     monkeypatch.setattr(
         "modelcheck.engines.native.jit.tiered_compilation.compile_module", compile_quickly
     )
-    program = load_program(ISIS, "Isis")
-    code = compile_spec(program.module, TRIVIAL_GROUP, Cache(None), max_budget_bytes(None))
+    module = Capacities(load_program(ISIS, "Isis")).module
+    code = compile_spec(module, TRIVIAL_GROUP, Cache(None), max_budget_bytes(None))
     assert levels == [OptLevel.NONE] * 3
     assert code.compile_optimised is not None
     code.compile_optimised()
@@ -68,7 +69,7 @@ def test_a_variant_reuses_the_compiled_claims_of_its_base_spec(
         "modelcheck.engines.native.jit.tiered_compilation.compile_module", compile_quickly
     )
     for name, module_count in (("Isis", 3), ("WithoutHoldingBack", 1)):
-        module = load_program(ISIS, name).module
+        module = Capacities(load_program(ISIS, name)).module
         compile_spec(module, TRIVIAL_GROUP, Cache(tmp_path), max_budget_bytes(None), OptLevel.NONE)
         assert len(texts) == module_count
         texts.clear()

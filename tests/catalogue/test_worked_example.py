@@ -1,6 +1,6 @@
-"""The lecture's worked example, a saved trace of ISIS, is a behaviour of the spec.
+"""A trace of ISIS that was worked by hand is a behaviour of the spec.
 
-Receiver1 and Receiver2 are the lecture's P3 and P4, which have both proposed 1 before.
+Both receivers have proposed 1 before, and the two messages reach them in opposite orders.
 """
 
 from __future__ import annotations
@@ -38,8 +38,8 @@ def test_the_example_is_a_behaviour_of_the_spec(capsys: pytest.CaptureFixture[st
     assert output.err == ""
 
 
-def test_the_example_has_the_priorities_and_the_order_of_the_lecture() -> None:
-    names = {"Receiver1": 3, "Receiver2": 4}
+def test_the_proposers_break_the_tie_in_the_example() -> None:
+    names = {"Receiver1": 1, "Receiver2": 2}
 
     def priority(value: Json) -> tuple[int, int]:
         return value["number"], names[value["proposer"]]
@@ -50,12 +50,12 @@ def test_the_example_has_the_priorities_and_the_order_of_the_lecture() -> None:
     proposed = {(each["message"], priority(each["priority"])) for each in answers}
     agreed = {(each["message"], priority(each["priority"])) for each in news}
     assert proposed == {
-        ("Message1", (2, 3)),
-        ("Message2", (3, 3)),
-        ("Message2", (2, 4)),
-        ("Message1", (3, 4)),
+        ("Message1", (2, 1)),
+        ("Message2", (3, 1)),
+        ("Message2", (2, 2)),
+        ("Message1", (3, 2)),
     }
-    assert agreed == {("Message1", (3, 4)), ("Message2", (3, 3))}
+    assert agreed == {("Message1", (3, 2)), ("Message2", (3, 1))}
     last = ["Message2", "Message1"]
     assert taken[-1]["state"]["log"] == {"Receiver1": last, "Receiver2": last}
     assert load_example()["parameters"] == {"BASE": 1, "Message": 2, "Receiver": 2}
@@ -86,3 +86,19 @@ def test_a_modified_state_is_rejected_and_named(
     output = capsys.readouterr().out
     assert "step 14" in output
     assert "log" in output
+
+
+def test_a_trace_from_before_a_change_of_promises_is_compared_by_its_other_fields(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    older = load_example()
+    for step in witness_steps(older):
+        kept = {name: x for name, x in step["state"].items() if not name.startswith("history.")}
+        step["state"] = {**kept, "history.messages": [], "history.has_delivery": False}
+    witness_steps(older)[14]["state"]["log"]["Receiver2"] = ["Message1", "Message2"]
+    path = tmp_path / "older.json"
+    path.write_text(json.dumps(older), encoding="utf-8")
+    assert run(["replay", SPEC, str(path)]) == 0
+    summary = capsys.readouterr().out.partition("\n\n")[0]
+    assert "step 14" in summary
+    assert "log" in summary
