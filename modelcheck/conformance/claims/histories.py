@@ -41,7 +41,8 @@ _NEEDS_SOURCE: Final = ("no_creation", "validity")
 
 def direct_claims(module: Module) -> dict[str, History]:
     """Return the invariants that the direct procedure decides, each with its history."""
-    invariants = {claim.name for claim in module.invariants()}
+    # Whether a state is quiet does not show in the events.
+    invariants = {x.name for x in module.invariants() if not x.name.endswith("_when_quiet")}
     histories = (history for history in module.histories if history.kind in _JUDGES)
     return {name: each for each in histories for name, _ in each.promises if name in invariants}
 
