@@ -67,7 +67,7 @@ _PURE_METHODS: Final = frozenset({"items", "keys", "values"})
 _PURE_NODES: Final = (
     *(ast.Constant, ast.Tuple, ast.List, ast.Dict, ast.Subscript, ast.Slice, ast.Starred),
     *(ast.BinOp, ast.UnaryOp, ast.BoolOp, ast.Compare, ast.IfExp, ast.keyword),
-    *(ast.GeneratorExp, ast.ListComp, ast.comprehension),
+    *(ast.GeneratorExp, ast.ListComp, ast.DictComp, ast.comprehension),
     *(ast.operator, ast.unaryop, ast.boolop, ast.cmpop, ast.expr_context),
 )
 """The nodes allowed in an expression.  Sets are not: their order differs between processes."""
@@ -110,7 +110,7 @@ class _HermeticityChecker:
 
     def __init__(self, local: AbstractSet[str]) -> None:
         self._local = local
-        self._callable_names = set(_PURE_FUNCTIONS)
+        self._callable_names = {*_PURE_FUNCTIONS, "set"}
         """The names that may be called."""
         self._readable_names = {*_PURE_FUNCTIONS, *_ALLOWED_TYPES}
 
@@ -210,8 +210,9 @@ class _HermeticityChecker:
                 return name in self._readable_names or name in bound
             case ast.Attribute(attr=name):
                 return not name.startswith("_")
-            case ast.Call(func=ast.Name(id=name)):
-                return name in self._callable_names
+            case ast.Call(func=ast.Name(id=name), args=arguments):
+                # An empty set, as in a field's default, has no order.
+                return name in self._callable_names and not (name == "set" and arguments)
             case ast.Call(func=ast.Attribute(value=ast.Name(), attr=name), args=[], keywords=[]):
                 return name in _PURE_METHODS
             case _:

@@ -22,7 +22,7 @@ from modelcheck.runner.request import CheckRequest
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
 from modelcheck.semantics.results.verdict import Holds, Violated
 from support.fuzzing import IS_FUZZING
-from support.spec_library import SPECS, load_cached_file, main_spec_name
+from support.spec_library import SPECS, load_cached_file, lower_cached_spec, main_spec_name
 
 ROOT = Path(__file__).parents[2]
 
@@ -153,6 +153,7 @@ def temporal_verdicts(spec: str, parameters: str) -> tuple[set[str], set[str]]:
         selected = {
             name for name, mark in _marks_by_method(spec).items() if mark.role is Role.TEMPORAL
         }
+        selected |= _promises(spec, ClaimKind.TEMPORAL)
         violated = selected & {*dict(expected.violated)}
         return selected - violated, violated
     (outcome,) = check_outcomes(spec, parameters)
@@ -168,7 +169,16 @@ def _finite_trace_claims(spec: str) -> tuple[str, ...]:
     return (
         *IMPLICIT_CLAIMS,
         *(name for name, mark in _marks_by_method(spec).items() if mark.role in FINITE_TRACE_ROLES),
+        *_promises(spec, ClaimKind.INVARIANT),
     )
+
+
+def _promises(spec: str, kind: ClaimKind) -> set[str]:
+    """Return the names of the history's invariants, or of its temporal claims."""
+    file, _, name = spec.partition("::")
+    module = lower_cached_spec(ROOT / file, name or main_spec_name(ROOT / file)).module
+    claims = module.temporal if kind is ClaimKind.TEMPORAL else module.claims_of_kind(kind)
+    return {each.name for each in claims if each.name.startswith("history.")}
 
 
 def _marks_by_method(spec: str) -> dict[str, Mark]:
