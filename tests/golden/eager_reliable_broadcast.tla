@@ -7,56 +7,61 @@ EXTENDS Integers, FiniteSets, TLC
 CONSTANTS
     Process,  \* A process; those other than the sender are interchangeable.
     F,
-    SENDER
-
-Min(S) == CHOOSE x \in S : \A y \in S : x <= y
+    SENDER,
+    None      \* no value
 
 \* The broadcast message.
 Message == {"M"}
 
-VARIABLES broadcasted, deliveries, links_net, faults_crashed, history_messages,
-          history_has_delivery
+VARIABLES broadcasted, delivered, links_net, faults_crashed, history_sent,
+          history_delivered, history_created_at, history_duplicated_at
 
 vars ==
-    <<broadcasted, deliveries, links_net, faults_crashed, history_messages,
-      history_has_delivery>>
+    <<broadcasted, delivered, links_net, faults_crashed, history_sent,
+      history_delivered, history_created_at, history_duplicated_at>>
 
 TypeOK ==
     /\ broadcasted \in BOOLEAN
-    /\ deliveries \in [Process -> 0..2]
+    /\ delivered \subseteq Process
     /\ links_net \in [Process -> [Process -> SUBSET Message]]
     /\ faults_crashed \subseteq Process
-    /\ history_messages \subseteq Message
-    /\ history_has_delivery \in BOOLEAN
+    /\ history_sent \in [Process -> SUBSET Message]
+    /\ history_delivered \in [Process -> SUBSET Message]
+    /\ history_created_at \subseteq Process
+    /\ history_duplicated_at \subseteq Process
 
-\* No process has crashed, and no message has been sent.
+\* Connect the processes, and say what the protocol guarantees.
 Init ==
     /\ broadcasted = FALSE
-    /\ deliveries = [p \in Process |-> 0]
+    /\ delivered = {}
     /\ links_net = [p \in Process |-> [q \in Process |-> {}]]
     /\ faults_crashed = {}
-    /\ history_messages = {}
-    /\ history_has_delivery = FALSE
+    /\ history_sent = [p \in Process |-> {}]
+    /\ history_delivered = [p \in Process |-> {}]
+    /\ history_created_at = {}
+    /\ history_duplicated_at = {}
 
 \* Tell whether a process has not crashed.
 faults_is_up(process) == process \notin faults_crashed
 
-history__was_broadcast(message) == message \in history_messages
+history__was_broadcast(message) ==
+    \E p \in Process : message \in history_sent[p]
 
 \* The sender sends the message to every process, including itself.
 broadcast ==
     /\ ~broadcasted
     /\ faults_is_up(SENDER)
-    /\ Assert(~history__was_broadcast("M"),
-              "this message was already broadcast: give each message its own identity")
-    /\ broadcasted' = TRUE
-    /\ links_net' =
-           [links_net EXCEPT ![SENDER] = [q \in Process |-> @[q] \union {"M"}]]
-    /\ history_messages' = history_messages \union {"M"}
-    /\ UNCHANGED <<deliveries, faults_crashed, history_has_delivery>>
-
-\* Whether `p` has delivered the message.
-delivered(p) == deliveries[p] > 0
+    /\ LET test == history__was_broadcast("M")
+       IN  /\ Assert(~test,
+                     "this message was already broadcast: give each message its own identity")
+           /\ broadcasted' = TRUE
+           /\ links_net' = [links_net EXCEPT
+                             ![SENDER] = [q \in Process |-> @[q] \union {"M"}]]
+           /\ history_sent' = [history_sent EXCEPT
+                                ![SENDER] =
+                                    IF ~test THEN @ \union {"M"} ELSE None]
+    /\ UNCHANGED <<delivered, faults_crashed, history_delivered,
+                   history_created_at, history_duplicated_at>>
 
 \* A process stops.
 faults_crash(process) ==
@@ -67,29 +72,36 @@ faults_crash(process) ==
                                       f[q] \subseteq links_net[process][q]} :
            /\ links_net' = [links_net EXCEPT ![process] = links_net_source]
            /\ faults_crashed' = faults_crashed \union {process}
-    /\ UNCHANGED <<broadcasted, deliveries, history_messages,
-                   history_has_delivery>>
+    /\ UNCHANGED <<broadcasted, delivered, history_sent, history_delivered,
+                   history_created_at, history_duplicated_at>>
 
 \* A message arrives.
 links_receive(target, source, message) ==
     /\ message \in links_net[source][target]
     /\ faults_is_up(target)
-    /\ LET test == ~delivered(target)
-       IN  /\ history_has_delivery' = (test \/ history_has_delivery)
-           /\ IF test
-              THEN LET links_net_2 ==
-                           [links_net[source] EXCEPT ![target] = @ \ {message}]
-                   IN  /\ deliveries' =
-                              [deliveries EXCEPT ![target] = Min({2, @ + 1})]
-                       /\ links_net' = [links_net EXCEPT
-                                         ![source] = links_net_2,
-                                         ![target] =
-                                             [q \in Process |->
-                                                  @[q] \union {message}]]
-              ELSE /\ links_net' =
-                          [links_net EXCEPT ![source][target] = @ \ {message}]
-                   /\ UNCHANGED deliveries
-    /\ UNCHANGED <<broadcasted, faults_crashed, history_messages>>
+    /\ IF target \in delivered
+       THEN /\ links_net' =
+                   [links_net EXCEPT ![source][target] = @ \ {message}]
+            /\ UNCHANGED <<delivered, history_delivered, history_created_at,
+                           history_duplicated_at>>
+       ELSE LET links_net_2 ==
+                    [links_net[source] EXCEPT ![target] = @ \ {message}]
+            IN  /\ delivered' = delivered \union {target}
+                /\ links_net' = [links_net EXCEPT
+                                  ![source] = links_net_2,
+                                  ![target] = [q \in Process |->
+                                                   @[q] \union {message}]]
+                /\ history_delivered' =
+                       [history_delivered EXCEPT ![target] = @ \union {"M"}]
+                /\ history_created_at' = IF history__was_broadcast("M")
+                                         THEN history_created_at
+                                         ELSE history_created_at
+                                              \union {target}
+                /\ history_duplicated_at' =
+                       IF "M" \in history_delivered[target]
+                       THEN history_duplicated_at \union {target}
+                       ELSE history_duplicated_at
+    /\ UNCHANGED <<broadcasted, faults_crashed, history_sent>>
 
 Next ==
     \/ broadcast
@@ -105,43 +117,34 @@ Spec == Init /\ [][Next]_vars /\ Fairness
 
 -------------------------------------------------------------------------------
 
-\* At least one process is correct.
-somebody_stays_up == Cardinality(Process) > F
-ASSUME somebody_stays_up
-
 \* Give the processes that something is on its way to.
 links_pending == {q \in Process : \E p \in Process : links_net[p][q] # {}}
 
 \* Quiescence: no message is in transit to a correct process.
 quiet == links_pending \subseteq faults_crashed
 
-\* Whether the message was broadcast and the system is quiescent.
-is_over == quiet /\ broadcasted
+\* At least one process is correct.
+somebody_stays_up == Cardinality(Process) > F
+ASSUME somebody_stays_up
 
-\* No process delivers the message twice.
-no_duplication == \A p \in Process : deliveries[p] <= 1
+\* A crashed process neither delivers nor sends.
+silent_after_a_crash ==
+    [][\A p \in Process :
+           p \in faults_crashed
+           => /\ history_delivered'[p] = history_delivered[p]
+              /\ \A q \in Process :
+                     links_net'[p][q] \subseteq links_net[p][q]]_vars
 
-\* A message is delivered only if it was broadcast.
-no_creation == \A p \in Process : delivered(p) => broadcasted
+\* Every process delivers.
+all_deliver == delivered = Process
 
-\* Whether `p` has delivered or crashed.
-has_delivered(the_deliveries, crashed, p) ==
-    p \in crashed \/ the_deliveries[p] > 0
+\* The sender crashes after broadcasting, and another process still delivers.
+sender_crashed_midway ==
+    \E p \in Process :
+        quiet /\ SENDER \in faults_crashed /\ p # SENDER /\ p \in delivered
 
-\* At quiescence, a correct sender has delivered its own broadcast.
-validity_when_quiet ==
-    is_over => has_delivered(deliveries, faults_crashed, SENDER)
-
-\* Whether both processes have delivered or neither has; true if either has
-\* crashed.
-agree(the_deliveries, crashed, p, q) ==
-    \/ p \in crashed
-    \/ q \in crashed
-    \/ (the_deliveries[p] > 0) = (the_deliveries[q] > 0)
-
-\* At quiescence, either all correct processes have delivered or none has.
-agreement_when_quiet ==
-    \A p, q \in Process : quiet => agree(deliveries, faults_crashed, p, q)
+\* The message is broadcast but never delivered.
+delivered_by_nobody_after_broadcast == quiet /\ broadcasted /\ delivered = {}
 
 \* No message is in transit before the broadcast.
 no_copy_before_the_broadcast ==
@@ -152,58 +155,80 @@ no_copy_before_the_broadcast ==
 sender_hears_itself ==
     broadcasted
     => \/ SENDER \in faults_crashed
-       \/ delivered(SENDER)
+       \/ SENDER \in delivered
        \/ "M" \in links_net[SENDER][SENDER]
 
 \* If a correct process has delivered, all others have too or its relay is in
 \* transit.
 delivered_and_relayed ==
     \A p, q \in Process :
-        delivered(p)
-        => p \in faults_crashed \/ delivered(q) \/ "M" \in links_net[p][q]
+        p \in delivered
+        => p \in faults_crashed \/ q \in delivered \/ "M" \in links_net[p][q]
 
-\* Return whether `message` was broadcast or submitted.
-history_was_broadcast(message) == history__was_broadcast(message)
+\* Return whether `process` has delivered `message`.
+history_has_delivered(process, message) ==
+    message \in history_delivered[process]
 
-\* The history has no broadcast that is still to come, so it records none
-\* twice.
-recorded_only_if_sent == history_was_broadcast("M") => broadcasted
+\* Return whether `process` has broadcast `message`.
+history_was_broadcast_by(process, message) == message \in history_sent[process]
 
-\* A crashed process neither delivers nor sends.
-silent_after_a_crash ==
-    [][\A p \in Process :
-           p \in faults_crashed
-           => /\ deliveries'[p] = deliveries[p]
-              /\ \A q \in Process :
-                     links_net'[p][q] \subseteq links_net[p][q]]_vars
+\* The history has recorded exactly the broadcast and the deliveries so far.
+recorded_only_if_sent ==
+    \A p \in Process :
+        /\ history_was_broadcast_by(p, "M") = (p = SENDER /\ broadcasted)
+        /\ history_has_delivered(p, "M") = (p \in delivered)
 
-\* Every process delivers.
-all_deliver == \A p \in Process : delivered(p)
+\* A process delivers only messages that were broadcast.
+history_no_creation ==
+    \A process \in Process : process \notin history_created_at
 
-\* The sender crashes after broadcasting, and another process still delivers.
-sender_crashed_midway ==
-    \E p \in Process :
-        is_over /\ SENDER \in faults_crashed /\ p # SENDER /\ delivered(p)
+\* A process delivers a message at most once.
+history_no_duplication ==
+    \A process \in Process : process \notin history_duplicated_at
 
-\* The message is broadcast but never delivered.
-delivered_by_nobody_after_broadcast ==
-    is_over /\ (\A p \in Process : ~delivered(p))
+\* Return whether `process` has delivered those of `messages` that it must.
+history__has_all(process, messages) ==
+    \A m \in messages : m \in history_delivered[process]
+
+history__has_submitted(process) == TRUE
+
+\* When all is quiet, every correct process has delivered what a correct one
+\* broadcast.
+history_validity_when_quiet ==
+    \A sender, process \in Process :
+        quiet /\ faults_is_up(process)
+        => /\ faults_is_up(sender)
+              => history__has_all(process, history_sent[sender])
+           /\ history__has_submitted(process)
+
+\* When all is quiet, every correct process has delivered what a correct one
+\* delivered.
+history_agreement_when_quiet ==
+    \A process, other \in Process :
+        quiet /\ faults_is_up(process) /\ faults_is_up(other)
+        => history__has_all(other, history_delivered[process])
+
+\* Some process broadcasts a message.
+history_some_broadcast == \E p \in Process : history_sent[p] # {}
 
 \* Some process delivers a message; for FIFO or causal order, one that was
 \* broadcast.
-history_some_delivery == history_has_delivery
+history_some_delivery == \E p \in Process : history_delivered[p] # {}
 
 \* A run ends only where that is fine.
 NoDeadlock == quiet \/ ENABLED Next
 
-\* After broadcasting, the sender eventually delivers its own message or
-\* crashes.
-validity == broadcasted ~> has_delivered(deliveries, faults_crashed, SENDER)
+\* Every correct process eventually delivers what a correct process broadcasts.
+history_validity ==
+    \A sender, process \in Process :
+        [](faults_is_up(sender) /\ faults_is_up(process))
+        => []<>(history_sent[sender] \subseteq history_delivered[process])
 
-\* If one process delivers, every other eventually does, unless either crashes.
-agreement ==
-    \A p, q \in Process :
-        delivered(p) ~> agree(deliveries, faults_crashed, p, q)
+\* Every correct process eventually delivers what a correct process delivers.
+history_agreement ==
+    \A process, other \in Process :
+        [](faults_is_up(process) /\ faults_is_up(other))
+        => []<>(history_delivered[process] \subseteq history_delivered[other])
 
 \* Elements that no claim distinguishes: TLC visits one state for each of their
 \* orbits.
