@@ -11,22 +11,18 @@ Assumptions: up to `F` crash-stop failures, fewer than half of the processes; li
 correct processes are perfect and may reorder; any message that a process sent before crashing may
 be lost.
 
-The lecture notes stop at regular reliable broadcast, which guarantees nothing about messages that a
-process delivers before crashing; `DeliverAtOnce` is that protocol.
+Regular reliable broadcast does not suffice where a delivery has lasting effects: a process may
+deliver a message, act on it and crash, and nobody else ever delivers it (`DeliverAtOnce`).
 """
 
 from __future__ import annotations
 
 from enum import Enum
-from typing import Annotated, Final
-
-from annotated_types import Interval
-from promises import agree, agree_uniformly, has_delivered
+from typing import Final
 
 from modelcheck.components import CrashFaults, PerfectLinks
 from modelcheck.guarantees import BroadcastHistory
 from modelcheck.lang import (
-    Formula,
     Spec,
     Symmetric,
     action,
@@ -35,12 +31,10 @@ from modelcheck.lang import (
     final,
     init,
     invariant,
-    leads_to,
     old,
     one,
     require,
     step_invariant,
-    temporal,
     variant,
 )
 
@@ -65,22 +59,33 @@ class Message(Enum):
 class UniformReliableBroadcast(Spec):
     """If any process delivers the message, all correct processes do."""
 
-    broadcasted: bool
-    acknowledged: dict[Process, set[Process]]
-    deliveries: dict[Process, Annotated[int, Interval(ge=0, le=2)]]
+    broadcasted: bool = False
+    acknowledged: dict[Process, set[Process]] = {p: set() for p in Process}
+    """The processes from which each process has received a copy."""
+    delivered: set[Process] = set()
     links: PerfectLinks[Process, Message]
     faults: CrashFaults[Process]
     history: BroadcastHistory[Process, Message]
 
     @init
     def start(self) -> None:
-        """No process has crashed, and no message has been sent."""
-        self.broadcasted = False
-        self.acknowledged = {p: set() for p in Process}
-        self.deliveries = {p: 0 for p in Process}
+        """Connect the processes, and say what the protocol guarantees."""
         self.links = PerfectLinks(Process, deliver=self.receive)
         self.faults = CrashFaults(F, stop=self.links.lose_some)
-        self.history = BroadcastHistory(Process, is_correct=self.faults.is_up)
+        self.history = BroadcastHistory(
+            Process,
+            promises=(
+                "no_creation",
+                "no_duplication",
+                "validity",
+                "agreement",
+                "uniform_agreement",
+                "validity_when_quiet",
+                "agreement_when_quiet",
+            ),
+            is_correct=self.faults.is_up,
+            is_quiet=self.quiet,
+        )
 
     @action
     def broadcast(self) -> None:
@@ -96,63 +101,68 @@ class UniformReliableBroadcast(Spec):
         The sender does not relay: its broadcast serves as its relay.
         """
         require(self.faults.is_up(p))
-        if len(self.acknowledged[p]) == 0 and p != SENDER:
+        if not self.acknowledged[p] and p != SENDER:
             self.links.send_to_all(p, m)
         self.acknowledged[p].add(source)
-        if self.may_deliver(p) and not self.delivered(p):
+        if self.may_deliver(p) and p not in self.delivered:
             self.deliver(p)
-
-    def deliver(self, p: Process) -> None:
-        """Deliver the message to the application; the count saturates at two."""
-        self.deliveries[p] = min(2, self.deliveries[p] + 1)
-        self.history.deliver(p, Message.M)
 
     def may_deliver(self, p: Process) -> bool:
         """Whether `p` has acknowledgements from a majority."""
         return 2 * len(self.acknowledged[p]) > len(Process)
 
-    def delivered(self, p: Process) -> bool:
-        """Whether `p` has delivered the message."""
-        return self.deliveries[p] > 0
-
-    @assume
-    def majority_stays_up(self) -> bool:
-        """A majority of the processes is correct."""
-        return len(Process) > 2 * F
+    def deliver(self, p: Process) -> None:
+        """Deliver the message to the application."""
+        self.delivered.add(p)
+        self.history.deliver(p, Message.M)
 
     @final
     def quiet(self) -> bool:
         """Quiescence: no message is in transit to a correct process."""
         return self.links.pending() <= self.faults.crashed
 
-    def is_over(self) -> bool:
-        """Whether the message was broadcast and the system is quiescent."""
-        return self.quiet() and self.broadcasted
-
-    @invariant
-    def no_duplication(self, p: Process) -> bool:
-        """No process delivers the message twice."""
-        return self.deliveries[p] <= 1
-
-    @invariant
-    def no_creation(self, p: Process) -> bool:
-        """A message is delivered only if it was broadcast."""
-        return not self.delivered(p) or self.broadcasted
-
-    @invariant
-    def validity_when_quiet(self) -> bool:
-        """At quiescence, a correct sender has delivered its own broadcast."""
-        return not self.is_over() or has_delivered(self.deliveries, self.faults.crashed, SENDER)
-
-    @invariant
-    def agreement_when_quiet(self, p: Process, q: Process) -> bool:
-        """At quiescence, either all correct processes have delivered or none has."""
-        return not self.quiet() or agree(self.deliveries, self.faults.crashed, p, q)
+    @assume
+    def majority_stays_up(self) -> bool:
+        """A majority of the processes is correct."""
+        return len(Process) > 2 * F
 
     @invariant
     def uniform_agreement_when_quiet(self, p: Process, q: Process) -> bool:
         """At quiescence, if any process has delivered, all correct processes have."""
-        return not self.quiet() or agree_uniformly(self.deliveries, self.faults.crashed, p, q)
+        is_due = self.quiet() and p in self.delivered and self.faults.is_up(q)
+        return not is_due or q in self.delivered
+
+    @step_invariant
+    def silent_after_a_crash(self, p: Process) -> bool:
+        """A crashed process neither delivers nor sends."""
+        return old(self).faults.is_up(p) or (
+            self.history.delivered[p] == old(self).history.delivered[p]
+            and all(self.links.net[p][q] <= old(self).links.net[p][q] for q in Process)
+        )
+
+    @cover
+    def all_deliver(self) -> bool:
+        """Every process delivers."""
+        return self.delivered == set(Process)
+
+    @cover
+    def sender_crashed_midway(self, p: Process) -> bool:
+        """The sender crashes after broadcasting, and another process still delivers."""
+        return (
+            self.quiet() and SENDER in self.faults.crashed and p != SENDER and p in self.delivered
+        )
+
+    @cover
+    def delivered_by_nobody_after_broadcast(self) -> bool:
+        """The message is broadcast but never delivered."""
+        return self.quiet() and self.broadcasted and not self.delivered
+
+    @cover
+    def crashed_deliverer(self, p: Process) -> bool:
+        """A process delivers and then crashes."""
+        return p in self.faults.crashed and p in self.delivered
+
+    # Lemmas, which only `mc prove` needs.
 
     def has_relayed(self, p: Process) -> bool:
         """Whether `p` has relayed the message or, if it is the sender, broadcast it."""
@@ -183,71 +193,20 @@ class UniformReliableBroadcast(Spec):
     @invariant(lemma=True)
     def delivered_with_a_majority(self, p: Process) -> bool:
         """A process delivers as soon as it may, and none relays before the broadcast."""
-        return self.delivered(p) == self.may_deliver(p) and (
+        return (p in self.delivered) == self.may_deliver(p) and (
             self.broadcasted or len(self.acknowledged[p]) == 0
         )
 
     @invariant(lemma=True)
-    def recorded_only_if_sent(self) -> bool:
-        """The history has no broadcast that is still to come, so it records none twice."""
-        return not self.history.was_broadcast(Message.M) or self.broadcasted
-
-    @step_invariant
-    def silent_after_a_crash(self, p: Process) -> bool:
-        """A crashed process neither delivers nor sends."""
-        return p not in old(self).faults.crashed or (
-            self.deliveries[p] == old(self).deliveries[p]
-            and all(self.links.net[p][q] <= old(self).links.net[p][q] for q in Process)
+    def recorded_only_if_sent(self, p: Process) -> bool:
+        """The history has recorded exactly the broadcast and the deliveries so far."""
+        has_sent = p == SENDER and self.broadcasted
+        return self.history.was_broadcast_by(p, Message.M) == has_sent and (
+            self.history.has_delivered(p, Message.M) == (p in self.delivered)
         )
 
-    @temporal
-    def validity(self) -> Formula:
-        """After broadcasting, the sender eventually delivers its own message or crashes."""
-        return leads_to(
-            lambda: self.broadcasted,
-            lambda: has_delivered(self.deliveries, self.faults.crashed, SENDER),
-        )
 
-    @temporal
-    def agreement(self, p: Process, q: Process) -> Formula:
-        """If one process delivers, every other eventually does, unless either crashes."""
-        return leads_to(
-            lambda: self.delivered(p),
-            lambda: agree(self.deliveries, self.faults.crashed, p, q),
-        )
-
-    @temporal
-    def uniform_agreement(self, p: Process, q: Process) -> Formula:
-        """If any process delivers, every other eventually delivers or crashes."""
-        return leads_to(
-            lambda: self.delivered(p),
-            lambda: has_delivered(self.deliveries, self.faults.crashed, q),
-        )
-
-    @cover
-    def all_deliver(self) -> bool:
-        """Every process delivers."""
-        return all(self.delivered(p) for p in Process)
-
-    @cover
-    def sender_crashed_midway(self, p: Process) -> bool:
-        """The sender crashes after broadcasting, and another process still delivers."""
-        return (
-            self.is_over() and SENDER in self.faults.crashed and p != SENDER and self.delivered(p)
-        )
-
-    @cover
-    def delivered_by_nobody_after_broadcast(self) -> bool:
-        """The message is broadcast but never delivered."""
-        return self.is_over() and not any(self.delivered(p) for p in Process)
-
-    @cover
-    def crashed_deliverer(self, p: Process) -> bool:
-        """A process delivers and then crashes."""
-        return p in self.faults.crashed and self.delivered(p)
-
-
-@variant(breaks=("uniform_agreement_when_quiet", "uniform_agreement"))
+@variant(breaks=("uniform_agreement_when_quiet", "history.uniform_agreement"))
 class DeliverAtOnce(UniformReliableBroadcast):
     """Deliver the first copy: this is eager reliable broadcast, whose agreement is not uniform."""
 
@@ -258,10 +217,10 @@ class DeliverAtOnce(UniformReliableBroadcast):
 
 @variant(
     breaks=(
-        "validity_when_quiet",
+        "history.validity_when_quiet",
         "uniform_agreement_when_quiet",
-        "validity",
-        "uniform_agreement",
+        "history.validity",
+        "history.uniform_agreement",
     ),
     parameters={"F": 2},
 )
