@@ -11,10 +11,8 @@ Toueg, "Fault-tolerant broadcasts and related problems", 1993.
 Assumptions: links are perfect and may reorder; no process crashes; messages to oneself also go
 through the network.
 
-The lecture notes (FIFO broadcast over gossip) differ in two places. They increment the sequence
-number inside the loop over destinations, so the copies of one message carry different numbers and
-all but the first destination wait forever (`IncrementPerDestination`). They also buffer an arriving
-message that is out of order but never rescan the buffer, so buffered messages are never delivered
+Two mistakes leave messages undelivered: incrementing the sequence number inside the loop over the
+destinations (`IncrementPerDestination`), and not looking at the buffer again after a delivery
 (`WithoutRescan`).
 """
 
@@ -23,23 +21,21 @@ from __future__ import annotations
 from typing import Annotated, Final, NamedTuple, TypeAlias
 
 from annotated_types import Interval, MaxLen
-from orders import has_no_gap, is_ascending
+from orders import is_ascending
 
 from modelcheck.components import PerfectLinks
 from modelcheck.guarantees import BroadcastHistory
 from modelcheck.lang import (
-    Formula,
     Spec,
     Symmetric,
     action,
+    aliases,
     cover,
     each,
     final,
     init,
     invariant,
-    leads_to,
     require,
-    temporal,
     the,
     variant,
 )
@@ -58,8 +54,9 @@ LIMIT: Final[int] = max(K.values())
 TOTAL: Final[int] = sum(K.values())
 """The total number of messages."""
 
+# `mc prove` needs bounds for its lemmas' parameters, and is faster if it need not infer the others.
+Count: TypeAlias = Annotated[int, Interval(ge=0, le=LIMIT)]
 Ordinal: TypeAlias = Annotated[int, Interval(ge=1, le=LIMIT)]
-
 Number: TypeAlias = Annotated[int, Interval(ge=1, le=LIMIT * len(Process))]
 """A sequence number; it exceeds `LIMIT` only in the variant `IncrementPerDestination`."""
 
@@ -78,24 +75,36 @@ class Packet(NamedTuple):
     number: Number
 
 
+@aliases(
+    no_gap="history.fifo_order", delivery="validity", all_delivered_when_quiet="validity_when_quiet"
+)
 class FifoBroadcast(Spec):
     """No message is delivered before an earlier one of the same source."""
 
-    broadcasts: dict[Process, Annotated[int, Interval(ge=0, le=LIMIT)]]
-    buffer: dict[Process, dict[Process, set[Packet]]]
+    broadcasts: dict[Process, Count] = {p: 0 for p in Process}
+    buffer: dict[Process, dict[Process, set[Packet]]] = {
+        p: {q: set() for q in Process} for p in Process
+    }
     """The out-of-order packets at each process, by source."""
-    log: dict[Process, Annotated[list[Message], MaxLen(TOTAL)]]
+    log: dict[Process, Annotated[list[Message], MaxLen(TOTAL)]] = {p: [] for p in Process}
     links: PerfectLinks[Process, Packet]
-    # A default, so that a subclass can replace it and still call `start`.
-    history: BroadcastHistory[Process, Message] = BroadcastHistory(Process)
+    history: BroadcastHistory[Process, Message]
 
     @init
     def start(self) -> None:
-        """No message has been broadcast."""
-        self.broadcasts = {p: 0 for p in Process}
-        self.buffer = {p: {q: set() for q in Process} for p in Process}
-        self.log = {p: [] for p in Process}
+        """Connect the processes, and say what the protocol guarantees."""
         self.links = PerfectLinks(Process, deliver=self.receive)
+        self.history = BroadcastHistory(
+            Process,
+            promises=(
+                "fifo_order",
+                "no_creation",
+                "no_duplication",
+                "validity",
+                "validity_when_quiet",
+            ),
+            is_quiet=self.quiet,
+        )
 
     @action
     def broadcast(self, p: Process) -> None:
@@ -111,13 +120,13 @@ class FifoBroadcast(Spec):
 
     def receive(self, p: Process, source: Process, packet: Packet) -> None:
         """Buffer the packet, then deliver buffered packets while one is next in sequence."""
-        self.buffer[p][source].add(packet)
-        for _ in range(LIMIT):
-            waiting = self.buffer[p][source]
+        waiting = self.buffer[p][source]
+        waiting.add(packet)
+        for _ in range(LIMIT):  # a `while` would make the proof slower
             ready = the((kept for kept in waiting if self.is_next(p, source, kept)), default=None)
             if ready is None:
                 break
-            self.buffer[p][source].remove(ready)
+            waiting.remove(ready)
             self.deliver(p, source, ready)
 
     def deliver(self, p: Process, source: Process, packet: Packet) -> None:
@@ -128,46 +137,33 @@ class FifoBroadcast(Spec):
 
     def is_next(self, p: Process, source: Process, packet: Packet) -> bool:
         """Whether the packet is the next one that `p` expects from `source`."""
-        return packet.number == len(self.ordinals(p, source)) + 1
+        return packet.number == self.delivered(p, source) + 1
 
-    def ordinals(self, p: Process, source: Process) -> list[int]:
-        """Return the sequence numbers from `source` that `p` has delivered, in order."""
-        return [m.ordinal for m in self.log[p] if m.source == source]
+    def delivered(self, p: Process, source: Process) -> int:
+        """Return the number of messages from `source` that `p` has delivered."""
+        return sum(1 for m in self.log[p] if m.source == source)
 
     @final
     def quiet(self) -> bool:
-        """No message is in flight."""
-        return len(self.links.pending()) == 0
+        """Quiescence: no message is in transit."""
+        return not self.links.pending()
 
-    @invariant
-    def fifo_order(self, p: Process, source: Process) -> bool:
-        """Messages from one source are delivered in the order in which they were broadcast.
+    @cover
+    def done(self) -> bool:
+        """Every process has delivered every message."""
+        return all(len(self.log[p]) == TOTAL for p in Process)
 
-        This alone is weak: a process that skips messages does not violate it.
-        """
-        return is_ascending(self.ordinals(p, source))
+    @cover
+    def buffered(self, p: Process) -> bool:
+        """A message arrives early and is buffered."""
+        return any(len(self.buffer[p][source]) > 0 for source in Process)
 
-    @invariant
-    def no_gap(self, p: Process, source: Process) -> bool:
-        """Strong FIFO: a message is delivered only after all earlier ones from its source."""
-        return has_no_gap(self.ordinals(p, source))
+    @cover
+    def different_orders(self, p: Process, q: Process) -> bool:
+        """Two processes deliver the same messages in different orders: the order is not total."""
+        return set(self.log[p]) == set(self.log[q]) and self.log[p] != self.log[q]
 
-    @invariant
-    def no_duplication(self, p: Process) -> bool:
-        """No process delivers a message twice."""
-        return len(set(self.log[p])) == len(self.log[p])
-
-    @invariant
-    def no_creation(self, p: Process) -> bool:
-        """A message is delivered only if it was broadcast."""
-        return all(m.ordinal <= self.broadcasts[m.source] for m in self.log[p])
-
-    @invariant
-    def all_delivered_when_quiet(self, p: Process) -> bool:
-        """At quiescence, every process has delivered every broadcast message."""
-        return not self.quiet() or all(
-            len(self.ordinals(p, source)) == self.broadcasts[source] for source in Process
-        )
+    # Lemmas, which only `mc prove` needs.
 
     @invariant(lemma=True)
     def each_copy_is_somewhere(self, p: Process, source: Process, ordinal: Ordinal) -> bool:
@@ -196,36 +192,28 @@ class FifoBroadcast(Spec):
         )
 
     @invariant(lemma=True)
-    def recorded_only_if_sent(self, source: Process, ordinal: Ordinal) -> bool:
-        """The history has no broadcast that is still to come, so it records none twice."""
+    def first_are_delivered(self, p: Process, source: Process, ordinal: Ordinal) -> bool:
+        """A process has delivered the first messages of each source, and the history agrees."""
         m = Message(source, ordinal)
-        return not self.history.was_broadcast(m) or ordinal <= self.broadcasts[source]
-
-    @temporal
-    def delivery(self, p: Process, source: Process, ordinal: Ordinal) -> Formula:
-        """Every broadcast message is eventually delivered by every process."""
-        return leads_to(
-            lambda: ordinal <= self.broadcasts[source],
-            lambda: Message(source, ordinal) in self.log[p],
+        return (
+            (m in self.log[p])
+            == self.history.has_delivered(p, m)
+            == (ordinal <= self.delivered(p, source))
         )
 
-    @cover
-    def done(self) -> bool:
-        """Every process has delivered every message."""
-        return all(len(self.log[p]) == TOTAL for p in Process)
-
-    @cover
-    def buffered(self, p: Process) -> bool:
-        """A message arrives early and is buffered."""
-        return any(len(self.buffer[p][source]) > 0 for source in Process)
-
-    @cover
-    def different_orders(self, p: Process, q: Process) -> bool:
-        """Two processes deliver the same messages in different orders: the order is not total."""
-        return set(self.log[p]) == set(self.log[q]) and self.log[p] != self.log[q]
+    @invariant(lemma=True)
+    def recorded_only_if_sent(self, p: Process, source: Process, ordinal: Ordinal) -> bool:
+        """The history has recorded exactly the broadcasts so far, in their order."""
+        m = Message(source, ordinal)
+        is_sent = p == source and ordinal <= self.broadcasts[source]
+        return self.history.was_broadcast_by(p, m) == is_sent and all(
+            p == source and other < ordinal
+            for other in range(1, LIMIT + 1)
+            if self.history.broadcast_before(Message(p, other), m)
+        )
 
 
-@variant(breaks=("fifo_order", "no_gap"))
+@variant(breaks="history.fifo_order")
 class WithoutBuffer(FifoBroadcast):
     """Deliver every message on arrival."""
 
@@ -234,22 +222,28 @@ class WithoutBuffer(FifoBroadcast):
         self.deliver(p, source, packet)
 
 
-@variant(breaks=("no_gap", "all_delivered_when_quiet", "delivery"))
+@variant(breaks=("history.fifo_order", "history.validity_when_quiet", "history.validity"))
 class SkippingGaps(FifoBroadcast):
-    """Deliver any message newer than the last one from its source, and discard the rest.
-
-    `fifo_order` holds: ascending sequence numbers do not rule out gaps.
-    """
+    """Deliver any message newer than the last one from its source, and discard the rest."""
 
     def receive(self, p: Process, source: Process, packet: Packet) -> None:
         """Deliver a newer message, and discard an older one."""
         if packet.ordinal > max(self.ordinals(p, source), default=0):
             self.deliver(p, source, packet)
 
+    def ordinals(self, p: Process, source: Process) -> list[int]:
+        """Return the ordinals of the messages from `source` that `p` has delivered, in order."""
+        return [m.ordinal for m in self.log[p] if m.source == source]
 
-@variant(breaks=("all_delivered_when_quiet", "delivery"))
+    @invariant
+    def fifo_order(self, p: Process, source: Process) -> bool:
+        """Too weak a definition of FIFO order: ascending numbers allow gaps, so this holds."""
+        return is_ascending(self.ordinals(p, source))
+
+
+@variant(breaks=("history.validity_when_quiet", "history.validity"))
 class WithoutRescan(FifoBroadcast):
-    """Examine only the arriving packet, as the lecture notes do."""
+    """Examine only the arriving packet, so that a buffered one is never delivered."""
 
     def receive(self, p: Process, source: Process, packet: Packet) -> None:
         """Deliver the packet if it is next in sequence; otherwise buffer it forever."""
@@ -259,10 +253,11 @@ class WithoutRescan(FifoBroadcast):
             self.buffer[p][source].add(packet)
 
 
-@variant(breaks=("all_delivered_when_quiet", "delivery"))
+@variant(breaks=("history.validity_when_quiet", "history.validity"))
 class IncrementPerDestination(FifoBroadcast):
-    """Increment the sequence number for every destination, as the lecture notes do.
+    """Increment the sequence number for every destination instead of once for the message.
 
+    The copies then carry different numbers, and every destination but the first waits forever.
     The loop visits processes in decreasing order of their message counts. Processes with equal
     counts are symmetric, so a loop cannot order them, and they share a sequence number instead of
     getting one each.

@@ -14,6 +14,7 @@ from all_n.fifo_numbers import FifoNumbers, Header, Msg, Node
 from delivery_log import LoggingHistory
 from fifo_broadcast import LIMIT, FifoBroadcast, Message, Packet, Process
 
+from modelcheck.components import PerfectLinks
 from modelcheck.lang import (
     Ghost,
     action,
@@ -59,18 +60,28 @@ class FifoRefinement(FifoBroadcast):
 
     process: Ghost[dict[Node, Process]]
     """Which process each node of the proved spec stands for."""
-    message: dict[Msg, Message]
+    message: dict[Msg, Message] = {}
     """Which message each name of the proved spec stands for, from its broadcast on."""
-    history: LoggingHistory[Process, Message] = LoggingHistory(Process)  # pyright: ignore[reportIncompatibleVariableOverride]
+    history: LoggingHistory[Process, Message]  # pyright: ignore[reportIncompatibleVariableOverride]
 
     @init
     def start(self) -> None:
         """Pair the nodes with the processes in any way: no pairing respects both symmetries."""
-        super().start()
+        self.links = PerfectLinks(Process, deliver=self.receive)
+        self.history = LoggingHistory(
+            Process,
+            promises=(
+                "fifo_order",
+                "no_creation",
+                "no_duplication",
+                "validity",
+                "validity_when_quiet",
+            ),
+            is_quiet=self.quiet,
+        )
         process = {n: oneof(Process) for n in Node}
         require(len(set(process.values())) == len(Process))
         self.process = process
-        self.message = {}
 
     @action
     def broadcast(self, p: Process) -> None:
@@ -100,7 +111,7 @@ class FifoRefinement(FifoBroadcast):
         }
         abstract.broadcasts = {n: self.broadcasts[self.process[n]] for n in Node}
         abstract.expected = {
-            n: {k: len(self.ordinals(self.process[n], self.process[k])) for k in Node} for n in Node
+            n: {k: self.delivered(self.process[n], self.process[k]) for k in Node} for n in Node
         }
         abstract.log = {n: self.names(self.log[self.process[n]]) for n in Node}
         abstract.recorded = {n: self.names(self.history.log_of(self.process[n])) for n in Node}
@@ -111,14 +122,14 @@ class FifoRefinement(FifoBroadcast):
         return all(len(self.log[p]) == len(Msg) for p in Process)
 
 
-@variant(breaks=("numbered", "fifo_order", "no_gap"))
+@variant(breaks=("numbered", "history.fifo_order"))
 class DeliveringBackwards(FifoRefinement):
     """Deliver the right messages in each step, but the last one first."""
 
     def receive(self, p: Process, source: Process, packet: Packet) -> None:
         """Buffer the packet, then deliver those that follow no gap, in descending order."""
         self.buffer[p][source].add(packet)
-        first = len(self.ordinals(p, source)) + 1
+        first = self.delivered(p, source) + 1
         numbers = {kept.number for kept in self.buffer[p][source]}
         for number in range(LIMIT, 0, -1):
             if number in numbers and all(n in numbers for n in range(first, number)):

@@ -103,7 +103,7 @@ def test_a_step_is_described_by_what_it_changed() -> None:
 
 
 def test_a_liveness_violation_is_described_by_what_never_happens() -> None:
-    spec = "specs/fifo_broadcast.py::WithoutRescan"
+    spec = "tests/catalogue/specs/handwritten/fifo_broadcast.py::WithoutRescan"
     (outcome,) = check_outcomes(spec, selected=("delivery",))
     (actual,) = outcome.result.properties
     assert isinstance(actual.verdict, Violated)
