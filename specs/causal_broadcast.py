@@ -16,12 +16,11 @@ Assumptions: links are perfect and may reorder; no process crashes; messages to 
 through the network. Among deliverable messages a process takes the one with the smallest source
 first, so processes are not symmetric.
 
-The lecture notes set the sender's own entry of the vector but never copy the others from what has
-been delivered, so a reply can overtake the message it answers (`WithoutDependencies`). The own
-entry must be read before it is incremented, or the message waits for itself (`DependingOnItself`).
-In their example A broadcasts m1, B delivers it and broadcasts m2, and C broadcasts m3 without
-having delivered m1. They claim that m1 precedes m3, but the two are concurrent and both orders are
-causal (see the cover `concurrent_different_order`).
+The vector is easy to get wrong. Without the entries of the other processes, a reply can overtake
+the message that it answers (`WithoutDependencies`). If the sender's own entry is incremented first,
+the message waits for itself (`DependingOnItself`). An earlier broadcast is not always a cause: if
+the later sender had not delivered it, even indirectly, either order is causal (the cover
+`concurrent_different_order`).
 """
 
 from __future__ import annotations
@@ -29,24 +28,20 @@ from __future__ import annotations
 from typing import Annotated, Final, NamedTuple, TypeAlias
 
 from annotated_types import Interval, MaxLen
-from orders import has_no_gap, respects, with_causes
 
 from modelcheck.components import PerfectLinks
 from modelcheck.guarantees import BroadcastHistory
 from modelcheck.lang import (
-    Formula,
-    Ghost,
     Ordered,
     Spec,
     action,
+    aliases,
     cover,
     each,
     final,
     init,
     invariant,
-    leads_to,
     require,
-    temporal,
     variant,
 )
 
@@ -64,8 +59,8 @@ LIMIT: Final[int] = max(K.values())
 TOTAL: Final[int] = sum(K.values())
 """The total number of messages."""
 
+# `mc prove` needs bounds for its lemmas' parameters, and is faster if it need not infer the others.
 Count: TypeAlias = Annotated[int, Interval(ge=0, le=LIMIT)]
-
 Ordinal: TypeAlias = Annotated[int, Interval(ge=1, le=LIMIT)]
 
 
@@ -76,28 +71,34 @@ class Message(NamedTuple):
     ordinal: Ordinal
 
 
+@aliases(delivery="validity", all_delivered_when_quiet="validity_when_quiet")
 class CausalBroadcast(Spec):
     """No message is delivered before one that happened before it."""
 
-    broadcasts: dict[Process, Count]
-    dependencies: dict[Message, dict[Process, Count]]
-    buffer: dict[Process, set[Message]]
-    log: dict[Process, Annotated[list[Message], MaxLen(TOTAL)]]
-    happened_before: Ghost[dict[Message, frozenset[Message]]]
+    broadcasts: dict[Process, Count] = {p: 0 for p in Process}
+    dependencies: dict[Message, dict[Process, Count]] = {}
+    """The vector clock of each message."""
+    buffer: dict[Process, set[Message]] = {p: set() for p in Process}
+    log: dict[Process, Annotated[list[Message], MaxLen(TOTAL)]] = {p: [] for p in Process}
     links: PerfectLinks[Process, Ordinal]
     """Links carry only the sequence number; the link itself identifies the source."""
-    # A default, so that a subclass can replace it and still call `start`.
-    history: BroadcastHistory[Process, Message] = BroadcastHistory(Process)
+    history: BroadcastHistory[Process, Message]
 
     @init
     def start(self) -> None:
-        """No message has been broadcast."""
-        self.broadcasts = {p: 0 for p in Process}
-        self.dependencies = {}
-        self.buffer = {p: set() for p in Process}
-        self.log = {p: [] for p in Process}
-        self.happened_before = {}
+        """Connect the processes, and say what the protocol guarantees."""
         self.links = PerfectLinks(Process, deliver=self.receive)
+        self.history = BroadcastHistory(
+            Process,
+            promises=(
+                "causal_order",
+                "fifo_order",
+                "no_duplication",
+                "validity",
+                "validity_when_quiet",
+            ),
+            is_quiet=self.quiet,
+        )
 
     @action
     def broadcast(self, p: Process) -> None:
@@ -106,7 +107,6 @@ class CausalBroadcast(Spec):
         m = Message(p, self.broadcasts[p] + 1)
         self.dependencies[m] = {q: self.dependency(p, q) for q in Process}
         self.links.send_to_all(p, m.ordinal)
-        self.happened_before[m] = self.past(p)
         self.broadcasts[p] += 1
         self.history.broadcast(p, m)
 
@@ -117,9 +117,9 @@ class CausalBroadcast(Spec):
     def receive(self, p: Process, source: Process, ordinal: int) -> None:
         """Buffer the message, then deliver buffered messages until none is deliverable."""
         self.buffer[p].add(Message(source, ordinal))
-        for _ in range(TOTAL):
-            ready = {kept for kept in self.buffer[p] if self.can_deliver(p, kept)}
-            if len(ready) == 0:
+        for _ in range(TOTAL):  # a `while` would make the proof slower
+            ready = {m for m in self.buffer[p] if self.can_deliver(p, m)}
+            if not ready:
                 break
             first = min(ready)
             self.buffer[p].remove(first)
@@ -138,108 +138,12 @@ class CausalBroadcast(Spec):
 
     def delivered(self, p: Process, source: Process) -> int:
         """Return the number of messages from `source` that `p` has delivered."""
-        return len(self.ordinals(p, source))
-
-    def ordinals(self, p: Process, source: Process) -> list[int]:
-        """Return the sequence numbers from `source` that `p` has delivered, in order."""
-        return [m.ordinal for m in self.log[p] if m.source == source]
-
-    def past(self, p: Process) -> frozenset[Message]:
-        """Return the causal past of the next message of `p`.
-
-        This is the transitive closure of the messages that `p` has delivered or broadcast.
-        """
-        direct = {m for m in self.happened_before if m in self.log[p] or m.source == p}
-        return frozenset(with_causes(direct, self.happened_before))
+        return sum(1 for m in self.log[p] if m.source == source)
 
     @final
     def quiet(self) -> bool:
-        """No message is in flight."""
-        return len(self.links.pending()) == 0
-
-    @invariant
-    def causal_order(self, p: Process) -> bool:
-        """A message is delivered only after all messages that happened before it."""
-        return respects(self.log[p], self.happened_before)
-
-    @invariant
-    def fifo_order(self, p: Process, source: Process) -> bool:
-        """A message is delivered only after all earlier messages from its source."""
-        return has_no_gap(self.ordinals(p, source))
-
-    @invariant
-    def no_duplication(self, p: Process) -> bool:
-        """No process delivers a message twice."""
-        return len(set(self.log[p])) == len(self.log[p])
-
-    @invariant
-    def all_delivered_when_quiet(self, p: Process, source: Process) -> bool:
-        """At quiescence, every process has delivered every broadcast message."""
-        return not self.quiet() or self.delivered(p, source) == self.broadcasts[source]
-
-    @invariant(lemma=True)
-    def each_copy_is_somewhere(self, p: Process, source: Process, ordinal: Ordinal) -> bool:
-        """Each copy of a broadcast message is exactly one of: in transit, buffered, delivered."""
-        m = Message(source, ordinal)
-        places = (
-            (1 if ordinal in self.links.net[source][p] else 0)
-            + (1 if m in self.buffer[p] else 0)
-            + self.log[p].count(m)
-        )
-        return self.broadcasts[source] <= K[source] and places == (
-            1 if ordinal <= self.broadcasts[source] else 0
-        )
-
-    @invariant(lemma=True)
-    def past_is_own_or_delivered(self, source: Process, ordinal: Ordinal) -> bool:
-        """A causal past is the source's earlier messages plus some that it has delivered."""
-        m = Message(source, ordinal)
-        if m not in self.happened_before:
-            return ordinal > self.broadcasts[source]
-        past = self.happened_before[m]
-        return (
-            ordinal <= self.broadcasts[source]
-            and all(Message(source, earlier) in past for earlier in range(1, ordinal))
-            and all(
-                cause in self.log[source] if cause.source != source else cause.ordinal < ordinal
-                for cause in past
-            )
-        )
-
-    @invariant(lemma=True)
-    def dependencies_say_the_past(self, source: Process, ordinal: Ordinal, q: Process) -> bool:
-        """Until a message is delivered everywhere, its vector clock encodes its causal past."""
-        m = Message(source, ordinal)
-        if m not in self.dependencies:
-            return ordinal > self.broadcasts[source] or all(m in self.log[p] for p in Process)
-        return (
-            ordinal <= self.broadcasts[source]
-            and not all(m in self.log[p] for p in Process)
-            and all(
-                (Message(q, earlier) in self.happened_before[m])
-                == (earlier <= self.dependencies[m][q])
-                for earlier in range(1, LIMIT + 1)
-            )
-        )
-
-    @invariant(lemma=True)
-    def nothing_ready_waits(self, p: Process) -> bool:
-        """No buffered message is deliverable."""
-        return not any(self.can_deliver(p, kept) for kept in self.buffer[p])
-
-    @invariant(lemma=True)
-    def recorded_only_if_sent(self, source: Process, ordinal: Ordinal) -> bool:
-        """The history has no broadcast that is still to come, so it records none twice."""
-        m = Message(source, ordinal)
-        return not self.history.was_broadcast(m) or ordinal <= self.broadcasts[source]
-
-    @temporal
-    def delivery(self, p: Process, source: Process, ordinal: Ordinal) -> Formula:
-        """Every broadcast message is eventually delivered by every process."""
-        return leads_to(
-            lambda: ordinal <= self.broadcasts[source],
-            lambda: Message(source, ordinal) in self.log[p],
-        )
+        """Quiescence: no message is in transit."""
+        return not self.links.pending()
 
     @cover
     def done(self) -> bool:
@@ -259,19 +163,100 @@ class CausalBroadcast(Spec):
     @cover
     def chain_of_three(self) -> bool:
         """Two messages happened before a third one."""
-        return any(len(past) > 1 for past in self.happened_before.values())
+        return any(len(past) > 1 for past in self.history.causes.values())
+
+    # Lemmas, which only `mc prove` needs.
+
+    @invariant(lemma=True)
+    def each_copy_is_somewhere(self, p: Process, source: Process, ordinal: Ordinal) -> bool:
+        """Each copy of a broadcast message is exactly one of: in transit, buffered, delivered."""
+        m = Message(source, ordinal)
+        places = (
+            (1 if ordinal in self.links.net[source][p] else 0)
+            + (1 if m in self.buffer[p] else 0)
+            + self.log[p].count(m)
+        )
+        return self.broadcasts[source] <= K[source] and places == (
+            1 if ordinal <= self.broadcasts[source] else 0
+        )
+
+    @invariant(lemma=True)
+    def past_is_own_or_delivered(self, source: Process, ordinal: Ordinal) -> bool:
+        """A causal past is the source's earlier messages plus some that it has delivered."""
+        m = Message(source, ordinal)
+        if m not in self.history.causes:
+            return ordinal > self.broadcasts[source]
+        past = self.history.causes[m]
+        return (
+            ordinal <= self.broadcasts[source]
+            and all(Message(source, earlier) in past for earlier in range(1, ordinal))
+            and all(
+                cause in self.log[source] if cause.source != source else cause.ordinal < ordinal
+                for cause in past
+            )
+        )
+
+    @invariant(lemma=True)
+    def past_is_closed(self, p: Process, m: Message, cause: Message) -> bool:
+        """A log or a causal past that contains a message also contains its causes."""
+        return not self.history.may_have_caused(cause, m) or (
+            (m not in self.log[p] or cause in self.log[p])
+            and all(cause in past for past in self.history.causes.values() if m in past)
+        )
+
+    @invariant(lemma=True)
+    def dependencies_say_the_past(self, source: Process, ordinal: Ordinal, q: Process) -> bool:
+        """Until a message is delivered everywhere, its vector clock encodes its causal past."""
+        m = Message(source, ordinal)
+        if m not in self.dependencies:
+            return ordinal > self.broadcasts[source] or all(m in self.log[p] for p in Process)
+        return (
+            ordinal <= self.broadcasts[source]
+            and not all(m in self.log[p] for p in Process)
+            and all(
+                (Message(q, earlier) in self.history.causes[m])
+                == (earlier <= self.dependencies[m][q])
+                for earlier in range(1, LIMIT + 1)
+            )
+        )
+
+    @invariant(lemma=True)
+    def nothing_ready_waits(self, p: Process) -> bool:
+        """No buffered message is deliverable."""
+        return not {m for m in self.buffer[p] if self.can_deliver(p, m)}
+
+    @invariant(lemma=True)
+    def first_are_delivered(self, p: Process, source: Process, ordinal: Ordinal) -> bool:
+        """A process has delivered the first messages of each source, and the history agrees."""
+        m = Message(source, ordinal)
+        return (
+            (m in self.log[p])
+            == self.history.has_delivered(p, m)
+            == (ordinal <= self.delivered(p, source))
+        )
+
+    @invariant(lemma=True)
+    def recorded_only_if_sent(self, p: Process, source: Process, ordinal: Ordinal) -> bool:
+        """The history has recorded exactly the broadcasts so far, in their order."""
+        m = Message(source, ordinal)
+        is_sent = p == source and ordinal <= self.broadcasts[source]
+        return self.history.was_broadcast_by(p, m) == is_sent and all(
+            p == source and other < ordinal
+            for other in range(1, LIMIT + 1)
+            if self.history.broadcast_before(Message(p, other), m)
+        )
 
 
-@variant(breaks="causal_order")
+@variant(breaks="history.causal_order")
 class WithoutDependencies(CausalBroadcast):
-    """Omit delivered messages from the vector clock, as the lecture notes do."""
+    """Omit delivered messages from the vector clock: a reply can overtake its cause."""
 
     def dependency(self, p: Process, q: Process) -> int:
         """Depend on one's own messages only: this is FIFO broadcast."""
         return self.broadcasts[p] if p == q else 0
 
 
-@variant(breaks=("causal_order", "fifo_order"), parameters={"K": (2, 1, 0)})
+@variant(breaks=("history.causal_order", "history.fifo_order"), parameters={"K": (2, 1, 0)})
 class DependingOnOwnDeliveries(CausalBroadcast):
     """The sender's own entry counts its delivered messages instead of its broadcasts."""
 
@@ -280,7 +265,7 @@ class DependingOnOwnDeliveries(CausalBroadcast):
         return self.delivered(p, q)
 
 
-@variant(breaks=("all_delivered_when_quiet", "delivery"))
+@variant(breaks=("history.validity_when_quiet", "history.validity"))
 class DependingOnItself(CausalBroadcast):
     """The vector clock counts the message itself as a dependency."""
 
@@ -289,7 +274,7 @@ class DependingOnItself(CausalBroadcast):
         return self.broadcasts[p] + 1 if p == q else self.delivered(p, q)
 
 
-@variant(breaks="causal_order")
+@variant(breaks="history.causal_order")
 class WithoutBuffer(CausalBroadcast):
     """Deliver every message on arrival."""
 

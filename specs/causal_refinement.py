@@ -14,6 +14,7 @@ from all_n.vector_clocks import Msg, Node, VectorClocks
 from causal_broadcast import TOTAL, CausalBroadcast, Message, Process
 from delivery_log import LoggingHistory
 
+from modelcheck.components import PerfectLinks
 from modelcheck.lang import (
     Ghost,
     action,
@@ -59,21 +60,30 @@ class CausalRefinement(CausalBroadcast):
 
     process: Ghost[dict[Node, Process]]
     """Which process each node of the proved spec stands for."""
-    message: dict[Msg, Message]
+    message: dict[Msg, Message] = {}
     """Which message each name of the proved spec stands for, from its broadcast on."""
-    stamp: Ghost[dict[Msg, dict[Node, int]]]
+    stamp: Ghost[dict[Msg, dict[Node, int]]] = {m: {n: 0 for n in Node} for m in Msg}
     """The vector clocks, which the protocol discards after the last delivery."""
-    history: LoggingHistory[Process, Message] = LoggingHistory(Process)  # pyright: ignore[reportIncompatibleVariableOverride]
+    history: LoggingHistory[Process, Message]  # pyright: ignore[reportIncompatibleVariableOverride]
 
     @init
     def start(self) -> None:
         """Pair the nodes with the processes in any way: no pairing respects both symmetries."""
-        super().start()
+        self.links = PerfectLinks(Process, deliver=self.receive)
+        self.history = LoggingHistory(
+            Process,
+            promises=(
+                "causal_order",
+                "fifo_order",
+                "no_duplication",
+                "validity",
+                "validity_when_quiet",
+            ),
+            is_quiet=self.quiet,
+        )
         process = {n: oneof(Process) for n in Node}
         require(len(set(process.values())) == len(Process))
         self.process = process
-        self.message = {}
-        self.stamp = {m: {n: 0 for n in Node} for m in Msg}
 
     @action
     def broadcast(self, p: Process) -> None:
@@ -120,7 +130,7 @@ class CausalRefinement(CausalBroadcast):
         return any(sum(self.stamp[m].values()) == len(Msg) - 1 for m in self.message)
 
 
-@variant(breaks=("stamped", "causal_order"))
+@variant(breaks=("stamped", "history.causal_order"))
 class DeliveringBackwards(CausalRefinement):
     """Deliver the right messages in each step, but the last one first."""
 

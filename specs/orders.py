@@ -5,8 +5,7 @@ A *log* is the sequence of messages that one process has delivered.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from collections.abc import Set as AbstractSet
+from collections.abc import Sequence
 from typing import TypeVar
 
 M = TypeVar("M")
@@ -25,21 +24,3 @@ def are_in_order(log: Sequence[M], first: M, second: M) -> bool:
 def is_ascending(numbers: Sequence[int]) -> bool:
     """Whether the numbers are strictly increasing; gaps are allowed."""
     return all(numbers[i] < numbers[i + 1] for i in range(len(numbers) - 1))
-
-
-def has_no_gap(numbers: Sequence[int]) -> bool:
-    """Whether the numbers are 1, 2, ..., n for some n."""
-    return all(numbers[i] == i + 1 for i in range(len(numbers)))
-
-
-def respects(log: Sequence[M], causes: Mapping[M, AbstractSet[M]]) -> bool:
-    """Whether every message in the log comes after all of its causes."""
-    return all(all(cause in log[:i] for cause in causes[log[i]]) for i in range(len(log)))
-
-
-def with_causes(direct: AbstractSet[M], causes: Mapping[M, AbstractSet[M]]) -> set[M]:
-    """Return the messages in `direct` and their causal past.
-
-    Requires: `causes` is transitively closed.
-    """
-    return {m for m in causes if m in direct or any(m in causes[last] for last in direct)}
