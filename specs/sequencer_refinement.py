@@ -48,21 +48,30 @@ class SequencerRefinement(SequencerTotalOrder):
 
     process: Ghost[dict[Node, Process]]
     """Which process each node of the proved spec stands for."""
-    message: dict[Msg, Message]
+    message: dict[Msg, Message] = {}
     """Which message each name of the proved spec stands for, from its broadcast on."""
-    slot: Ghost[dict[Message, int]]
+    slot: Ghost[dict[Message, int]] = {}
     """The sequence numbers, counted from 0, which the protocol discards on delivery."""
-    history: LoggingHistory[Process, Message] = LoggingHistory(Process)  # pyright: ignore[reportIncompatibleVariableOverride]
+    history: LoggingHistory[Process, Message]  # pyright: ignore[reportIncompatibleVariableOverride]
 
     @init
     def start(self) -> None:
         """Pair the nodes with the processes in any way: no pairing respects both symmetries."""
-        super().start()
+        self.history = LoggingHistory(
+            Process,
+            promises=(
+                "total_order",
+                "pairwise_total_order",
+                "fifo_order",
+                "no_duplication",
+                "validity",
+                "validity_when_quiet",
+            ),
+            is_quiet=self.quiet,
+        )
         process = {n: oneof(Process) for n in Node}
         require(len(set(process.values())) == len(Process))
         self.process = process
-        self.message = {}
-        self.slot = {}
 
     @action
     def ask(self, p: Process) -> None:
@@ -98,7 +107,7 @@ class SequencerRefinement(SequencerTotalOrder):
         abstract.recorded = {n: self.names(self.history.log_of(self.process[n])) for n in Node}
 
 
-@variant(breaks=("slotted", "total_order", "pairwise_total_order"))
+@variant(breaks=("slotted", "history.total_order", "history.pairwise_total_order"))
 class DeliveringBackwards(SequencerRefinement):
     """Deliver the right messages in each step, but the last one first."""
 

@@ -5,15 +5,15 @@ and so on, one per message. A receiver delivers messages in sequence, without ga
 those that arrive early.
 
 Source: F. Kaashoek and A. Tanenbaum, "Group communication in the Amoeba distributed operating
-system", 1991; the lecture notes ("total ordering with a sequencer").
+system", 1991; X. Défago, A. Schiper and P. Urbán, "Total order broadcast and multicast
+algorithms", ACM Computing Surveys 36(4), 2004 (fixed sequencer, unicast-unicast-broadcast).
 
 Assumptions: links are perfect and may reorder; neither the processes nor the sequencer, which is a
 separate node, crash; messages to oneself also go through the network.
 
-The lecture notes say "have total ordering because the order will be same as the sequence". That
-order need not be the order of one process's requests, since its second request may overtake its
-first (`UnorderedRequests`). Sequence numbers alone also do not order deliveries: a receiver must
-buffer messages that arrive early (`WithoutBuffer`).
+A total order need not be FIFO: a process's second request may overtake its first
+(`UnorderedRequests`). Nor do the numbers alone order the deliveries: a receiver must buffer the
+messages that arrive early (`WithoutBuffer`).
 """
 
 from __future__ import annotations
@@ -21,22 +21,20 @@ from __future__ import annotations
 from typing import Annotated, Final, NamedTuple, TypeAlias
 
 from annotated_types import Interval, MaxLen
-from orders import are_comparable, are_in_order, is_ascending
+from orders import are_in_order
 
 from modelcheck.guarantees import BroadcastHistory
 from modelcheck.lang import (
-    Formula,
     Spec,
     Symmetric,
     action,
+    aliases,
     cover,
     each,
     final,
     init,
     invariant,
-    leads_to,
     require,
-    temporal,
     the,
     variant,
 )
@@ -58,8 +56,9 @@ LIMIT: Final[int] = max(K.values())
 TOTAL: Final[int] = sum(K.values())
 """The total number of messages."""
 
+# `mc prove` needs bounds for its lemmas' parameters, and is faster if it need not infer the others.
+Count: TypeAlias = Annotated[int, Interval(ge=0, le=LIMIT)]
 Ordinal: TypeAlias = Annotated[int, Interval(ge=1, le=LIMIT)]
-
 Number: TypeAlias = Annotated[int, Interval(ge=1, le=TOTAL)]
 """A position in the total order."""
 
@@ -92,25 +91,32 @@ class Copy(NamedTuple):
     target: Process
 
 
+@aliases(delivery="validity", all_delivered_when_quiet="validity_when_quiet")
 class SequencerTotalOrder(Spec):
     """All processes deliver the same messages in the same order."""
 
-    asked: dict[Process, Annotated[int, Interval(ge=0, le=LIMIT)]]
-    last_number: Annotated[int, Interval(ge=0, le=TOTAL)]
-    network: set[Request | Numbered | Copy]
-    buffer: dict[Process, set[Numbered]]
-    log: dict[Process, Annotated[list[Message], MaxLen(TOTAL)]]
-    # A default, so that a subclass can replace it and still call `start`.
-    history: BroadcastHistory[Process, Message] = BroadcastHistory(Process)
+    asked: dict[Process, Count] = {p: 0 for p in Process}
+    last_number: Annotated[int, Interval(ge=0, le=TOTAL)] = 0
+    network: set[Request | Numbered | Copy] = set()
+    buffer: dict[Process, set[Numbered]] = {p: set() for p in Process}
+    log: dict[Process, Annotated[list[Message], MaxLen(TOTAL)]] = {p: [] for p in Process}
+    history: BroadcastHistory[Process, Message]
 
     @init
     def start(self) -> None:
-        """No number has been requested."""
-        self.asked = {p: 0 for p in Process}
-        self.last_number = 0
-        self.network = set()
-        self.buffer = {p: set() for p in Process}
-        self.log = {p: [] for p in Process}
+        """Say what the protocol guarantees."""
+        self.history = BroadcastHistory(
+            Process,
+            promises=(
+                "total_order",
+                "pairwise_total_order",
+                "fifo_order",
+                "no_duplication",
+                "validity",
+                "validity_when_quiet",
+            ),
+            is_quiet=self.quiet,
+        )
 
     @action
     def ask(self, p: Process) -> None:
@@ -151,11 +157,9 @@ class SequencerTotalOrder(Spec):
     def accept(self, p: Process, m: Numbered) -> None:
         """Buffer the message, then deliver buffered messages while one is next in sequence."""
         self.buffer[p].add(m)
-        for _ in range(TOTAL):
-            ready = the(
-                (kept for kept in self.buffer[p] if kept.number == len(self.log[p]) + 1),
-                default=None,
-            )
+        for _ in range(TOTAL):  # a `while` would make the proof slower
+            number = len(self.log[p]) + 1
+            ready = the((kept for kept in self.buffer[p] if kept.number == number), default=None)
             if ready is None:
                 break
             self.buffer[p].remove(ready)
@@ -168,46 +172,24 @@ class SequencerTotalOrder(Spec):
 
     def is_waiting(self, p: Process) -> bool:
         """Whether `p` is still waiting for a sequence number."""
-        return any(
-            isinstance(sent, Request | Numbered) and sent.message.source == p
-            for sent in self.network
-        )
+        return p in {sent.message.source for sent in self.network if not isinstance(sent, Copy)}
 
     @final
     def quiet(self) -> bool:
-        """No message is in flight."""
-        return len(self.network) == 0
+        """Quiescence: no message is in transit."""
+        return not self.network
 
-    @invariant
-    def total_order(self, p: Process, q: Process) -> bool:
-        """One process's deliveries are a prefix of the other's."""
-        return are_comparable(self.log[p], self.log[q])
+    @cover
+    def done(self) -> bool:
+        """Every process has delivered every message."""
+        return all(len(self.log[p]) == TOTAL for p in Process)
 
-    @invariant
-    def pairwise_total_order(self, p: Process, q: Process) -> bool:
-        """No two processes deliver the same two messages in different orders.
+    @cover
+    def buffered(self, p: Process) -> bool:
+        """A message arrives early and is buffered."""
+        return len(self.buffer[p]) > 0
 
-        This alone is weak: a process that skips messages does not violate it.
-        """
-        mine, theirs = self.log[p], self.log[q]
-        return not any(
-            are_in_order(mine, m, n) and are_in_order(theirs, n, m) for m in mine for n in theirs
-        )
-
-    @invariant
-    def fifo_order(self, p: Process, source: Process) -> bool:
-        """Messages from one source are delivered in the order of its requests."""
-        return is_ascending([m.ordinal for m in self.log[p] if m.source == source])
-
-    @invariant
-    def no_duplication(self, p: Process) -> bool:
-        """No process delivers a message twice."""
-        return len(set(self.log[p])) == len(self.log[p])
-
-    @invariant
-    def all_delivered_when_quiet(self, p: Process) -> bool:
-        """At quiescence, every process has delivered every message that requested a number."""
-        return not self.quiet() or len(self.log[p]) == sum(self.asked[q] for q in Process)
+    # Lemmas, which only `mc prove` needs.
 
     def copies(self, p: Process, m: Message, number: int) -> int:
         """Count the copies of `m` with `number` in transit to, buffered or delivered at `p`."""
@@ -271,31 +253,25 @@ class SequencerTotalOrder(Spec):
         )
 
     @invariant(lemma=True)
-    def recorded_only_if_sent(self, source: Process, ordinal: Ordinal) -> bool:
-        """The history has no broadcast that is still to come, so it records none twice."""
-        m = Message(source, ordinal)
-        return not self.history.was_broadcast(m) or ordinal <= self.asked[source]
+    def deliveries_are_recorded(self, p: Process, m: Message, n: Message) -> bool:
+        """The history has the same deliveries as the log, in the same order."""
+        return self.history.has_delivered(p, m) == (
+            m in self.log[p]
+        ) and self.history.delivered_before(p, m, n) == are_in_order(self.log[p], m, n)
 
-    @temporal
-    def delivery(self, p: Process, source: Process, ordinal: Ordinal) -> Formula:
-        """Every message that requests a number is eventually delivered by every process."""
-        return leads_to(
-            lambda: ordinal <= self.asked[source],
-            lambda: Message(source, ordinal) in self.log[p],
+    @invariant(lemma=True)
+    def recorded_only_if_sent(self, p: Process, source: Process, ordinal: Ordinal) -> bool:
+        """The history has recorded exactly the broadcasts so far, in their order."""
+        m = Message(source, ordinal)
+        is_sent = p == source and ordinal <= self.asked[source]
+        return self.history.was_broadcast_by(p, m) == is_sent and all(
+            p == source and other < ordinal
+            for other in range(1, LIMIT + 1)
+            if self.history.broadcast_before(Message(p, other), m)
         )
 
-    @cover
-    def done(self) -> bool:
-        """Every process has delivered every message."""
-        return all(len(self.log[p]) == TOTAL for p in Process)
 
-    @cover
-    def buffered(self, p: Process) -> bool:
-        """A message arrives early and is buffered."""
-        return len(self.buffer[p]) > 0
-
-
-@variant(breaks=("total_order", "pairwise_total_order"))
+@variant(breaks=("history.total_order", "history.pairwise_total_order"))
 class WithoutBuffer(SequencerTotalOrder):
     """Deliver every message on arrival, ignoring its sequence number."""
 
@@ -304,7 +280,7 @@ class WithoutBuffer(SequencerTotalOrder):
         self.deliver(p, m.message)
 
 
-@variant(breaks=("total_order", "all_delivered_when_quiet", "delivery"))
+@variant(breaks=("history.total_order", "history.validity_when_quiet", "history.validity"))
 class WithoutIncrement(SequencerTotalOrder):
     """The sequencer assigns the same number to every message.
 
@@ -315,7 +291,7 @@ class WithoutIncrement(SequencerTotalOrder):
         """Do not advance the counter."""
 
 
-@variant(breaks="fifo_order", parameters={"K": (2, 0, 0)})
+@variant(breaks="history.fifo_order", parameters={"K": (2, 0, 0)})
 class UnorderedRequests(SequencerTotalOrder):
     """One process has two outstanding requests, which may be reordered.
 

@@ -71,13 +71,14 @@ def check(source, flags, tmp_path, capsys) -> dict[str, str]:
 @pytest.mark.parametrize("flags", [(), ("--cross-check", "off")], ids=["default", "off"])
 @pytest.mark.parametrize(
     ("source", "total_order"),
-    [(BACKWARDS, "violated"), (RECORDING_BACKWARDS, "holds")],
+    [(BACKWARDS, "holds"), (RECORDING_BACKWARDS, "violated")],
     ids=["log", "history"],
 )
 def test_a_reversed_batch_violates_the_link(source, total_order, flags, tmp_path, capsys):
     claims = ("--property", "slotted", "--property", "total_order")
     verdicts = check(source, (*claims, *flags), tmp_path, capsys)
-    assert (verdicts["slotted"], verdicts["total_order"]) == ("violated", total_order)
+    # The promise reads the history and not the logs, but the link compares both.
+    assert (verdicts["slotted"], verdicts["history.total_order"]) == ("violated", total_order)
 
 
 def test_a_mapping_of_only_counts_onto_the_batches_holds(tmp_path, capsys):
