@@ -30,6 +30,7 @@ from modelcheck.lang import (
     Spec,
     Symmetric,
     action,
+    aliases,
     assume,
     cover,
     final,
@@ -57,26 +58,27 @@ class Process(Symmetric, size=N - F):
     """A correct process."""
 
 
+@aliases(agreement="consistency")
 class BrachaBroadcast(Spec):
     """Either all correct processes deliver the same value, or none delivers."""
 
     sender_is_correct: bool
-    echoed: dict[Process, Value]
-    ready: dict[Process, Value]
-    delivered: dict[Process, Value]
-    # The sender is `None`, since it is not one of the modelled processes.
+    echoed: dict[Process, Value] = {}
+    ready: dict[Process, Value] = {}
+    delivered: dict[Process, Value] = {}
     history: ByzantineBroadcastHistory[Process, Value]
+    """Its sender is `None`, since the sender is not one of the modelled processes."""
 
     @init
     def start(self) -> None:
         """The sender is correct or, if F > 0, may be faulty."""
         self.sender_is_correct = oneof((True, False))
         require(self.sender_is_correct or F > 0)
-        self.echoed = {}
-        self.ready = {}
-        self.delivered = {}
         self.history = ByzantineBroadcastHistory(
-            Process, is_outsider_correct=lambda: self.sender_is_correct
+            Process,
+            promises=("consistency", "integrity", "validity_when_quiet", "totality_when_quiet"),
+            is_outsider_correct=lambda: self.sender_is_correct,
+            is_quiet=self.quiet,
         )
         if self.sender_is_correct:
             self.history.broadcast(None, Value.ONE)
@@ -181,47 +183,7 @@ class BrachaBroadcast(Spec):
         )
         return not echo_is_due and not ready_is_due and not delivery_is_due
 
-    @invariant
-    def agreement(self, p: Process, q: Process) -> bool:
-        """No two correct processes deliver different values."""
-        return (
-            p not in self.delivered
-            or q not in self.delivered
-            or self.delivered[p] == self.delivered[q]
-        )
-
-    @invariant
-    def totality_when_quiet(self, p: Process, q: Process) -> bool:
-        """At quiescence, if one correct process has delivered, all have."""
-        return not self.quiet() or p not in self.delivered or q in self.delivered
-
-    @invariant
-    def validity_when_quiet(self, p: Process) -> bool:
-        """At quiescence, every correct process has delivered a correct sender's value."""
-        return not self.quiet() or not self.sender_is_correct or self.delivered.get(p) == Value.ONE
-
-    @invariant
-    def integrity(self, p: Process) -> bool:
-        """If the sender is correct, only its value is delivered."""
-        return not self.sender_is_correct or self.delivered.get(p) != Value.ZERO
-
-    @invariant(lemma=True)
-    def ready_after_enough_echoes(self, p: Process, value: Value) -> bool:
-        """A correct process sends READY only for a value that has an echo quorum."""
-        return self.ready.get(p) != value or self.echoes(value) + F >= self.echo_threshold()
-
-    @invariant(lemma=True)
-    def delivered_after_enough_ready(self, p: Process, value: Value) -> bool:
-        """A delivered value has enough correct READY messages for amplification."""
-        return (
-            self.delivered.get(p) != value
-            or self.ready_for(value) >= self.amplification_threshold()
-        )
-
-    @invariant(lemma=True)
-    def correct_sender_is_echoed(self, p: Process) -> bool:
-        """If the sender is correct, only its value is echoed."""
-        return not self.sender_is_correct or self.echoed.get(p) != Value.ZERO
+    # As promises, these two would be checked without symmetry reduction: too slow for N = 10.
 
     @temporal
     def totality(self, p: Process, q: Process) -> Formula:
@@ -251,8 +213,36 @@ class BrachaBroadcast(Spec):
         """A process that echoed ZERO sends READY for ONE."""
         return self.echoed.get(p) == Value.ZERO and self.ready.get(p) == Value.ONE
 
+    # Lemmas, which only `mc prove` needs.
 
-@variant(breaks=("totality_when_quiet", "totality"))
+    @invariant(lemma=True)
+    def ready_after_enough_echoes(self, p: Process, value: Value) -> bool:
+        """A correct process sends READY only for a value that has an echo quorum."""
+        return self.ready.get(p) != value or self.echoes(value) + F >= self.echo_threshold()
+
+    @invariant(lemma=True)
+    def delivered_after_enough_ready(self, p: Process, value: Value) -> bool:
+        """A delivered value has enough correct READY messages for amplification."""
+        return (
+            self.delivered.get(p) != value
+            or self.ready_for(value) >= self.amplification_threshold()
+        )
+
+    @invariant(lemma=True)
+    def correct_sender_is_echoed(self, p: Process) -> bool:
+        """If the sender is correct, only its value is echoed."""
+        return not self.sender_is_correct or self.echoed.get(p) != Value.ZERO
+
+    @invariant(lemma=True)
+    def history_is_exact(self, p: Process) -> bool:
+        """The history has recorded exactly the broadcast and the deliveries so far."""
+        # An event is a sender, an instance and a value.
+        sent = {(None, 0, v) for v in Value if self.sender_is_correct and v == Value.ONE}
+        delivered = {(None, 0, v) for v in Value if self.delivered.get(p) == v}
+        return self.history.sent == sent and self.history.delivered[p] == delivered
+
+
+@variant(breaks=("history.totality_when_quiet", "totality"))
 class EchoesOfTwo(BrachaBroadcast):
     """Send READY after two echoes: processes can send READY for different values."""
 
@@ -261,7 +251,15 @@ class EchoesOfTwo(BrachaBroadcast):
         return 2
 
 
-@variant(breaks=("totality_when_quiet", "validity_when_quiet", "integrity", "totality", "validity"))
+@variant(
+    breaks=(
+        "history.totality_when_quiet",
+        "history.validity_when_quiet",
+        "history.integrity",
+        "totality",
+        "validity",
+    )
+)
 class AmplificationOfOne(BrachaBroadcast):
     """Send READY after a single READY message: a faulty process can forge a value."""
 
@@ -270,7 +268,7 @@ class AmplificationOfOne(BrachaBroadcast):
         return 1
 
 
-@variant(breaks=("totality_when_quiet", "totality"))
+@variant(breaks=("history.totality_when_quiet", "totality"))
 class DeliveryOfTwo(BrachaBroadcast):
     """Deliver after two READY messages: with a faulty one, only some processes deliver."""
 
@@ -296,7 +294,12 @@ class EchoesForgotten(BrachaBroadcast):
 
 
 @variant(
-    breaks=("totality_when_quiet", "validity_when_quiet", "totality", "validity"),
+    breaks=(
+        "history.totality_when_quiet",
+        "history.validity_when_quiet",
+        "totality",
+        "validity",
+    ),
     parameters={"N": 3},
 )
 class ThreeProcesses(BrachaBroadcast):

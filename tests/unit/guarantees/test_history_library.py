@@ -19,6 +19,8 @@ from modelcheck.runner.spec_loading import build_program
 pytestmark = pytest.mark.thorough
 
 SPECS = Path(__file__).parents[3] / "specs"
+HANDWRITTEN = Path(__file__).parents[2] / "catalogue" / "specs" / "handwritten"
+"""Copies of the specs whose library versions have promises instead."""
 
 
 class Comparison(NamedTuple):
@@ -79,11 +81,11 @@ COMPARISONS = {
 @cache
 def promising_file(module: str) -> LoadedFile:
     """Load a spec with the compared guarantees as the promises of its history."""
-    comparison = COMPARISONS[module]
+    comparison, copy = COMPARISONS[module], HANDWRITTEN / f"{module}.py"
     text, count = re.subn(
         r"(History\(\s*\w+)",
         rf"\1, promises={[*comparison.claims]}",
-        (SPECS / f"{module}.py").read_text(encoding="utf-8"),
+        (copy if copy.exists() else SPECS / copy.name).read_text(encoding="utf-8"),
     )
     assert count == 1
     return load_spec_file(SPECS / "promising.py", comparison.parameters, text=text)

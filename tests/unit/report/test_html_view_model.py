@@ -470,7 +470,7 @@ def test_a_lasso_has_predicate_timelines_and_fairness_notes(views: ViewBuilder) 
 
 
 def test_a_finished_trace_shows_the_guard_that_a_process_waits_on() -> None:
-    spec = Path(__file__).parents[3] / "specs" / "bracha_broadcast.py"
+    spec = Path(__file__).parents[2] / "catalogue/specs/handwritten/bracha_broadcast.py"
     claim = "totality_when_quiet"
     request = CheckRequest(str(spec), (("N", "3"),), properties=(claim,), regardless=True)
     (outcome,) = check(request)
