@@ -36,6 +36,9 @@ REVERSAL: Final = AGREEMENT | {"integrity"}
 TOTALITY: Final = frozenset({"totality"})
 CONSISTENCY: Final = frozenset({"consistency"})
 QUIET: Final = frozenset({"validity_when_quiet", "agreement_when_quiet"})
+QUIET_VALIDITY: Final = frozenset({"validity_when_quiet"})
+QUIET_AGREEMENT: Final = frozenset({"agreement_when_quiet"})
+QUIET_TOTALITY: Final = frozenset({"totality_when_quiet"})
 FORGERY: Final = frozenset({"validity", "integrity"})
 
 
@@ -58,7 +61,7 @@ LITERATURE: Final = {
         {
             "ExpectingAgreement": AGREEMENT,
             "DuplicatingNetwork": AGREEMENT | {"no_duplication"},
-            "WithoutOwnCopy": DELIVERY,
+            "WithoutOwnCopy": DELIVERY | QUIET_VALIDITY,
         },
     ),
     # CGR, algorithm 3.3; section 3.4 explains why it is not uniform.
@@ -66,9 +69,9 @@ LITERATURE: Final = {
         "validity agreement",
         UNIFORMITY,
         {
-            "WithoutRelay": AGREEMENT,
+            "WithoutRelay": AGREEMENT | QUIET_AGREEMENT,
             "WithoutDuplicateTest": UNIFORMITY | {"no_duplication"},
-            "RelayToSource": AGREEMENT,
+            "RelayToSource": AGREEMENT | QUIET_AGREEMENT,
         },
     ),
     # CGR, algorithm 3.2: it needs the detector's completeness, but not its accuracy.
@@ -104,7 +107,10 @@ LITERATURE: Final = {
     "UniformReliableBroadcast": Protocol(
         "validity agreement uniform_agreement",
         NOTHING,
-        {"DeliverAtOnce": UNIFORMITY, "WithoutCorrectMajority": UNIFORMITY | {"validity"}},
+        {
+            "DeliverAtOnce": UNIFORMITY,
+            "WithoutCorrectMajority": UNIFORMITY | {"validity"} | QUIET_VALIDITY,
+        },
     ),
     # With the full fanout it is flooding; with less, validity is only probable (CGR, module 3.7).
     "Gossip": Protocol(
@@ -118,9 +124,9 @@ LITERATURE: Final = {
         CAUSAL | TOTAL,
         {
             "WithoutBuffer": FIFO | TOTAL,
-            "SkippingGaps": DELIVERY | FIFO | TOTAL,
-            "WithoutRescan": DELIVERY | CAUSAL | TOTAL,
-            "IncrementPerDestination": DELIVERY,  # only one process ever delivers
+            "SkippingGaps": DELIVERY | QUIET_VALIDITY | FIFO | TOTAL,
+            "WithoutRescan": DELIVERY | QUIET_VALIDITY | CAUSAL | TOTAL,
+            "IncrementPerDestination": DELIVERY | QUIET_VALIDITY,  # only one process ever delivers
         },
     ),
     # CGR, algorithm 3.15; without dependencies it is algorithm 3.12.
@@ -130,7 +136,7 @@ LITERATURE: Final = {
         {
             "WithoutDependencies": CAUSAL | TOTAL,
             "DependingOnOwnDeliveries": FIFO | TOTAL,
-            "DependingOnItself": frozenset({"validity"}),
+            "DependingOnItself": QUIET_VALIDITY | {"validity"},
             "WithoutBuffer": FIFO | TOTAL,
         },
     ),
@@ -140,7 +146,7 @@ LITERATURE: Final = {
         FIFO,
         {
             "WithoutBuffer": FIFO | TOTAL,
-            "WithoutIncrement": DELIVERY | FIFO | PREFIX,
+            "WithoutIncrement": DELIVERY | QUIET_VALIDITY | FIFO | PREFIX,
             "UnorderedRequests": FIFO,
         },
     ),
@@ -301,11 +307,11 @@ LITERATURE: Final = {
         "validity no_duplication integrity consistency totality",
         NOTHING,
         {
-            "EchoesOfTwo": TOTALITY,
-            "AmplificationOfOne": FORGERY | TOTALITY,
-            "DeliveryOfTwo": TOTALITY,
+            "EchoesOfTwo": TOTALITY | QUIET_TOTALITY,
+            "AmplificationOfOne": FORGERY | QUIET_VALIDITY | TOTALITY | QUIET_TOTALITY,
+            "DeliveryOfTwo": TOTALITY | QUIET_TOTALITY,
             "EchoesForgotten": NOTHING,  # only its refinement mapping is wrong
-            "ThreeProcesses": TOTALITY | {"validity"},
+            "ThreeProcesses": TOTALITY | QUIET_TOTALITY | {"validity"} | QUIET_VALIDITY,
         },
     ),
     # Srikanth and Toueg (1987): correctness, unforgeability and relay.

@@ -36,6 +36,7 @@ from modelcheck.ir.module import Module, Typed
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.encoding.encoder import encode_for_reachable_states, encode_system
+from modelcheck.proofs.encoding.finite_fields import FiniteFields
 from modelcheck.proofs.encoding.transition_system import SymbolicSystem
 from modelcheck.proofs.smt.integers import BitVectorEncoding, IntEncoding, UnboundedIntEncoding
 from modelcheck.proofs.values.algebra import EncodingError
@@ -74,7 +75,11 @@ def assert_encoding_agrees(
 ) -> None:
     """Compare the encoding on a diverse sample of `count` states."""
     chosen = diverse_sample(restrict_to_actions(module, states), count)
-    system = encode_system(normalise(Typed(module)), encoding)
+    # A history's list of deliveries has no declared bound.
+    seen = [step.state for each in states for step in each.steps if step.state is not None]
+    seen += (each.state for each in states if each.state is not None)
+    fields = FiniteFields(normalise(Typed(module)), bounds_integers=False, states=tuple(seen))
+    system = encode_system(fields.normal, encoding)
     SmtComparison(system).compare_states((each.state, each.steps) for each in chosen)
 
 
