@@ -292,7 +292,7 @@ TRANSLATION_FAULTS: Final[tuple[Fault, ...]] = (
         "proofs/first_order/values.py",
         "if_true(x), if_false(x)",
         "if_false(x), if_true(x)",
-        "prove specs/best_effort_broadcast.py --for-all Process,F",
+        "prove specs/lazy_reliable_broadcast.py --for-all Process,F",
     ),
     Fault(
         "unequal-is-equal",
