@@ -173,6 +173,7 @@ def summary(row: dict) -> dict[str, object]:
     }
 
 
+@pytest.mark.thorough
 def test_unpromised_guarantees_are_checked_and_the_specs_own_claims_are_not(classified, capsys):
     result = classified("post.py")
     (row,) = result["histories"]
@@ -248,6 +249,7 @@ def test_nothing_holds_without_a_complete_search_that_records_events(
         assert run([*shlex.split(row["error"]["command"])[1:], "--engine", "python"]) == 75
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("is_compiled", [True, False])
 def test_each_history_of_a_file_has_a_row_on_both_tiers(classified, is_compiled: bool):
     if not is_compiled:
@@ -262,6 +264,7 @@ def test_each_history_of_a_file_has_a_row_on_both_tiers(classified, is_compiled:
     assert ("not compiled" in str(result["histories"][0]["notes"])) != is_compiled
 
 
+@pytest.mark.thorough
 def test_the_blockers_of_a_spec_are_announced_once(capfd):
     Path("nested.py").write_text(
         NESTED.replace("        self.is_done = True\n", UNCOMPILED), "utf-8"
@@ -270,6 +273,7 @@ def test_the_blockers_of_a_spec_are_announced_once(capfd):
     assert capfd.readouterr().err.count("is not compiled") == 1
 
 
+@pytest.mark.thorough
 def test_a_range_has_a_row_per_value_even_outside_the_assumptions(capsys):
     words = "post.py nested.py::Plain -p N=1..2 --engine python --report markdown"
     assert run(["classify", *words.split()]) == 2
@@ -433,6 +437,7 @@ def test_calls_that_never_end_are_classified_in_a_finite_search(classified):
     assert "-p History.promises=all" in found["command"]
 
 
+@pytest.mark.thorough
 def test_an_infinite_search_for_sequential_consistency_ends_by_default(classified, monkeypatch):
     monkeypatch.setattr(classify, "MIN_SEQUENTIAL_S", 0)
     monkeypatch.setattr(classify, "_SEQUENTIAL_SLOWDOWN", 0)

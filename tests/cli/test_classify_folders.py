@@ -89,6 +89,7 @@ def classified(capsys: pytest.CaptureFixture[str]):
     return report
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("table", "words", "agreement", "within", "chosen"),
     [

@@ -270,6 +270,7 @@ def test_a_long_causal_chain_needs_no_recursion() -> None:
     assert witness.explanation.endswith("1099 delivered 1098 without 'first'")
 
 
+@pytest.mark.thorough
 def test_the_python_function_gives_the_verdicts_or_raises() -> None:
     write_run(a="y x", z="!x !y")
     result = classify(Path("logs"), promises=["fifo_order"])

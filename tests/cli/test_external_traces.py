@@ -318,6 +318,7 @@ def test_a_step_that_takes_an_omitted_field_out_of_bounds_is_not_allowed(capsys)
     assert replay("Overflowing", json.dumps(shown)) == 0
 
 
+@pytest.mark.thorough
 @needs_tlc
 def test_the_tool_output_of_tlc_itself_is_replayed() -> None:
     assert run(["export", "s.py::Looping", "-o", "."]) == 0

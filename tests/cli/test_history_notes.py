@@ -168,6 +168,7 @@ THOROUGH = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("changes", "expected"),
     [pytest.param(*case, id=name) for name, case in QUICK.items()]

@@ -145,6 +145,7 @@ def test_a_copy_passes_the_check_and_the_gate(protocol) -> None:
     assert run(["gate", "--workers", "1"]) == 0
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("protocol", ["flooding_multicast", "srikanth_toueg_broadcast"])
 def test_a_renamed_copy_with_imports_holds_and_keeps_the_digest_of_its_claims(protocol) -> None:
     assert run(["init", "mine", "--from", protocol]) == 0
@@ -265,6 +266,7 @@ def test_a_read_only_folder_is_reported(capsys) -> None:
     assert tree() == {"locked": None}
 
 
+@pytest.mark.thorough
 def test_the_wheel_contains_the_library_and_finds_it(folder) -> None:
     wheels = pytest.importorskip("hatchling.builders.wheel")
     (wheel,) = wheels.WheelBuilder(str(ROOT)).build(directory=str(folder), versions=["standard"])

@@ -221,6 +221,7 @@ def test_a_claim_that_is_cut_off_holds_in_json(mc):
     assert verdicts == {"small": "holds", "evaluation": "violated"}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("limit", "code", "errors"), [("", 14, ["MC324"]), ("--max-depth 2", 20, ["MC324", "MC325"])]
 )

@@ -122,6 +122,7 @@ def test_a_variant_keeps_its_parameters_with_a_note_when_checked_with_its_spec(
         assert capsys.readouterr().err == ""
 
 
+@pytest.mark.thorough
 @pytest.mark.usefixtures("variant_with_parameters")
 def test_a_model_does_not_override_the_parameters_of_a_variant(
     capsys: pytest.CaptureFixture[str],

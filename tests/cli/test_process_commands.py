@@ -171,6 +171,7 @@ def test_a_process_refines_an_action(mc: Command) -> None:
     assert re.search(r"violated +atomic", mc("check r.py::Fine --engine python", r=jumping)[1])
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "command",
     [

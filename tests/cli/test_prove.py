@@ -41,6 +41,7 @@ def test_proved_claims_are_listed_with_their_lemmas(capsys: pytest.CaptureFixtur
     assert all(len(line) <= 80 for line in out.splitlines())
 
 
+@pytest.mark.thorough
 def test_a_proof_for_all_sizes_lists_the_assumptions_it_needs(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
@@ -52,6 +53,7 @@ def test_a_proof_for_all_sizes_lists_the_assumptions_it_needs(
     assert "model      every N, subject to the assumptions\n" in out
 
 
+@pytest.mark.thorough
 def test_the_json_says_how_each_claim_was_proved(capsys: pytest.CaptureFixture[str]) -> None:
     words = (f"{ALL_N}majority_vote.py", "--for-all", "N", "--property", "unanimity_when_quiet")
     code, out, _ = run_prove(capsys, *words, "--json")
@@ -71,6 +73,7 @@ def test_the_json_says_how_each_claim_was_proved(capsys: pytest.CaptureFixture[s
     assert len(shown["trace"]) == shown["depth"] + 1
 
 
+@pytest.mark.thorough
 def test_a_non_inductive_claim_is_inconclusive_with_a_counterexample_to_induction(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
@@ -90,6 +93,7 @@ def test_a_non_inductive_claim_is_inconclusive_with_a_counterexample_to_inductio
     assert all(each["reachable"] is False and len(each["trace"]) == 2 for each in obstacles)
 
 
+@pytest.mark.thorough
 def test_a_variant_is_violated_at_the_reported_sizes(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
@@ -214,6 +218,7 @@ def test_a_liveness_claim_is_reported_as_unproved(
     assert "no claims" not in out
 
 
+@pytest.mark.thorough
 def test_every_report_lists_the_claims_left_to_mc_check(
     capsys: pytest.CaptureFixture[str],
 ) -> None:

@@ -233,6 +233,7 @@ def test_a_command_that_needs_the_ir_names_the_line(
     assert f"--> {PLACE}:" in err
 
 
+@pytest.mark.thorough
 def test_the_gate_writes_a_manifest_and_passes(capfd: pytest.CaptureFixture[str]) -> None:
     assert mc("gate . --write --yes", capfd)[0] == 0
     assert "distinctStates = 16" in Path("bank.toml").read_text(encoding="utf-8")

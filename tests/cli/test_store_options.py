@@ -120,6 +120,7 @@ def test_the_specs_of_a_folder_have_a_store_each(capsys: pytest.CaptureFixture[s
     assert stores == ["s/hall/Room", "s/room/Room"]
 
 
+@pytest.mark.thorough
 def test_check_reports_on_the_store_of_a_model_and_forwards_ctrl_c(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
@@ -149,6 +150,7 @@ def test_check_uses_a_store() -> None:
     assert json.loads(result.report("json"))["sharding"]["saved"]["distinct"] == 2
 
 
+@pytest.mark.thorough
 def test_the_gate_keeps_the_stores_of_a_model_only_until_it_is_complete(
     capfd: pytest.CaptureFixture[str],
 ) -> None:

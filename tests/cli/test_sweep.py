@@ -89,6 +89,7 @@ def sweep_cells(capsys: pytest.CaptureFixture[str], *words: str) -> dict[str, di
     return {" ".join(f"{n}{v}" for n, v in each["at"].items()): dict(each) for each in cells}
 
 
+@pytest.mark.thorough
 def test_the_grid_shows_a_tight_bound(poll: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["sweep", poll, "-p", "N=2..5", "-p", "F=1..2", "-p", "T=F"]) == 0
     assert grid_text(capsys) == (
@@ -101,6 +102,7 @@ def test_the_grid_shows_a_tight_bound(poll: str, capsys: pytest.CaptureFixture[s
     )
 
 
+@pytest.mark.thorough
 def test_cells_that_contradict_the_assumption_are_listed(
     poll: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -118,6 +120,7 @@ def test_cells_that_contradict_the_assumption_are_listed(
     )
 
 
+@pytest.mark.thorough
 def test_an_error_outside_the_assumption_is_not_a_verdict(
     poll: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -135,6 +138,7 @@ def test_an_error_outside_the_assumption_is_not_a_verdict(
     assert json.loads(capsys.readouterr().out)["tight"] is None
 
 
+@pytest.mark.thorough
 def test_an_error_inside_the_assumption_is_listed(
     poll: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -197,6 +201,7 @@ def test_an_unknown_parameter_is_reported_once(
     assert err.endswith("in N=3, N=4, N=5\n")
 
 
+@pytest.mark.thorough
 def test_a_cell_that_reaches_a_limit_is_undecided(
     poll: str, capsys: pytest.CaptureFixture[str]
 ) -> None:

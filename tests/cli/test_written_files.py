@@ -120,6 +120,7 @@ RELEASED_PAGES = {
 }
 
 
+@pytest.mark.thorough
 def test_pages_of_a_released_version_are_replaced(capsys) -> None:
     Path("modelcheck.toml").write_text('[folder]\npages = "out/all"\n', encoding="utf-8")
     assert run_mc(WRITE) == 0  # creates the folder

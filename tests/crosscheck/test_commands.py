@@ -62,6 +62,7 @@ def mc(tmp_path, monkeypatch, capfd):
     return mc
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("command", ["check s.py", "sweep s.py -p N=1..2", "classify s.py"])
 def test_a_disagreement_is_inconclusive_unless_the_cross_check_is_off(mc, command):
     code, text = mc(f"{command} --engine python")
@@ -78,6 +79,7 @@ def test_the_gate_does_not_reuse_a_result_that_was_not_cross_checked(mc):
     assert "disagree on n" in text
 
 
+@pytest.mark.thorough
 @pytest.mark.usefixtures("mc")
 def test_the_api_reports_the_disagreement():
     result = check("s.py", engine="python")
@@ -110,6 +112,7 @@ def test_an_invalid_budget_is_a_usage_error(mc, value):
     assert "a positive number of steps or `off`" in text
 
 
+@pytest.mark.thorough
 @pytest.mark.usefixtures("mc")
 def test_the_same_command_finds_the_same_steps_whatever_the_hashes():
     Path("s.py").write_text(MISSES.replace("N = 2", "N = 4"), encoding="utf-8")
@@ -123,6 +126,7 @@ def test_the_same_command_finds_the_same_steps_whatever_the_hashes():
     assert report("1") == report("2")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("number", range(21))
 def test_generated_specs_raise_no_alarm(number, tmp_path):
     assert cross_check_generated(0, number, tmp_path)

@@ -137,6 +137,7 @@ def change_step(monkeypatch: pytest.MonkeyPatch, action: str, **changes: Any) ->
     monkeypatch.setattr(FirstOrderSystem, "_encode_transition", changed)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("text", "for_all"),
     [(TRUE_COUNTER, ()), (TRUE_COUNTER, ("N",)), (TRUE_ROOM, ("Process",)), (LATE, ())],

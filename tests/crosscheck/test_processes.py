@@ -116,6 +116,7 @@ def cross_checked(mc, command, text):
     return code, json.loads(Path("out.json").read_text(encoding="utf-8"))["cross_check"]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("command", "extra", "fault"),
     [
@@ -205,6 +206,7 @@ class Slow(Jobs):
 """
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("command", "text"),
     [

@@ -11,6 +11,7 @@ from modelcheck.api import check, conform
 from modelcheck.api.worker import handle_request
 
 
+@pytest.mark.thorough
 def test_the_page_on_python_shows_what_python_prints(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(ROOT)
     monkeypatch.setattr(check, "run_in_child", handle_request)  # in this process, which is faster

@@ -22,6 +22,7 @@ def _in_a_copy(tmp_path, monkeypatch):
     monkeypatch.chdir(shutil.copytree(FOLDER, tmp_path / "released"))
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("store", "distinct", "violated"),
     [
@@ -45,11 +46,13 @@ def test_a_store_resumes_to_the_result_of_a_search_without_one(capsys, store, di
     assert all(x["verdict"] != "holds" for x in report["properties"] if x["kind"] == "temporal")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", sorted(each.name for each in FOLDER.glob("certificates/*")))
 def test_a_certificate_rechecks(capsys, name):
     assert run(["prove", "--recheck", f"certificates/{name}"]) == 0, capsys.readouterr()
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("spec", sorted(each.stem for each in FOLDER.glob("*.toml")))
 def test_a_manifest_passes_the_gate(capsys, spec):
     assert run(["gate", f"{spec}.py", "--fresh", "--workers", "1"]) == 0, capsys.readouterr()

@@ -46,6 +46,7 @@ def test_the_store_of_another_search_is_refused_and_kept(capsys):
     assert index.read_bytes() == stored
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", ["Stamps", "Stamps-for-all", "Counted-for-all"])
 def test_a_certificate_rechecks(capsys, name):
     assert run(["prove", "--recheck", f"certificates/{name}.json"]) == 0, capsys.readouterr()

@@ -76,6 +76,7 @@ class Assignment:
         return self.is_true(self.numbers.equal(number, concrete(value)))
 
 
+@pytest.mark.thorough
 @kinds
 @pytest.mark.parametrize("name", OPERATIONS)
 @given(

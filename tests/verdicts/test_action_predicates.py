@@ -66,11 +66,13 @@ def assert_it_happens(path, member, arguments):
     }
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("enum", "equal"), [("Letter", "'a'"), ("Digit", "1")])
 def test_an_argument_may_only_equal_that_of_the_step(tmp_path, enum, equal):
     assert_it_happens(tmp_path / "s.py", WITH_PARAMETER.format(enum), f"self.go, {equal}")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("member", [ASSIGNED, WRAPPED], ids=["assigned", "wrapped"])
 def test_an_action_may_be_a_function_of_another_name(tmp_path, member):
     assert_it_happens(tmp_path / "s.py", member, "self.go")

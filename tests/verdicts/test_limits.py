@@ -75,6 +75,7 @@ def gate(spec, capsys):
     return gate
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "keys", ["", pytest.param(FOR_ALL, marks=pytest.mark.thorough)], ids=["fixed", "for all"]
 )

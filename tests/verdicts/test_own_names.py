@@ -63,6 +63,7 @@ def test_an_own_name_is_not_taken_for_the_languages(form, flags, check):
     assert (report["exit_code"], report.get("distinct")) == (0, 3), report
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("before", "after"),
     [

@@ -339,12 +339,14 @@ def shares(tmp_path, monkeypatch):
     return write
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("form", SEARCHES)
 def test_a_deep_error_that_the_order_hides_leaves_evaluation_unproved(mc, shares, form):
     verdicts = {"first_is_kept": "holds", "evaluation": "inconclusive"}
     assert mc("prove", shares(form)) == (20, verdicts)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("options", [FOR_N, ("--find",)])
 def test_no_method_proves_evaluation_despite_a_hidden_error(mc, shares, options):
     assert mc("prove", shares("any"), *options)[1]["evaluation"] == "inconclusive"

@@ -168,6 +168,7 @@ def test_the_cross_check_notices_a_difference_between_the_forms(member, edit, mc
 STRING = {"int | None = None": "int | str = 'x'"}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("changes", "code"),
     [
@@ -186,6 +187,7 @@ def test_a_stored_value_of_another_type_is_an_error_only_under_a_bound(changes, 
 COPY = 'self.table = dict(Map({**self.table, "cd": 1}))'
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "statement",
     [

@@ -302,6 +302,7 @@ def test_the_browser_gets_the_printed_url_unless_it_is_declined(monkeypatch, cap
     assert capsys.readouterr().out == "the URL\nthe URL\n"
 
 
+@pytest.mark.thorough
 @pytest.mark.skipif(sys.platform == "win32", reason="needs process groups")
 @pytest.mark.parametrize("is_ctrl_c", [True, False])
 def test_ctrl_c_or_sigterm_during_a_stuck_step_leaves_no_process(tmp_path, is_ctrl_c) -> None:

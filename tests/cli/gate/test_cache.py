@@ -58,6 +58,7 @@ def test_an_unchanged_spec_is_not_checked_again(
     assert f"2 results cached (use `mc gate {room} --fresh`" in capsys.readouterr().out
 
 
+@pytest.mark.thorough
 def test_a_changed_spec_is_checked_again(room: Path, capsys: pytest.CaptureFixture[str]) -> None:
     write_room_spec(room.parent, replace_once(SPEC, "self.on.discard(lamp)", "self.on -= {lamp}"))
     assert cache_hits(room, capsys) == [False, False]
@@ -77,6 +78,7 @@ def test_a_manifest_comment_invalidates_nothing_and_a_value_only_its_own_job(
     assert cache_hits(room, capsys, code=14) == [True, False]  # failures are never cached
 
 
+@pytest.mark.thorough
 def test_a_change_in_an_imported_module_invalidates_the_cache(
     room: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -91,6 +93,7 @@ def test_a_change_in_an_imported_module_invalidates_the_cache(
     assert cache_hits(room, capsys, code=14) == [False, False]
 
 
+@pytest.mark.thorough
 def test_a_spec_that_reads_the_environment_is_never_cached(
     room: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -113,6 +116,7 @@ def test_a_corrupt_cache_entry_is_a_miss(room: Path, capsys: pytest.CaptureFixtu
     assert cache_hits(room, capsys) == [True, True]
 
 
+@pytest.mark.thorough
 def test_nothing_is_cached_if_the_cache_is_off(
     room: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -121,6 +125,7 @@ def test_nothing_is_cached_if_the_cache_is_off(
     assert cache_hits(room, capsys) == [False, False]
 
 
+@pytest.mark.thorough
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows has no fork")
 @pytest.mark.filterwarnings("ignore:.*fork")
 def test_concurrent_gates_can_share_a_cache(

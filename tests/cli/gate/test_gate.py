@@ -53,6 +53,7 @@ def test_a_spec_that_matches_its_manifest_passes(
     assert " red" not in text
 
 
+@pytest.mark.thorough
 def test_slow_models_are_run_with_all(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     write_room_spec(tmp_path)
     assert run_gate(tmp_path, "--all", "--json") == 0
@@ -62,6 +63,7 @@ def test_slow_models_are_run_with_all(tmp_path: Path, capsys: pytest.CaptureFixt
     assert [each["orbits"] for each in runs] == [2, 3, 2]
 
 
+@pytest.mark.thorough
 def test_a_claim_listed_as_proved_is_proved_again(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -79,6 +81,7 @@ def test_a_claim_listed_as_proved_is_proved_again(
     assert "`evaluation`" not in text
 
 
+@pytest.mark.thorough
 def test_a_claim_listed_as_proved_for_all_sizes_is_proved_for_all_sizes(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -360,6 +363,7 @@ def test_an_undeclared_constraint_fails_the_gate(
     assert 'add `within = ["dark"]`' in captured_output(capsys, tmp_path)
 
 
+@pytest.mark.thorough
 def test_an_action_that_is_never_taken_fails_unless_declared(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -376,6 +380,7 @@ def test_an_action_that_is_never_taken_fails_unless_declared(
     assert run_gate(tmp_path) == 0
 
 
+@pytest.mark.thorough
 def test_an_unreached_cover_fails_unless_declared(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -561,6 +566,7 @@ def test_json_has_the_results_and_the_mismatches(
     )
 
 
+@pytest.mark.thorough
 def test_parallel_and_serial_gates_give_the_same_report(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -641,6 +647,7 @@ VACUOUS_CLAIM = """    @invariant
 """
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("untested", "code", "sentence"),
     [

@@ -14,6 +14,7 @@ from modelcheck.commands.init import starter_files
 ROOT = Path(__file__).parents[3]
 
 
+@pytest.mark.thorough
 @pytest.mark.skipif(sys.platform == "win32", reason="the action brings its own shell there")
 def test_the_action_annotates_the_error_and_exits_with_the_code_of_the_check(
     tmp_path: Path,

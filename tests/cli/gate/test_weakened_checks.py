@@ -469,6 +469,7 @@ HARMLESS: Final[dict[str, Change]] = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", HARMLESS)
 def test_a_harmless_change_passes_without_a_note(
     name: str, specs: Path, capsys: pytest.CaptureFixture[str]

@@ -22,6 +22,7 @@ def run_gate(path: Path) -> int:
     return run(["gate", str(path), "--workers", "1"])
 
 
+@pytest.mark.thorough
 def test_a_spec_gets_a_manifest_that_the_gate_accepts(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -109,6 +110,7 @@ def test_no_manifest_is_written_for_a_variant_with_an_undeclared_violation(
     assert run_gate(path) == 0
 
 
+@pytest.mark.thorough
 def test_non_ascii_names_and_folders_with_spaces_are_supported(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -130,12 +132,14 @@ DARK = """    @invariant
 BRIEF = 'holds = ["one_lamp"]\n'
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("text", [BRIEF, f"[models.default]\n{BRIEF}"])
 def test_a_brief_manifest_lists_only_the_claims_that_hold(tmp_path: Path, text: str) -> None:
     path = write_room_spec(tmp_path, manifest=text)
     assert run_gate(path) == 0  # the variant violates what it declares
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("before", "after", "sentence"),
     [
@@ -170,6 +174,7 @@ def test_a_brief_manifest_stays_brief(tmp_path: Path) -> None:
     assert run_gate(path) == 0
 
 
+@pytest.mark.thorough
 def test_summary_pages_must_be_up_to_date(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -208,6 +213,7 @@ def test_summary_pages_in_the_released_wording_are_not_stale(tmp_path: Path) -> 
     assert "Each claim was checked" in (folder / "verified.md").read_text(encoding="utf-8")
 
 
+@pytest.mark.thorough
 def test_summary_pages_start_with_the_overall_verdict(tmp_path: Path) -> None:
     (tmp_path / "modelcheck.toml").write_text('[folder]\npages = "verified"\n', encoding="utf-8")
     write_room_spec(tmp_path)
@@ -223,6 +229,7 @@ def test_summary_pages_start_with_the_overall_verdict(tmp_path: Path) -> None:
     assert run_gate(tmp_path) == 14
 
 
+@pytest.mark.thorough
 def test_summary_pages_include_specs_with_cached_verdicts(tmp_path: Path) -> None:
     folder = tmp_path / "house"
     folder.mkdir()
@@ -242,6 +249,7 @@ FULL = f"{COUNTS}, holds = []".split(", ")
 DEFAULT_ONLY = MANIFEST[: MANIFEST.index("\n[models.large]")]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "text",
     [
@@ -292,6 +300,7 @@ def test_a_comment_above_a_table_stays_above_that_table(tmp_path: Path) -> None:
     assert path.with_suffix(".toml").read_text(encoding="utf-8") == right
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("before", "edited"),
     [(BRIEF.replace("one", "no"), "# Mine.\n"), (None, BRIEF), ("holds = []", None)],
@@ -321,6 +330,7 @@ def test_an_edit_made_while_the_prompt_waits_is_kept(
     assert (manifest.read_text(encoding="utf-8") if manifest.exists() else None) == edited
 
 
+@pytest.mark.thorough
 def test_recording_a_violation_of_the_spec_itself_gives_a_warning(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

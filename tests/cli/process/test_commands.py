@@ -40,6 +40,7 @@ COMMANDS = sorted({*mc_group.list_commands(click.Context(mc_group))} - {"explore
 """`mc explore` runs until it is interrupted; see `explorer/test_server.py`."""
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("command", COMMANDS)
 def test_a_command_works_in_a_fresh_process(
     command: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

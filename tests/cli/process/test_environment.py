@@ -75,6 +75,7 @@ def test_control_characters_in_names_are_escaped(
     assert "\x1b" not in capsys.readouterr().err
 
 
+@pytest.mark.thorough
 def test_a_report_to_dev_stdout_is_appended(tmp_path: Path) -> None:
     write_room_spec(tmp_path)
     log = tmp_path / "all.log"

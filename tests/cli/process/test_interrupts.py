@@ -154,6 +154,7 @@ class Holes(Spec):
 """A pigeonhole problem: quick to encode, and too hard for any solver."""
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("after_s", "words"),
     [

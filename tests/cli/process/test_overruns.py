@@ -71,6 +71,7 @@ def run_mc(folder: Path, *words: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run([MC, *words], cwd=folder, capture_output=True, text=True, check=False)
 
 
+@pytest.mark.thorough
 def test_a_killed_check_keeps_its_violations(tmp_path: Path) -> None:
     write_spec(tmp_path, ALLOCATE, limit=1)
     process = run_mc(tmp_path, "check", "spec.py", "--keep-going", "--json", *MEMORY)

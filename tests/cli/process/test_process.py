@@ -35,6 +35,7 @@ def wait_for_exit(child: pexpect.spawn[str]) -> int | None:
     return child.exitstatus
 
 
+@pytest.mark.thorough
 def test_a_closed_output_pipe_is_not_an_error() -> None:
     with subprocess.Popen(
         [MC, "check", ISIS, "--json"], cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.PIPE
@@ -78,6 +79,7 @@ def test_ctrl_c_during_start_up_imports_is_reported_as_an_interrupt() -> None:
     assert (done.returncode, done.stderr) == (20, "interrupted: nothing was established\n")
 
 
+@pytest.mark.thorough
 def test_a_report_can_be_written_to_a_pipe() -> None:
     # `/dev/stdout` resolves to a name that does not exist, such as `pipe:[1234]`.
     if not Path("/dev/stdout").exists():
@@ -88,6 +90,7 @@ def test_a_report_can_be_written_to_a_pipe() -> None:
     assert b'"schema": "modelcheck/1"' in completed.stdout
 
 
+@pytest.mark.thorough
 def test_a_full_disk_is_reported() -> None:
     if not Path("/dev/full").exists():
         pytest.skip("this system has no /dev/full")
@@ -136,6 +139,7 @@ def test_a_low_address_space_limit_never_causes_a_traceback(kilobytes: int, spec
     )
 
 
+@pytest.mark.thorough
 def test_without_llvmlite_the_python_engine_runs_with_one_note(tmp_path: Path) -> None:
     hidden = tmp_path / "llvmlite"
     hidden.mkdir()
@@ -155,6 +159,7 @@ def test_without_llvmlite_the_python_engine_runs_with_one_note(tmp_path: Path) -
     assert completed.returncode == 0
 
 
+@pytest.mark.thorough
 def test_there_is_no_progress_or_colour_without_a_terminal() -> None:
     command = [MC, "check", ISIS]
     completed = subprocess.run(command, cwd=ROOT, capture_output=True, check=False)
@@ -163,6 +168,7 @@ def test_there_is_no_progress_or_colour_without_a_terminal() -> None:
     assert b"\x1b" not in completed.stdout
 
 
+@pytest.mark.thorough
 def test_a_terminal_gets_progress_and_ctrl_c_reports_the_statistics_so_far() -> None:
     child = spawn_in_terminal("check", ISIS, "-p", "Receiver=4", "--engine", "python")
     child.expect(r"\d states, [\d,]+ in the frontier, [\d,]+ generated/s, depth \d+, \d+ s")
@@ -172,6 +178,7 @@ def test_a_terminal_gets_progress_and_ctrl_c_reports_the_statistics_so_far() -> 
     assert wait_for_exit(child) == 20
 
 
+@pytest.mark.thorough
 def test_a_piped_report_respects_the_columns_variable(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -219,12 +226,14 @@ def test_an_invalid_duration_is_rejected(capsys: pytest.CaptureFixture[str]) -> 
         assert f"'{time}' is not a time (e.g. 30" in capsys.readouterr().err
 
 
+@pytest.mark.thorough
 def test_a_terminal_gets_colour() -> None:
     child = spawn_in_terminal("check", ISIS, "--color", "auto")
     child.expect(re.escape("\x1b[32mholds\x1b[0m"))
     assert wait_for_exit(child) == 0
 
 
+@pytest.mark.thorough
 def test_the_debugger_stops_inside_the_chosen_step_in_user_code() -> None:
     child = spawn_in_terminal("debug", f"{ISIS}::WithoutTieBreak", "--property", "total_order")
     child.expect(r"step 12 of 12 for history.total_order: Receiver2 learn")
@@ -341,6 +350,7 @@ def test_the_hash_seed_changes_no_byte_of_the_report() -> None:
     assert reports[0]
 
 
+@pytest.mark.thorough
 def test_replay_names_the_first_step_that_is_not_allowed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

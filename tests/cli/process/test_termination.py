@@ -140,6 +140,7 @@ def test_sys_exit_is_rejected_at_its_line(
     assert run(["gate", str(path)]) == 150
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("command", ["check", "simulate", "bmc", "prove", "mutate"])
 def test_a_crash_does_not_stop_the_next_spec_of_a_folder(
     command: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
@@ -152,6 +153,7 @@ def test_a_crash_does_not_stop_the_next_spec_of_a_folder(
     assert "Room" in output
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("start", ["fork", "spawn"])
 def test_a_spec_cannot_change_the_process_of_the_next(
     start: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

@@ -138,6 +138,7 @@ def test_a_spec_that_ends_its_process_does_not_end_the_watch(session: Session) -
     assert "exit code 0" in session.output
 
 
+@pytest.mark.thorough
 def test_a_save_cancels_the_search_and_ctrl_c_leaves_no_process(session: Session) -> None:
     endless = "print('loaded')\n" + SPEC.replace(" % 4", "").replace("< 4", ">= 0")
     session.write("ring.py", endless)

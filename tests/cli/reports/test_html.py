@@ -136,6 +136,7 @@ def test_stepping_past_the_end_of_a_lasso_returns_to_the_loop_start(browser_tab:
     assert browser_tab.inner_text(".bar h2").startswith("Step 2")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("words", "code"),
     [
@@ -161,6 +162,7 @@ def test_the_diagram_has_a_text_alternative_for_screen_readers(browser_tab: Page
     assert "the claim is violated" in (steps.nth(12).text_content() or "")
 
 
+@pytest.mark.thorough
 def test_a_step_adds_little_to_the_page() -> None:
     text = html_report(f"check {SPECS / 'isis.py'}::WithoutTieBreak")
     assert len(text.encode()) / text.count("<li data-step=") * 60 < 1_000_000

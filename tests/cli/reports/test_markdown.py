@@ -137,6 +137,7 @@ def test_escaped_text_renders_as_itself(text: str) -> None:
         )
 
 
+@pytest.mark.thorough
 @settings(deadline=None)
 @given(st.text("a `|\\", min_size=1, max_size=8))
 def test_code_renders_as_itself(text: str) -> None:

@@ -267,6 +267,7 @@ def test_a_replay_says_where_a_process_is_instead(mc: Mc) -> None:
     assert "because diner[0] is at think" in mc("replay s.py::Forks saved.json")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("spec", "lanes"),
     [

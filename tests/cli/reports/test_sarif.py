@@ -52,6 +52,7 @@ def log_of(*problems: Problem) -> dict[str, Any]:
     return json.loads(sarif_log([sarif_fragment(problems)]))["runs"][0]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("command", ["check", "gate"])
 @pytest.mark.parametrize("is_absolute", [False, True])
 def test_a_log_has_the_fields_that_github_requires(
@@ -99,6 +100,7 @@ def test_a_long_trace_keeps_both_ends() -> None:
     assert (texts[0], texts[4999], texts[-1]) == ("0", "3 steps are left out", "10000")
 
 
+@pytest.mark.thorough
 def test_warnings_are_dropped_before_errors_at_the_result_limit() -> None:
     warning = sarif_fragment([replace(ERROR, is_viable=True)])
     (log,) = json.loads(sarif_log([*[warning] * 25_000, sarif_fragment([ERROR])]))["runs"]

@@ -222,6 +222,7 @@ def test_the_whole_graph_has_the_published_number_of_states(
     assert "graph in g.dot: 288 nodes" in capsys.readouterr().err  # as TLC counts for TwoPhase
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("spec", "show"),
     [

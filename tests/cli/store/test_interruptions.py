@@ -64,6 +64,7 @@ def test_a_signal_saves_a_checkpoint_from_which_the_search_finishes(
     assert report(store, capsys)["distinct"] == 432
 
 
+@pytest.mark.thorough
 def test_a_finished_store_gives_its_result_again_without_searching(store, capsys, monkeypatch):
     first, before = report(store, capsys), contents(store)
     monkeypatch.delattr(Node, "expand")

@@ -43,6 +43,7 @@ def answer(result):
     return result.statistics, verdicts, [each and len(each.steps) for each in traces]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("name", "has_other_layout"), [("plain", False), ("symmetric", False), ("plain", True)]
 )

@@ -119,6 +119,7 @@ def write(text: str, folder: Path) -> Path:
     return path
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("last", "step", "engine", "is_compiled"),
     [
@@ -181,6 +182,7 @@ def test_a_bounded_check_evaluates_a_temporal_claim_beyond_the_table(tmp_path: P
     assert [*outcome.result.violated] == ["moves_on"]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("engine", ["python", pytest.param("auto", marks=pytest.mark.thorough)])
 @pytest.mark.parametrize(("is_guarded", "states"), [(True, 3), (False, 6)])
 def test_a_stored_none_sends_the_spec_to_the_python_tier(

@@ -32,6 +32,7 @@ def test_the_three_semantics_agree_on_a_spec(path: Path) -> None:
     assert explored.steps > 0
 
 
+@pytest.mark.thorough
 @every_spec
 def test_the_three_semantics_agree_on_what_variants_change(path: Path) -> None:
     base = lower_cached_spec(path, main_spec_name(path)).module

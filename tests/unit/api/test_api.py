@@ -88,6 +88,7 @@ def test_a_result_has_the_verdict_the_claims_and_the_figures() -> None:
     result.must_hold()
 
 
+@pytest.mark.thorough
 def test_a_trace_has_plain_python_values() -> None:
     result = check_in_process(CheckRequest(f"{SPECS}/isis.py::WithoutTieBreak"))
     trace = result.claims["total_order"].run

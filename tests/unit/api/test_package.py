@@ -77,6 +77,7 @@ NOT_FOR_A_PLAIN_CHECK = (
 )
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("source", [SWITCH, FUSE], ids=["safety", "acyclic_liveness"])
 def test_a_repeated_check_that_holds_imports_no_code_generator_cycle_search_or_explanation(
     source: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

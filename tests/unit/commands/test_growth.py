@@ -60,6 +60,7 @@ def test_the_suggested_constraint_makes_the_search_finite(
     assert result.stopped is Reason.CONSTRAINT
 
 
+@pytest.mark.thorough
 def test_a_large_finite_state_space_has_no_growing_field() -> None:
     program = load_program(INFINITE, "Large")
     assert find_growth(spec_model(program), program.module, seconds=600) is None

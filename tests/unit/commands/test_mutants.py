@@ -200,6 +200,7 @@ def test_the_mutation_score_must_reach_the_floor_in_the_manifest(
     assert schema_errors(report) == []
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("floor", "code"), [(66, 0), (67, 14)])
 def test_gate_all_enforces_the_mutation_floor(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], floor: int, code: int
@@ -313,6 +314,7 @@ class Sender(Spec):
 """
 
 
+@pytest.mark.thorough
 def test_an_infinite_mutant_of_a_finite_spec_is_undecided(tmp_path: Path) -> None:
     (path := tmp_path / "sender.py").write_text(COUNTER_SPEC, encoding="utf-8")
     notes, progress = [], []

@@ -141,6 +141,7 @@ def test_a_stack_has_the_guarantees_of_its_lower_layer(
     assert violations(check(compiled(file))).keys() == violated
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("layer", "violated"),
     [
@@ -192,6 +193,7 @@ class Forgetful(Layer[Q, V]):
 """
 
 
+@pytest.mark.thorough
 def test_a_custom_layer_replaces_the_one_below_on_both_tiers() -> None:
     text = load("CausalBroadcast", "int", arguments=", Forgetful", messages=1).source.text
     text = text.replace("class S(", f"{CUSTOM_LAYER}class S(")

@@ -177,6 +177,7 @@ CROSSED = {"ann": "deliver x, deliver y", "bob": "deliver y, deliver x"}
 DELIVER = "        self.history.deliver(p, m)"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("delivery", "files", "hidden"),
     [
@@ -194,6 +195,7 @@ def test_events_that_the_log_does_not_fix_are_searched_for(delivery, files, hidd
     assert outcome(spec, files, "history.total_order", hidden=hidden) == ("conforms",)
 
 
+@pytest.mark.thorough
 def test_a_message_that_no_line_names_may_keep_the_claims():
     files, claim = {"all": "deliver x ann, deliver"}, "history.no_duplication"
     alone = (("Process", "1"),)

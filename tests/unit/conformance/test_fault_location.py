@@ -165,6 +165,7 @@ def test_an_action_that_is_never_logged_is_offered_as_hidden(
     assert divergence.hints[0].endswith("pass --hidden collect.")
 
 
+@pytest.mark.thorough
 def test_a_wrong_value_is_found_behind_hidden_steps(tmp_path: Path) -> None:
     rng = seeded(3)
     logs = without(run_isis(rng, 10), "collect")

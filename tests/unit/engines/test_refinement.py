@@ -834,6 +834,7 @@ def test_an_unmatched_initial_state_is_reported(path: Path) -> None:
     ]
 
 
+@pytest.mark.thorough
 def test_a_variant_may_but_need_not_declare_that_it_violates_the_refinement(path: Path) -> None:
     for name, actual in (("Late", ["counted"]), ("Begun", ["counted"]), ("Unnamed", ["few"])):
         report, _ = run_cli_json("check", f"{path}::Vote", "--variant", name)

@@ -111,6 +111,7 @@ def check(folder: Path, engine: str, abstract: str = ABSTRACT, name: str = "") -
     return run(["check", f"{folder / 'left.py'}{name}", "--engine", engine, "--cross-check", "200"])
 
 
+@pytest.mark.thorough
 @ENGINES
 def test_a_mapping_without_the_fields_of_the_history_holds_and_is_cross_checked(
     engine: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
@@ -121,6 +122,7 @@ def test_a_mapping_without_the_fields_of_the_history_holds_and_is_cross_checked(
     assert module.has_bodies == (engine != "Python tier")
 
 
+@pytest.mark.thorough
 @ENGINES
 def test_a_step_that_the_spec_with_the_history_lacks_violates_the_mapping(
     engine: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]

@@ -128,6 +128,7 @@ CALLS: dict[type, list[tuple[str, tuple[int, ...], tuple[object, ...]]]] = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("cls", CALLS)
 def test_the_verdicts_after_each_event_are_those_of_all_permutations(cls: type) -> None:
     rng, verdicts = random.Random(1), Counter[tuple[bool, bool]]()  # noqa: S311

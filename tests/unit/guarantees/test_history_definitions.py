@@ -172,6 +172,7 @@ CASES = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("case", CASES)
 def test_each_guarantee_agrees_with_its_definition(case: str) -> None:
     cls, generate, names, naive = CASES[case]

@@ -113,6 +113,7 @@ def unproved(path: str, for_all: tuple[str, ...] = SORTS) -> set[str]:
     return {*names, "evaluation"} - reprove(spec, [*names, "evaluation"], 600, for_all).proved
 
 
+@pytest.mark.thorough
 def test_total_order_is_proved_for_every_size(tmp_path: Path) -> None:
     assert not unproved(write(tmp_path, {}))
 

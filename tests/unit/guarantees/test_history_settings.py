@@ -220,12 +220,14 @@ def subclassed(members: str, tmp_path: Path, *, extra: str = "") -> Path:
     return path
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", ["uniform_total_order", "global_order"])
 def test_a_subclass_keeps_a_claim_whose_name_a_later_release_took(name: str, tmp_path: Path):
     path = subclassed(f"\n    @invariant\n    def {name}(self) -> bool: return False", tmp_path)
     assert check(path, engine="python").claims[f"h.{name}"].verdict == "violated"
 
 
+@pytest.mark.thorough
 def test_a_subclass_may_extend_a_formula_in_the_python_tier(tmp_path: Path):
     members = """
     @temporal
@@ -249,6 +251,7 @@ def test_a_call_of_the_inherited_constructor_is_named_as_what_cannot_be_compiled
     assert error.value.diagnostics[0].code == "MC155"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("destinations", ["range(2)", "{0: 0, 1: 0}", "iter([0, 1])"])
 def test_destinations_may_be_any_iterable(destinations: str, tmp_path: Path):
     script = f"multicast(0, 7, {destinations}); deliver(0, 7)"

@@ -229,6 +229,7 @@ def test_the_claims_that_a_subclass_adds_are_checked() -> None:
     assert {*violations(result)} == {"history.own", *UNIFORM}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "edits",
     [
@@ -323,6 +324,7 @@ def test_a_claim_without_its_decorator_is_reported_in_a_spec_with_a_history() ->
 # Bad input
 
 
+@pytest.mark.thorough
 @on_both_tiers
 def test_a_spec_that_never_delivers_misses_a_cover(tier: Tier) -> None:
     result = check(tier(load({'self.history.deliver(p, "hello")': "pass"}), "S"))
@@ -452,6 +454,7 @@ def test_the_compiler_never_blames_the_package(edits: dict[str, str]) -> None:
     assert {each.span.path for each in raised.value.diagnostics} == {"spec.py"}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("edits", "problem"),
     [

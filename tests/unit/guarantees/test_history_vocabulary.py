@@ -137,6 +137,7 @@ def write(folder: Path, kind: str, promises: str, lemma: str, members: str = "pa
     return path
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("kind", "promises", "names"),
     [
@@ -183,6 +184,7 @@ def test_a_predicate_without_its_fields_names_the_promise_to_add(
     assert f"`{promise}`" in capsys.readouterr().out
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("members", "claim"),
     [

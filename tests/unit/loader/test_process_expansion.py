@@ -327,6 +327,7 @@ NEW_HELPER: Final = """(Base):
         yield from super().bump()"""
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("subclass", SUBCLASSES)
 def test_a_subclass_in_another_file_behaves_as_its_generators(
     subclass: str, tmp_path: Path

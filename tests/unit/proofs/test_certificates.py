@@ -151,6 +151,7 @@ def rejection_code(certificate: Certificate, spec: str | None = None) -> str:
     return diagnostic.code
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("for_all", [(), ("N",)])
 def test_a_certificate_of_proofs_is_accepted(for_all: tuple[str, ...]) -> None:
     certificate = cached_certificate("stairs.py", *for_all)
@@ -324,6 +325,7 @@ def _forgeries(original: Certificate) -> dict[str, Certificate]:
     }
 
 
+@pytest.mark.thorough
 def test_a_tampered_certificate_with_a_valid_digest_is_rejected() -> None:
     for name, forged in _forgeries(cached_certificate("stairs.py", "N")).items():
         assert rejection_code(forged) == "MC361", name

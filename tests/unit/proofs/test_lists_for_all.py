@@ -72,6 +72,7 @@ def test_a_broken_variant_is_not_proved(name: str, variant: str, broken: str) ->
 BAG: Final = {"members": "bag: Counter[P] = Counter()", "body": "self.bag[p] = 1"}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "parts",
     [

@@ -80,6 +80,7 @@ def test_unsat_is_answered_only_if_no_small_model_exists() -> None:
     assert min(answers["Unsat"], answers["Sat"]) > MIN_ANSWERS
 
 
+@pytest.mark.thorough
 @seed(1)
 @settings(max_examples=60, deadline=None, database=None)
 @given(formulas, formulas)

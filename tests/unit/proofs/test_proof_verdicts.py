@@ -94,6 +94,7 @@ class Votes(Spec):
 """
 
 
+@pytest.mark.thorough
 def test_a_later_action_does_not_erase_the_failure_of_an_earlier_one(tmp_path: Path) -> None:
     """The query for `vote` is hard enough to be split into cases, all of which are proved."""
     (stays,) = prove(tmp_path, VOTES, "Process", only=("stays",)).result.properties

@@ -42,6 +42,7 @@ def try_templates(name: str) -> Trial:
     return trials.try_lemmas(rank_lemmas(spec, NO_DEADLINE))
 
 
+@pytest.mark.thorough
 def test_a_set_of_packets_yields_the_lemmas_of_a_hand_proof() -> None:
     spec = load("FifoPackets")
     lemmas = rank_lemmas(spec, NO_DEADLINE)

@@ -180,6 +180,7 @@ def with_hints(certificate: Certificate, name: str, hints: Hints) -> Certificate
     return replace(certificate, inductions=(replace(first, obligations=tuple(changed)), *others))
 
 
+@pytest.mark.thorough
 def test_a_forged_certificate_is_rejected(certificate: Certificate) -> None:
     first, *others = certificate.inductions
     forgeries = [

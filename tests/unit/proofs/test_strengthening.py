@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from random import Random
 
+import pytest
 from support.spec_library import SPECS
 
 from modelcheck.engines.native.abi.packing import pack_state, scalar_fields, unrank
@@ -83,6 +84,7 @@ def prove_two_phase_without_lemmas(folder: Path) -> Result:
     return prove_spec(str(path))
 
 
+@pytest.mark.thorough
 def test_inferred_lemmas_pasted_into_the_spec_prove_the_claim(tmp_path: Path) -> None:
     result = prove_two_phase_without_lemmas(tmp_path)
     assert {each.name for each in result.properties if isinstance(each.verdict, Holds)} == {

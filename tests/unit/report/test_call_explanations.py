@@ -136,6 +136,7 @@ def assert_true(text: str, events: list[Event], guarantee: str) -> None:
         ]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("name", "count"), [("Calls", 25), ("Uncompiled", 4)])
 def test_exactly_the_violations_have_a_sentence_and_it_is_true(
     tmp_path: Path, name: str, count: int

@@ -489,6 +489,7 @@ def test_a_finished_trace_shows_the_guard_that_a_process_waits_on() -> None:
     ]
 
 
+@pytest.mark.thorough
 def test_the_point_of_no_return_is_marked() -> None:
     spec = Path(__file__).parents[3] / "specs" / "isis.py"
     for has_pictures, lost in ((True, 6), (False, None)):

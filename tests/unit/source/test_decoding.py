@@ -52,6 +52,7 @@ def resave(path: Path, encoding: str) -> None:
     path.write_bytes(text.encode(encoding))
 
 
+@pytest.mark.thorough
 def test_a_manifest_is_read_in_any_encoding(tmp_path: Path, encoding: str) -> None:
     manifest = write_room_spec(tmp_path, manifest=MANIFEST).with_suffix(".toml")
     resave(manifest, encoding)
