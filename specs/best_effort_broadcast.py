@@ -151,7 +151,7 @@ class BestEffortBroadcast(Spec):
         )
 
 
-@variant(breaks=("agreement_when_quiet", "history.agreement"))
+@variant(breaks=("history.agreement_when_quiet", "history.agreement"))
 class ExpectingAgreement(BestEffortBroadcast):
     """Also promise agreement: it holds with `F` = 0, but one crash of the sender violates it."""
 
@@ -168,16 +168,11 @@ class ExpectingAgreement(BestEffortBroadcast):
                 "validity",
                 "validity_when_quiet",
                 "agreement",
+                "agreement_when_quiet",
             ),
             is_correct=self.faults.is_up,
             is_quiet=self.quiet,
         )
-
-    @invariant
-    def agreement_when_quiet(self, p: Process, q: Process) -> bool:
-        """At quiescence, either all correct processes have delivered or none has."""
-        are_correct = self.faults.is_up(p) and self.faults.is_up(q)
-        return not (self.quiet() and are_correct) or self.delivered(p) == self.delivered(q)
 
 
 @variant(breaks="history.no_duplication")

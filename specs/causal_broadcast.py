@@ -94,6 +94,7 @@ class CausalBroadcast(Spec):
                 "causal_order",
                 "fifo_order",
                 "no_duplication",
+                "no_creation",
                 "validity",
                 "validity_when_quiet",
             ),

@@ -76,6 +76,7 @@ class CausalRefinement(CausalBroadcast):
                 "causal_order",
                 "fifo_order",
                 "no_duplication",
+                "no_creation",
                 "validity",
                 "validity_when_quiet",
             ),

@@ -64,6 +64,7 @@ class SequencerRefinement(SequencerTotalOrder):
                 "pairwise_total_order",
                 "fifo_order",
                 "no_duplication",
+                "no_creation",
                 "validity",
                 "validity_when_quiet",
             ),

@@ -112,6 +112,7 @@ class SequencerTotalOrder(Spec):
                 "pairwise_total_order",
                 "fifo_order",
                 "no_duplication",
+                "no_creation",
                 "validity",
                 "validity_when_quiet",
             ),

@@ -122,8 +122,9 @@ class SequentialBFS:
         while self._expanded < len(self._states):
             # Here every state at `_depth` is stored, and none of them is expanded.
             self._level_starts.append(self._expanded)
-            # A violation stops the search only between levels, so every claim that fails at the
-            # least depth is found, whatever the order of the actions.
+            # A violation stops the search only between levels, so every invariant that fails at the
+            # least depth is found, whatever the order of the actions.  A deadlock or an action's
+            # error at that depth would show only in the next expansion.
             if self._hits.has_violation and not self._options.keep_going:
                 raise _StopSearch(Reason.STOPPED)
             if any(name == self._options.goal for _, name in self._hits.by_name):

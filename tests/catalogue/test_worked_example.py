@@ -95,10 +95,13 @@ def test_a_trace_from_before_a_change_of_promises_is_compared_by_its_other_field
     for step in witness_steps(older):
         kept = {name: x for name, x in step["state"].items() if not name.startswith("history.")}
         step["state"] = {**kept, "history.messages": [], "history.has_delivery": False}
-    witness_steps(older)[14]["state"]["log"]["Receiver2"] = ["Message1", "Message2"]
     path = tmp_path / "older.json"
     path.write_text(json.dumps(older), encoding="utf-8")
     assert run(["replay", SPEC, str(path)]) == 0
+    capsys.readouterr()
+    witness_steps(older)[14]["state"]["log"]["Receiver2"] = ["Message1", "Message2"]
+    path.write_text(json.dumps(older), encoding="utf-8")
+    assert run(["replay", SPEC, str(path)]) == 12
     summary = capsys.readouterr().out.partition("\n\n")[0]
     assert "step 14" in summary
     assert "log" in summary

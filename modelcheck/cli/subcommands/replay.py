@@ -137,4 +137,6 @@ def _print_cross_replay(replay: CrossReplay, layout: RenderOptions) -> int:
 
     summary = summarize_cross_replay(replay, layout.width)
     emit(replay_text.cross_replay_text(replay.spec.loaded.module, summary, layout))
-    return ExitCode.HOLDS if replay.result.refused is None else ExitCode.SAFETY
+    # Another class may reach other states, but the trace's own class must not.
+    differs = replay.result.divergence and replay.saved_class == replay.spec.loaded.module.name
+    return ExitCode.SAFETY if replay.result.refused or differs else ExitCode.HOLDS

@@ -52,6 +52,6 @@ def nontrivial_sccs(
                     scc = stack[root_position:]
                     del stack[root_position:]
                     index.update(dict.fromkeys(scc, finished))
-                    # The graphs have no self-loops, so a single node is on no cycle.
+                    # Callers whose graphs have self-loops add single nodes themselves.
                     if len(scc) > 1:
                         yield scc

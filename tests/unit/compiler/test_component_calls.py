@@ -35,3 +35,9 @@ def test_a_missing_method_of_a_standard_component_gets_the_list_of_its_methods(t
     (path := tmp_path / "idle.py").write_text(SPEC.format(done="not self.links.pending()"))
     assert run(["check", str(path)]) == 150
     assert "its methods are `is_idle`, `receive`, `send`" in capsys.readouterr().err
+
+
+def test_a_missing_field_of_a_standard_component_gets_the_list_of_its_fields(tmp_path, capsys):
+    (path := tmp_path / "idle.py").write_text(SPEC.format(done="not self.links.net"))
+    assert run(["check", str(path)]) == 150
+    assert "use one of its fields, `queues`" in capsys.readouterr().err

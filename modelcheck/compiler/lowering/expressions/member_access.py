@@ -28,8 +28,9 @@ from modelcheck.lang import old as old_intrinsic
 from modelcheck.loader.errors.classes import ClassAttribute, ComponentAsValue
 from modelcheck.loader.errors.expressions import InvalidOldArgument, OldOutsideStep, UnknownField
 from modelcheck.loader.errors.typing import UnknownAttribute, UnknownMember
+from modelcheck.loader.user_modules import is_component_module
 from modelcheck.passes.expr_properties import is_total, may_choose
-from modelcheck.source.quoting import did_you_mean
+from modelcheck.source.quoting import did_you_mean, quote_names
 from modelcheck.source.span import Span
 
 _LENGTH_ALIASES: Final = frozenset({"size", "length", "len"})
@@ -121,6 +122,8 @@ def unknown_field_diagnostic(node: ast.Attribute, instance: Instance, scope: Sco
         hint = "with these arguments it is not stored: record what you need in a field of your own"
     else:
         hint = did_you_mean(node.attr, sorted(instance.fields))
+        if instance.fields and any(is_component_module(base.__module__) for base in cls.__mro__):
+            hint = hint or f"use one of its fields, {quote_names(instance.fields)}, or declare it"
         hint = hint or f"declare it in the class, and initialise it: `{node.attr}: Type = ...`"
     return UnknownField(node.attr, cls.__name__, hint, span=scope.attribute_span(node))
 
