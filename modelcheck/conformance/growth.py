@@ -26,6 +26,7 @@ from modelcheck.loader.errors.classes import UnboundedParameter
 from modelcheck.loader.errors.typing import TooManyBindings
 from modelcheck.loader.execution import UserModule, diagnose_exception
 from modelcheck.loader.import_hooks import run_with_modules
+from modelcheck.loader.parameter_overrides import INTEGER_OPERATORS
 from modelcheck.loader.spec_file import IMPORT_LIMIT_S, LoadedFile, load_spec_file
 from modelcheck.loader.syntax.parameters import Declarations, find_parameters
 from modelcheck.loader.syntax.parser import compile_tree, parse, read_source
@@ -37,12 +38,8 @@ from modelcheck.source.quoting import did_you_mean, quote_names
 from modelcheck.source.span import Span, file_span
 
 _MAX_GROWN_SIZE: Final = 1 << 24
-_OPERATORS: Final[Mapping[type[ast.operator], Callable[[int, int], int]]] = {
-    ast.Add: operator.add,
-    ast.Sub: operator.sub,
-    ast.Mult: operator.mul,
-    ast.FloorDiv: operator.floordiv,
-}
+_OPERATORS: Final = {op: apply for op, apply in INTEGER_OPERATORS.items() if op is not ast.Mod}
+"""A remainder does not grow with its operands."""
 
 
 @dataclass(frozen=True)

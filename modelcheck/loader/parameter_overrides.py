@@ -37,7 +37,7 @@ _HISTORY_CONSTANTS: Final = {
 _MAX_VALUE_LENGTH: Final = 60
 """The maximum length of a value in a message."""
 
-_OPERATORS: Final[Mapping[type[ast.operator], Callable[[int, int], int]]] = {
+INTEGER_OPERATORS: Final[Mapping[type[ast.operator], Callable[[int, int], int]]] = {
     ast.Add: operator.add,
     ast.Sub: operator.sub,
     ast.Mult: operator.mul,
@@ -235,8 +235,8 @@ class _OverrideEvaluator:
                 return -self._evaluate_int(operand)
             case ast.BinOp(left, op, right):
                 operands = self._evaluate_int(left), self._evaluate_int(right)
-                if type(op) in _OPERATORS:
-                    return _OPERATORS[type(op)](*operands)
+                if type(op) in INTEGER_OPERATORS:
+                    return INTEGER_OPERATORS[type(op)](*operands)
             case ast.Name() | ast.Attribute():
                 number = self._resolve_reference(ast.unparse(tree))
                 if isinstance(number, int) and not isinstance(number, bool):

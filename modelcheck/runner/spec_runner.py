@@ -136,7 +136,7 @@ def resolve_claim_names(spec: PreparedSpec, names: tuple[str, ...]) -> tuple[str
     kinds = module.claim_kinds() | IMPLICIT_CLAIMS
     known = [name for name, kind in kinds.items() if kind.is_selectable]
     names = module.claim_names().resolve_all(names)
-    _validate_names(UnknownProperty, module, names, known, partial(promise_hint, module))
+    _validate_names(UnknownProperty, module, names, known)
     return names
 
 
@@ -151,20 +151,17 @@ def validate_constraint_names(spec: PreparedSpec, names: tuple[str, ...]) -> Non
 
 
 def _validate_names(
-    error: Callable[..., Diagnostic],
-    module: Module,
-    names: tuple[str, ...],
-    known: list[str],
-    exact_hint: Callable[[str], str | None] = lambda _: None,
+    error: Callable[..., Diagnostic], module: Module, names: tuple[str, ...], known: list[str]
 ) -> None:
+    def hint(name: str) -> str:
+        promise = promise_hint(module, name) if error is UnknownProperty else None
+        # The implicit claims always exist, so only the list of constraints can be empty.
+        advice = "name one of these" if known else "remove `--within`: the spec has no constraint"
+        return promise or did_you_mean(name, known) or advice
+
     present = quote_names(known) or "none"
-    # The implicit claims always exist, so only the list of constraints can be empty.
-    advice = "name one of these" if known else "remove `--within`: the spec has no constraint"
     if unknown := [name for name in names if name not in known]:
-        hints = (
-            (name, exact_hint(name) or did_you_mean(name, known) or advice) for name in unknown
-        )
-        raise ConfigError(*(error(module.name, name, present, hint) for name, hint in hints))
+        raise ConfigError(*(error(module.name, name, present, hint(name)) for name in unknown))
 
 
 class SpecRun:

@@ -331,10 +331,8 @@ def _as_place(expr: Expr) -> st.Place | None:
             return st.FieldPlace(name, type_, span=expr.span)
         case ex.Local(name, type_):
             return st.LocalPlace(name, type_, span=expr.span)
-        case ex.Lookup(operand, key, type_) | ex.Index(operand, key, type_) if base := _as_place(
-            operand
-        ):
-            return st.KeyPlace(base, key, type_, span=expr.span)
+        case ex.Lookup(table, key) | ex.Index(table, key) if base := _as_place(table):
+            return st.KeyPlace(base, key, expr.type, span=expr.span)
         case _:
             return None
 
