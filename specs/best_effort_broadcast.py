@@ -151,7 +151,7 @@ class BestEffortBroadcast(Spec):
         )
 
 
-@variant(breaks=("history.agreement_when_quiet", "history.agreement"))
+@variant(breaks=("agreement_when_quiet", "history.agreement"))
 class ExpectingAgreement(BestEffortBroadcast):
     """Also promise agreement: it holds with `F` = 0, but one crash of the sender violates it."""
 
@@ -168,11 +168,17 @@ class ExpectingAgreement(BestEffortBroadcast):
                 "validity",
                 "validity_when_quiet",
                 "agreement",
-                "agreement_when_quiet",
             ),
             is_correct=self.faults.is_up,
             is_quiet=self.quiet,
         )
+
+    # As a promise, it would give this variant other columns than its spec in `mc classify`.
+    @invariant
+    def agreement_when_quiet(self, p: Process, q: Process) -> bool:
+        """At quiescence, either all correct processes have delivered or none has."""
+        are_correct = self.faults.is_up(p) and self.faults.is_up(q)
+        return not (self.quiet() and are_correct) or self.delivered(p) == self.delivered(q)
 
 
 @variant(breaks="history.no_duplication")

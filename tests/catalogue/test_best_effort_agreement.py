@@ -32,5 +32,5 @@ def test_best_effort_broadcast_has_agreement_only_without_crashes(
     code = run([*COMMAND, "-p", crashes, "-p", f"Process={processes}"])
     report = json.loads(capsys.readouterr().out)
     depths = {each["name"]: each["depth"] for each in report["properties"]}
-    assert depths["history.agreement_when_quiet"] == steps
+    assert depths["agreement_when_quiet"] == steps
     assert code == (0 if steps is None else 12)

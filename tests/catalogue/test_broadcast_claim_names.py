@@ -10,7 +10,7 @@ from modelcheck.runner.spec_runner import resolve_claim_names
 
 pytestmark = pytest.mark.thorough
 
-RELIABLE = "no_creation no_duplication validity validity_when_quiet agreement agreement_when_quiet"
+RELIABLE = "no_creation no_duplication validity validity_when_quiet agreement"
 DELIVERY = {"delivery": "validity", "all_delivered_when_quiet": "validity_when_quiet"}
 
 
@@ -18,8 +18,8 @@ DELIVERY = {"delivery": "validity", "all_delivered_when_quiet": "validity_when_q
     ("spec", "kept", "renamed"),
     [
         ("best_effort_broadcast.py::ExpectingAgreement", RELIABLE, {}),
-        ("eager_reliable_broadcast.py", RELIABLE, {}),
-        ("uniform_reliable_broadcast.py", f"{RELIABLE} uniform_agreement", {}),
+        ("eager_reliable_broadcast.py", f"{RELIABLE} agreement_when_quiet", {}),
+        ("uniform_reliable_broadcast.py", f"{RELIABLE} agreement_when_quiet uniform_agreement", {}),
         (
             "fifo_broadcast.py",
             "fifo_order no_creation no_duplication",

@@ -59,7 +59,7 @@ LITERATURE: Final = {
         "no_creation no_duplication validity",
         AGREEMENT,
         {
-            "ExpectingAgreement": AGREEMENT | QUIET_AGREEMENT,
+            "ExpectingAgreement": AGREEMENT,
             "DuplicatingNetwork": AGREEMENT | {"no_duplication"},
             "WithoutOwnCopy": DELIVERY | QUIET_VALIDITY,
         },
