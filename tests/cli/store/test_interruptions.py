@@ -75,6 +75,7 @@ def test_a_finished_store_gives_its_result_again_without_searching(store, capsys
 def check_with_file_size_limit(store, size):
     import resource
 
+    sys.dont_write_bytecode = True  # A truncated `.pyc` would break every later import.
     resource.setrlimit(resource.RLIMIT_FSIZE, (size, size))
     sys.stdout = sys.stderr = output = io.StringIO()
     return check(store), output.getvalue()
