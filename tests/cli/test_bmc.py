@@ -39,6 +39,7 @@ print(code, "z3" in sys.modules)
     assert done.stdout.splitlines()[-1] == "0 False"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "words", [("bmc", "specs/g_set.py"), ("dump", "specs/g_set.py", "--stage", "smt")]
 )

@@ -223,6 +223,7 @@ def test_a_file_that_crashes_beside_others_is_reported_and_the_rows_keep_their_o
     assert result["exit_code"] == 20
 
 
+@pytest.mark.thorough
 def test_a_matrix_has_variants_under_their_spec_and_fits_the_terminal(capsys, monkeypatch):
     monkeypatch.setenv("COLUMNS", "60")
     long = "AnEchoWhoseNameLeavesNoRoomForItsVerdicts"

@@ -97,6 +97,7 @@ def test_a_copy_has_the_spec_its_manifest_and_its_imports(protocol, helpers, cap
     ]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_the_import_closure_has_the_modules_that_python_imports(protocol) -> None:
     spec = SPECS / f"{protocol}.py"

@@ -124,6 +124,7 @@ def test_a_later_pass_that_runs_out_of_stack_is_not_an_internal_error(
     assert "nested too deeply" in capsys.readouterr().err
 
 
+@pytest.mark.thorough
 def test_an_integer_of_5000_digits_is_reported_by_the_command(write):
     command = [sys.executable, "-m", "modelcheck", "check", write(step="self.x = 10**5000")]
     done = subprocess.run(command, capture_output=True, text=True, check=False)

@@ -112,6 +112,7 @@ class Server(Spec):
 """
 
 
+@pytest.mark.thorough
 @every_engine
 def test_a_dead_end_is_reported_when_time_runs_out(mc, monkeypatch, extra, engine):
     def record_counts(_, search):

@@ -104,6 +104,7 @@ def test_a_variant_is_violated_at_the_reported_sizes(
     assert "\nmodel      N = 4, T = 1, F = 1\n" in out
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("words", "expected"),
     [

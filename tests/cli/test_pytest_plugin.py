@@ -225,6 +225,7 @@ def test_a_vacuous_claim_is_a_warning(
     assert len(requests) == len(recorder.passed) == 1
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("mark", "line", "says"),
     [

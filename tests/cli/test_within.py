@@ -52,6 +52,7 @@ within = ["small"]
 """
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("spec", "manifest", "code", "sentence"),
     [
@@ -97,6 +98,7 @@ SECOND_CONSTRAINT = """
 """
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("engine", ["native", "python"])
 @pytest.mark.parametrize(
     ("spec", "words", "verdict", "within", "code"),

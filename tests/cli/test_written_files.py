@@ -168,6 +168,7 @@ def test_a_derived_path_is_replaced_only_if_mc_generated_it(
     assert "one_lamp" in Path(name).read_text(encoding="utf-8")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("variant", ["Bright", "BRIGHT"])
 def test_classes_of_one_name_are_exported_to_different_files(variant, capsys) -> None:
     other = SPEC.replace("Room", "Yard").replace("Bright", variant).replace("self.on", "self.lit")

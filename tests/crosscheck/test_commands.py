@@ -71,6 +71,7 @@ def test_a_disagreement_is_inconclusive_unless_the_cross_check_is_off(mc, comman
     assert mc(f"{command} --engine python --cross-check off")[0] == 0
 
 
+@pytest.mark.thorough
 def test_the_gate_does_not_reuse_a_result_that_was_not_cross_checked(mc):
     assert mc("gate s.py --write --yes --cross-check off")[0] == 0
     assert mc("gate s.py --cross-check off")[0] == 0
@@ -98,6 +99,7 @@ def test_json_has_the_disagreement(mc):
     assert (found["subject"], found["checker"], found["python"]) == ("n", "1", "2")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("form", ["text", "json", "html", "mermaid", "itf", "junit", "sarif"])
 def test_a_violation_that_the_search_missed_is_shown_in_every_format(mc, form):
     Path("s.py").write_text(MISSES, encoding="utf-8")

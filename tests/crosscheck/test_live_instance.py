@@ -249,6 +249,7 @@ def test_the_actions_of_components_are_compared(run):
     assert disagreement(outcome)[0][-1].startswith("links.receive(")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("is_sharded", [False, True])
 def test_a_native_search_also_has_its_stored_states_compared(run, tmp_path, is_sharded):
     store = tmp_path / "store" if is_sharded else None
@@ -295,6 +296,7 @@ def test_a_time_limit_does_not_turn_a_finding_into_holds(run, monkeypatch):
     assert (outcome.exit_code, outcome.reason) == (20, "time")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("path", sorted(SPECS.glob("*.py")), ids=lambda path: path.stem)
 def test_unusual_python_raises_no_alarm(path):
     def result(budget):

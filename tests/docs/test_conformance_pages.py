@@ -16,6 +16,7 @@ _FILE = re.compile(r'^```\w+ title="(.+?)"\n(.*?)^```$', re.MULTILINE | re.DOTAL
 _SESSION = re.compile(r"^```console\n\$ mc (.*?)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "page_name", ["how-to/conformance.md", "how-to/classify-logs.md", "reference/logs.md"]
 )

@@ -164,6 +164,7 @@ def cases(mark: str) -> list[object]:
     return [pytest.param(heading, code, id=heading) for heading, code in parts]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("heading", "code"), cases("?"))
 def test_following_a_help_gives_a_compiled_spec_with_the_same_verdicts_and_states(
     heading: str, code: str, tmp_path: Path
@@ -175,6 +176,7 @@ def test_following_a_help_gives_a_compiled_spec_with_the_same_verdicts_and_state
     assert before is None or behaviour(tmp_path / "spec.py") == before
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("heading", "code"), cases("!"))
 def test_a_rewrite_that_changes_the_behaviour_is_not_proposed(
     heading: str, code: str, tmp_path: Path

@@ -141,6 +141,7 @@ def rerun_page(page: str) -> str:
     return page
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("code", CODES)
 def test_a_page_matches_the_actual_output(
     code: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, pytestconfig: pytest.Config

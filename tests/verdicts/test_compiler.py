@@ -136,6 +136,7 @@ def search_spec(step: str, logs: str, items: str = "self.logs", tier: str = "") 
 
 
 class TestSearches:
+    @pytest.mark.thorough
     @pytest.mark.parametrize("items", ["self.logs", "self.keys"])
     @pytest.mark.parametrize("form", [*SEARCHES, *COMPILED_SEARCHES])
     def test_compiled_code_does_not_skip_an_error(
@@ -152,6 +153,7 @@ class TestSearches:
         step = (SEARCHES | COMPILED_SEARCHES)[form]
         assert outcome(check(search_spec(step, logs), *PYTHON_ENGINE)) == "MC409"
 
+    @pytest.mark.thorough
     @pytest.mark.parametrize("form", SEARCHES)
     @pytest.mark.parametrize(("logs", "items"), [(INVENTED, "self.logs"), (HIDDEN, "self.keys")])
     def test_the_python_tier_rejects_them_too(
@@ -159,6 +161,7 @@ class TestSearches:
     ) -> None:
         assert outcome(check(search_spec(SEARCHES[form], logs, items, UNCOMPILED))) == "MC409"
 
+    @pytest.mark.thorough
     @pytest.mark.parametrize("tier", ["", UNCOMPILED])
     @pytest.mark.parametrize(
         ("logs", "items", "expected"),
@@ -323,6 +326,7 @@ def ghost_spec(body: str, tier: str) -> str:
 
 @pytest.mark.parametrize("tier", ["", UNCOMPILED])
 class TestGhosts:
+    @pytest.mark.thorough
     @pytest.mark.parametrize(
         "body",
         [
@@ -359,6 +363,7 @@ class TestGhosts:
     ) -> None:
         assert outcome(check(ghost_spec(body, tier))) == "MC192"
 
+    @pytest.mark.thorough
     @pytest.mark.parametrize(
         "body",
         [

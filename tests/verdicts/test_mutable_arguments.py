@@ -67,6 +67,7 @@ def write_broker(tmp_path, job, poison, extra=""):
     return str(path)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("extra", ["", "scale: float = 0.5"], ids=["plain", "python_tier"])
 @pytest.mark.parametrize(("poison", "code"), [(1, 13), (2, 0)])
 @pytest.mark.parametrize("job", JOBS)

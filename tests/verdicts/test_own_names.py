@@ -56,6 +56,7 @@ def check(tmp_path, capsys):
     return check
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("flags", [(), ("--cross-check", "off")], ids=["default", "off"])
 @pytest.mark.parametrize("form", OWN_FORMS)
 def test_an_own_name_is_not_taken_for_the_languages(form, flags, check):

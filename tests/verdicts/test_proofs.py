@@ -110,6 +110,7 @@ def test_a_string_that_leaves_its_literal_at_a_larger_size_is_not_proved_to_fit(
     assert mc("prove", case("string_bound"), *FOR_SORT) == (20, {"evaluation": "inconclusive"})
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("field", "store"), STRING_FIELDS)
 @pytest.mark.parametrize(("status", "code"), [("full", 20), ("closed", 0)])
 def test_evaluation_is_proved_only_if_every_string_fits(mc, edit, field, store, status, code):
@@ -182,6 +183,7 @@ def test_a_missing_entry_is_not_reported_as_an_error(mc, edit):
     assert mc("bmc", path)[0] == 0
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("options", [(), ("--property", "one_shard")])
 def test_a_string_from_a_count_violates_the_claim_at_a_larger_value(mc, options):
     verdicts = {"one_shard": "violated", "evaluation": "inconclusive"}
@@ -397,6 +399,7 @@ def test_an_exhaustive_search_stands_in_for_the_proof_about_a_search(mc, shares)
     assert mc("prove", path)[0] == 0
 
 
+@pytest.mark.thorough
 def test_neither_the_gate_nor_a_recheck_overlooks_a_hidden_error(shares, tmp_path, monkeypatch):
     path, certificate = str(shares("any")), str(tmp_path / "proof.json")
     target = resolve_single_target(path)

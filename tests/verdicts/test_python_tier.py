@@ -76,6 +76,7 @@ COLOUR: Final = "class Colour(enum.Enum):;;     RED = 1;;Colour.RED.uses = 0"
 SLOTS: Final = "class Box:;;     __slots__ = ('n',);;G = Box();;G.n = 0"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("top", "do", "undo"),
     [
@@ -207,6 +208,7 @@ ATTRS: Final = "import attrs;;@attrs.frozen;;class A:;;     n: int;;@cache;;def 
 FROZEN: Final = "@dataclass(frozen=True);;class R:;;     n: object;;     @cached_property;;    "
 
 
+@pytest.mark.thorough
 @PLACES
 @pytest.mark.parametrize(
     ("code", "step", "expected"),
@@ -451,6 +453,7 @@ PRIVATE: Final = ";;     __held = held"
 TABLE: Final = ";;     held = {2: 0}"
 
 
+@pytest.mark.thorough
 @PLACES
 @pytest.mark.parametrize(
     ("code", "guard", "expected"),

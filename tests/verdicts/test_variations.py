@@ -65,6 +65,7 @@ NEGATIVE = {"+= 1": "-= 3", "<= 300": ">= -5"}
 LARGE = {"+= 1": "+= 200"}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("changes", "options", "is_proved"),
     [
@@ -122,6 +123,7 @@ def deliver(self, process: Node, message: int) -> None:
         super().deliver(process, message)"""
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("member", "why"),
     [

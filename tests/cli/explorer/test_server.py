@@ -140,6 +140,7 @@ def test_a_search_does_not_block_stepping_and_can_be_cancelled(server: Running) 
     assert server.workers() == [stepper]
 
 
+@pytest.mark.thorough
 def test_a_step_that_eats_memory_is_stopped_at_its_line(server: Running) -> None:
     answer = server.client.call("view", trace=[*UP, "up()"])
     assert answer["kind"] == "step"
@@ -177,6 +178,7 @@ def test_a_step_that_never_ends_is_stopped_as_documented(tmp_path: Path, monkeyp
         assert server.workers() == []
 
 
+@pytest.mark.thorough
 def test_a_step_that_eats_memory_is_stopped_as_documented(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.chdir(tmp_path)
     text, output = documented("MC902")

@@ -42,6 +42,7 @@ def test_a_spec_gets_a_manifest_that_the_gate_accepts(
     assert capsys.readouterr().out.endswith("all manifests are up to date\n")
 
 
+@pytest.mark.thorough
 def test_an_update_keeps_comments_and_key_order(tmp_path: Path) -> None:
     text = replace_once(MANIFEST, "stateDepth = 1", "stateDepth = 7  # as we thought")
     text = replace_once(text, 'holds = ["one_lamp"]', "holds = [\n    # lamps\n    'gone',\n]")
@@ -165,6 +166,7 @@ def test_a_brief_manifest_detects_changed_results(
     assert sentence in capsys.readouterr().err
 
 
+@pytest.mark.thorough
 def test_a_brief_manifest_stays_brief(tmp_path: Path) -> None:
     path = write_room_spec(tmp_path, manifest='holds = ["gone"]  # all of them\n')
     assert run_gate_write(path, "--yes") == 0
@@ -197,6 +199,7 @@ def test_summary_pages_must_be_up_to_date(
     assert run_gate(folder) == 14
 
 
+@pytest.mark.thorough
 def test_summary_pages_in_the_released_wording_are_not_stale(tmp_path: Path) -> None:
     folder = tmp_path / "house"
     folder.mkdir()

@@ -41,6 +41,7 @@ def run_check(path: Path, name: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(words, capture_output=True, check=False, text=True, timeout=60)
 
 
+@pytest.mark.thorough
 def test_exit_handlers_threads_and_forks_of_a_spec_do_not_affect_the_result(
     tmp_path: Path,
 ) -> None:
@@ -62,6 +63,7 @@ os.fork()
 """
 
 
+@pytest.mark.thorough
 def test_a_forked_child_exits_although_its_streams_are_locked(tmp_path: Path) -> None:
     # As when another thread is printing at the time of the fork.
     process = run_check(write_room_spec(tmp_path, SPEC + SHUT), "Bright")

@@ -65,6 +65,7 @@ def test_the_page_needs_no_network() -> None:
     assert "url(http" not in text
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("words", "code", "expected"),
     [

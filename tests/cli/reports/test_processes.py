@@ -245,6 +245,7 @@ def test_the_constraint_that_is_suggested_for_a_local_works(mc: Mc) -> None:
     assert "within limit:" in mc("check s.py::Bound")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("path", TIERS)
 def test_a_saved_trace_has_the_instances_and_replays(mc: Mc, path: str) -> None:
     report = json.loads(text := mc(f"check {path}::Forks --json"))

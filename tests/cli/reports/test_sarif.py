@@ -91,6 +91,7 @@ def test_a_result_without_a_line_has_a_region() -> None:
     assert set(result["locations"][0]["physicalLocation"]["region"].values()) == {1}
 
 
+@pytest.mark.thorough
 def test_a_long_trace_keeps_both_ends() -> None:
     steps = tuple(FlowStep(SPAN, str(each)) for each in range(10_001))
     (result,) = log_of(replace(ERROR, flow=steps))["results"]

@@ -276,6 +276,7 @@ def test_spec_text_is_escaped_in_dot() -> None:
     assert VISIBLE in " ".join(drawn)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("words", "code", "expected"),
     [

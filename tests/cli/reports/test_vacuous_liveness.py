@@ -359,6 +359,7 @@ def test_every_report_shows_vacuous_liveness(capsys: pytest.CaptureFixture[str],
         assert "vacuous liveness: claimed: no fair behaviour stays within" in shown
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("spec", "keys", "code", "says"),
     [

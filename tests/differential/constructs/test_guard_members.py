@@ -174,6 +174,7 @@ def verdicts(command: str, path: Path, capsys) -> dict[str, str]:
     return {each["name"]: each["verdict"] for each in report["properties"]}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("command", [NATIVE, PYTHON])
 @pytest.mark.parametrize("name", COMPILED)
 def test_an_action_takes_the_members_of_its_shape(name, command, tmp_path, capsys):
@@ -181,6 +182,7 @@ def test_an_action_takes_the_members_of_its_shape(name, command, tmp_path, capsy
     assert (found["not_taken"], found["not_strayed"]) == ("violated", "holds")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("command", ["bmc --max-depth 2 --keep-going", "prove"])
 @pytest.mark.parametrize("name", ENCODED)
 def test_the_encoding_takes_the_same_members(name, command, tmp_path, capsys):
@@ -189,6 +191,7 @@ def test_the_encoding_takes_the_same_members(name, command, tmp_path, capsys):
     assert found["not_strayed"] in {"holds", "inconclusive"}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", CASES)
 def test_the_python_tier_takes_the_same_members(name, tmp_path, capsys):
     found = verdicts(PYTHON, write_case(tmp_path, name, PYTHON_TIER), capsys)
@@ -208,6 +211,7 @@ class Derived(Short):
 TAKEN, OTHER ="""
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("extra", ["", PYTHON_TIER], ids=["plain", "python_tier"])
 @pytest.mark.parametrize(
     ("parameter", "element", "member"),
@@ -315,6 +319,7 @@ CLAIMS = """
 """
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("command", ["check --keep-going --cross-check off", PYTHON])
 @pytest.mark.parametrize("collection", ["self.pool", "ALL", "TAGGED"])
 @pytest.mark.parametrize("guard", ["require(m in {})", "if m not in {}: return True"])

@@ -34,6 +34,7 @@ def test_the_oracle_finds_the_known_answer(name: str) -> None:
     assert search(ALGORITHMS.read_text(encoding="utf-8"), name) == ANSWERS[name]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", ANSWERS)
 def test_an_algorithm_is_compiled_and_has_its_known_answer(name: str) -> None:
     program = load_program(ALGORITHMS, name)  # raises unless it is in the compiled subset

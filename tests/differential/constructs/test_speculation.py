@@ -194,6 +194,7 @@ def test_a_stored_none_sends_the_spec_to_the_python_tier(
     assert bool(result.not_compiled) != is_guarded
 
 
+@pytest.mark.thorough
 def test_none_in_an_abstract_state_violates_the_refinement(tmp_path: Path) -> None:
     path = write(REFINEMENT, tmp_path)
     result = modelcheck.check(f"{path}::Leases", engine="python")

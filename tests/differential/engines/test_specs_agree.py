@@ -23,6 +23,7 @@ SAMPLE_SIZE, VARIANT_SAMPLE_SIZE = (POOL_SIZE, VARIANT_POOL_SIZE) if IS_FUZZING 
 every_spec = pytest.mark.parametrize("path", SPECS, ids=[path.stem for path in SPECS])
 
 
+@pytest.mark.thorough
 @every_spec
 def test_the_three_semantics_agree_on_a_spec(path: Path) -> None:
     explored = SemanticsComparison(cached_state_space(path, main_spec_name(path))).compare_states(

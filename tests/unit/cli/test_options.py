@@ -37,6 +37,7 @@ def test_an_invalid_size_is_rejected(text: str) -> None:
         SizeType().convert(text, None, None)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "words", [["check"], ["sweep", "-p", "Lamp=1..2"], ["gate", "--workers", "1"]]
 )

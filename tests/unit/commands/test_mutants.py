@@ -187,6 +187,7 @@ def _line(text: str) -> int:
     return MAIL[: MAIL.index(text)].count("\n") + 1
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("floor", "code"), [(66, ExitCode.HOLDS), (67, ExitCode.UNREACHED)])
 def test_the_mutation_score_must_reach_the_floor_in_the_manifest(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], floor: int, code: ExitCode

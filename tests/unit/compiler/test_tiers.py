@@ -86,6 +86,7 @@ def assert_rejected_as_annotated(text: str, folder: Path) -> tuple[Diagnostic, .
     return raised.value.diagnostics
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "body",
     [

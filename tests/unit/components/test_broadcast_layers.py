@@ -127,6 +127,7 @@ def test_a_layer_keeps_its_guarantees_on_every_engine(layer: str, kind: str) -> 
     assert len({each.statistics.distinct for each in results}) == 1
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("layer", "over", "violated"),
     [

@@ -117,6 +117,7 @@ FAULTS = [
 ]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("seed", range(example_count(20, 200)))
 def test_a_seeded_fault_is_blamed_on_its_line(loader: LogLoader, tmp_path: Path, seed: int) -> None:
     rng = seeded(seed)

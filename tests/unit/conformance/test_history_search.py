@@ -239,6 +239,7 @@ def random_calls(rng: random.Random) -> Iterable[Call]:
         )
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("rules", [ALL_RULES, NO_RULES, Rule.EAGER_READS, Rule.DOMINANCE])
 def test_the_verdict_is_that_of_trying_every_permutation(rules: Rule) -> None:
     rng = random.Random(rules.value)  # noqa: S311  # seeded

@@ -196,6 +196,7 @@ def test_a_step_beyond_a_bound_prevents_a_rejection(few: Jobs) -> None:
     assert "credits" in str(result.detail)
 
 
+@pytest.mark.thorough
 def test_a_truncated_file_may_have_lost_steps_of_its_own_process_only(few: Jobs) -> None:
     own, other = [few.step("begin", 1)], [few.step("begin", 2)]
     advanced = [sees(lambda s, w=w: s.stage[w], 2) for w in few.workers]

@@ -256,6 +256,7 @@ def test_an_undeclared_component_that_the_compiler_rejects_runs_on_the_python_ti
 # What is stored
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("promise", "fields"),
     [

@@ -32,6 +32,7 @@ def relational(cls: type) -> type:
     return type("Relational", (cls,), {"may_use_relation": lambda _: True})
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("cls", [BroadcastHistory, MulticastHistory])
 def test_the_list_and_the_relation_give_the_same_verdicts(cls: type) -> None:
     random, seen = Random(46), Counter[tuple[str, bool, bool]]()  # noqa: S311  # test data

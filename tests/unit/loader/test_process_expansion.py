@@ -129,6 +129,7 @@ FORMS: Final = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("form", FORMS)
 def test_a_form_is_compiled_and_behaves_as_its_generator(form: str) -> None:
     loaded = load(FORMS[form])
@@ -512,6 +513,7 @@ REJECTIONS: Final = [
 _EDIT: Final = re.compile("«(.*?)→(.*?)»", re.DOTALL)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("code", "problem", "text"), REJECTIONS, ids=[x[1] for x in REJECTIONS])
 def test_an_unsupported_form_is_rejected_at_its_line_and_its_rewrite_is_accepted(
     code: str, problem: str, text: str

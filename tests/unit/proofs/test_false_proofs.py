@@ -103,6 +103,7 @@ def test_an_init_that_is_disabled_before_it_sets_its_fields_is_an_evaluation_err
     assert verdicts["small"] == Inconclusive(Reason.EVALUATION)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("guard", "always"),
     [

@@ -147,6 +147,7 @@ violated = { lit = 3, short = 3 }
 """
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("violated", "code"),
     [

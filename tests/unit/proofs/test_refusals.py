@@ -217,6 +217,7 @@ REFUSALS: Final = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", REFUSALS)
 def test_a_refusal_names_the_line_of_the_user_and_a_rewrite(name: str, tmp_path: Path) -> None:
     refusal = REFUSALS[name]

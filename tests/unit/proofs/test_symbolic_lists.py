@@ -101,6 +101,7 @@ def symbolic_bound(name: str, value: int | None) -> tuple[SymbolicInt | None, As
     return number, [(term, z3.BitVecVal(value, term.size()))]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("start", [None, -5, -2, 0, 1, 4])
 @pytest.mark.parametrize("stop", [None, -4, -1, 0, 2, 5])
 def test_slicing_agrees_with_python(start: int | None, stop: int | None) -> None:

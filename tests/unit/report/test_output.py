@@ -79,6 +79,7 @@ def test_a_report_that_fails_to_be_written_goes_to_standard_output(
     assert capsys.readouterr().out == "the report\n"
 
 
+@pytest.mark.thorough
 def test_ctrl_c_between_specs_keeps_the_earlier_reports(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -102,6 +102,7 @@ def test_a_step_is_described_by_what_it_changed() -> None:
     )
 
 
+@pytest.mark.thorough
 def test_a_liveness_violation_is_described_by_what_never_happens() -> None:
     spec = "tests/catalogue/specs/handwritten/fifo_broadcast.py::WithoutRescan"
     (outcome,) = check_outcomes(spec, selected=("delivery",))

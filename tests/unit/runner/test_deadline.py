@@ -80,6 +80,7 @@ def test_the_growth_probe_ends_soon_after_the_limit(
     assert seen == pytest.approx(budgets)
 
 
+@pytest.mark.thorough
 def test_without_a_time_limit_a_busy_machine_does_not_cut_the_growth_probe_short(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -151,6 +151,7 @@ def find_loop(trace: Trace) -> int:
     return [each.state for each in trace.steps].index(trace.steps[-1].state)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("spec", "claim"),
     [

@@ -134,6 +134,7 @@ ACCEPTED = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("body", ACCEPTED.values(), ids=ACCEPTED.keys())
 def test_harmless_aliasing_is_accepted(body: str, tmp_path: Path) -> None:
     assert_diagnostics(body, tmp_path)
@@ -184,6 +185,7 @@ RESOLVED = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("body", RESOLVED.values(), ids=RESOLVED.keys())
 def test_an_alias_with_a_known_place_means_what_it_does_in_cpython(
     body: str, tmp_path: Path

@@ -134,6 +134,7 @@ ORDER_INDEPENDENT = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("body", ORDER_INDEPENDENT.values(), ids=ORDER_INDEPENDENT.keys())
 def test_order_independent_code_is_accepted(body: str, tmp_path: Path) -> None:
     actual, expected = actual_and_expected_diagnostics(
@@ -221,6 +222,7 @@ ORDER_DEPENDENT = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("body", ORDER_DEPENDENT.values(), ids=ORDER_DEPENDENT.keys())
 def test_order_dependent_code_is_rejected(body: str, tmp_path: Path) -> None:
     text = SPEC + indent(body, " " * 8) + "\n"

@@ -272,6 +272,7 @@ def random_log(model: Model, rng: random.Random) -> Problem:
     return Problem(tuple(map(tuple, chains)))
 
 
+@pytest.mark.thorough
 def test_random_logs_with_conflicts_get_the_verdict_of_an_unpruned_search() -> None:
     model, statuses = spec_model(workshop()), Counter[SearchStatus]()
     for seed in range(example_count(150, 2000)):
@@ -288,6 +289,7 @@ def test_random_logs_with_conflicts_get_the_verdict_of_an_unpruned_search() -> N
     assert statuses[SearchStatus.EXHAUSTED] > statuses.total() // 10
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)
 def test_a_walk_of_a_library_spec_passes_through_the_states_of_the_python_engine(
     path: Path,

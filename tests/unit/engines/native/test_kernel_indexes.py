@@ -52,6 +52,7 @@ def test_ids_are_32_bit_if_the_state_has_too_few_bits_to_need_more() -> None:
     assert state_id_format(40, 2500, 1 << 50) == IDS_64
 
 
+@pytest.mark.thorough
 @given(st.integers(1, 64), st.integers(0, 1 << 50))
 def test_the_chosen_id_format_holds_the_most_states(words: int, size: int) -> None:
     capacities = {

@@ -138,6 +138,7 @@ def test_a_limit_ends_the_search_before_a_later_step_raises(
     assert (result.stopped, result.raising) == (Reason.STATES, raising)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("workers", [1, 2, 3])
 @pytest.mark.parametrize("indexes", [IDS_32, IDS_64])
 @pytest.mark.parametrize("words", [1, 3, 10])

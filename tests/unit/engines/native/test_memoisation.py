@@ -115,6 +115,7 @@ def load(folder: Path, body: str) -> Program:
     return load_program(path, "Levels")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("body", CLAIMS.values(), ids=CLAIMS)
 def test_tables_change_no_verdict_coverage_or_bailout(tmp_path: Path, body: str) -> None:
     program = load(tmp_path, body)

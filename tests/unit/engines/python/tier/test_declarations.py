@@ -54,6 +54,7 @@ def test_a_mutable_argument_is_the_object_in_the_state() -> None:
     assert depths(result) == {"first_leads": 1, "works_forever": 4}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", ["first_leads", "works_forever"])
 def test_a_saved_trace_replays(
     name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
