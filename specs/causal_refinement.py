@@ -64,13 +64,13 @@ class CausalRefinement(CausalBroadcast):
     """Which message each name of the proved spec stands for, from its broadcast on."""
     stamp: Ghost[dict[Msg, dict[Node, int]]] = {m: {n: 0 for n in Node} for m in Msg}
     """The vector clocks, which the protocol discards after the last delivery."""
-    history: LoggingHistory[Process, Message]  # pyright: ignore[reportIncompatibleVariableOverride]
+    history: LoggingHistory[Process, Message]
 
     @init
     def start(self) -> None:
         """Pair the nodes with the processes in any way: no pairing respects both symmetries."""
         self.links = PerfectLinks(Process, deliver=self.receive)
-        self.history = LoggingHistory(
+        self.history = LoggingHistory(  # pyright: ignore[reportIncompatibleVariableOverride]
             Process,
             promises=(
                 "causal_order",

@@ -62,13 +62,13 @@ class FifoRefinement(FifoBroadcast):
     """Which process each node of the proved spec stands for."""
     message: dict[Msg, Message] = {}
     """Which message each name of the proved spec stands for, from its broadcast on."""
-    history: LoggingHistory[Process, Message]  # pyright: ignore[reportIncompatibleVariableOverride]
+    history: LoggingHistory[Process, Message]
 
     @init
     def start(self) -> None:
         """Pair the nodes with the processes in any way: no pairing respects both symmetries."""
         self.links = PerfectLinks(Process, deliver=self.receive)
-        self.history = LoggingHistory(
+        self.history = LoggingHistory(  # pyright: ignore[reportIncompatibleVariableOverride]
             Process,
             promises=(
                 "fifo_order",

@@ -58,12 +58,12 @@ class IsisRefinement(Isis):
     proposed: Ghost[dict[Node, dict[Msg, int]]] = {n: {m: 0 for m in Msg} for n in Node}
     """The proposed numbers, or 0; the protocol discards them, like the agreed priorities."""
     agreed: Ghost[dict[Msg, Rank]] = {}
-    history: LoggingHistory[Receiver, Message]  # pyright: ignore[reportIncompatibleVariableOverride]
+    history: LoggingHistory[Receiver, Message]
 
     @init
     def start(self) -> None:
         """Make the promises of `Isis`, in a history whose deliveries a mapping can read."""
-        self.history = LoggingHistory(
+        self.history = LoggingHistory(  # pyright: ignore[reportIncompatibleVariableOverride]
             Receiver,
             promises=(
                 "total_order",

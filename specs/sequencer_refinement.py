@@ -52,12 +52,12 @@ class SequencerRefinement(SequencerTotalOrder):
     """Which message each name of the proved spec stands for, from its broadcast on."""
     slot: Ghost[dict[Message, int]] = {}
     """The sequence numbers, counted from 0, which the protocol discards on delivery."""
-    history: LoggingHistory[Process, Message]  # pyright: ignore[reportIncompatibleVariableOverride]
+    history: LoggingHistory[Process, Message]
 
     @init
     def start(self) -> None:
         """Pair the nodes with the processes in any way: no pairing respects both symmetries."""
-        self.history = LoggingHistory(
+        self.history = LoggingHistory(  # pyright: ignore[reportIncompatibleVariableOverride]
             Process,
             promises=(
                 "total_order",

@@ -42,7 +42,7 @@ def decide_naively(graph: StateGraph, problem: Problem, max_nodes: int) -> Answe
     """
     before = _predecessors(problem)
     required = {each for each in before if not each.is_optional}
-    stack = [(frozenset[LogEvent](), each[3]) for each in graph.initial]
+    stack = [(frozenset[LogEvent](), each.target) for each in graph.initial]
     seen = set(stack)
     meets_error = False
     while stack:
@@ -56,7 +56,7 @@ def decide_naively(graph: StateGraph, problem: Problem, max_nodes: int) -> Answe
             for pattern in event.patterns
             for transition in _steps(graph, pattern, state)
         ]
-        steps += [(done, each[3]) for each in _unlogged(graph, problem, done, state)]
+        steps += [(done, each.target) for each in _unlogged(graph, problem, done, state)]
         for node in steps:
             if isinstance(node[1], StepError):
                 meets_error = True
@@ -86,7 +86,7 @@ def is_explanation(
             candidates = _steps(graph, move.event.patterns[move.pattern], state)
             done.add(move.event)
         step = (move.action, move.arguments, move.choices)
-        state = next((each[3] for each in candidates if each[:3] == step), None)
+        state = next((each.target for each in candidates if each[:3] == step), None)
         if state is None or isinstance(state, StepError):
             return False
     return not is_complete or all(each in done or each.is_optional for each in before)
@@ -107,13 +107,13 @@ def _unlogged(graph: StateGraph, problem: Problem, done, state: ModelState) -> l
     )
     if not is_cut and not problem.hidden:
         return []
-    return [each for each in graph.successors(state) if is_cut or each[0] in problem.hidden]
+    return [each for each in graph.successors(state) if is_cut or each.action in problem.hidden]
 
 
 def _steps(graph: StateGraph, pattern: StepPattern, state: ModelState) -> Iterator[Transition]:
     if pattern.action is None:
         if _is_observed(graph.model, pattern, state, state):
-            yield None, (), (), state
+            yield Transition(None, (), (), state)
         return
     for transition in graph.successors(state):
         action, arguments, choices, after = transition
