@@ -208,7 +208,7 @@ class NativeRecoveryGraph:
         """Return a path of real steps through the orbits on the way to the state."""
         fallback = self._fallback
         first, *rest = self._result.path(state_id)
-        initial = (transition[3] for transition in fallback.system.initial_transitions())
+        initial = (transition.target for transition in fallback.system.initial_transitions())
         starts = (
             (state, fallback.to_packed(state))
             for state in initial
