@@ -46,6 +46,7 @@ def test_the_tla_export_matches_its_golden_file(name: str, golden: Golden) -> No
     golden(f"{name}.cfg", module.config.text)
 
 
+@pytest.mark.thorough  # that run has loaded the library anyway
 @BY_SPEC
 def test_every_stage_of_every_spec_and_variant_passes_the_verifier(path: Path) -> None:
     base = lower_cached_spec(path, main_spec_name(path)).module
