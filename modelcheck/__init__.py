@@ -38,6 +38,7 @@ if TYPE_CHECKING:
     from modelcheck.api.state import State as State
     from modelcheck.api.state import StepError as StepError
     from modelcheck.lang import *  # noqa: F403  # what specs are written in
+    from modelcheck.lang import Cancelled as Cancelled
     from modelcheck.lang import __all__ as __all__
     from modelcheck.lang import aliases as aliases
 else:

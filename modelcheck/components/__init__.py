@@ -17,6 +17,11 @@ from modelcheck.components.clocks import Clock
 from modelcheck.components.detectors import FailureDetector
 from modelcheck.components.faults import ByzantineFaults, CrashFaults
 from modelcheck.components.links import FairLossLinks, FifoLinks, PeerLinks, PerfectLinks
+from modelcheck.components.sync import Condition as Condition
+from modelcheck.components.sync import Event as Event
+from modelcheck.components.sync import Lock as Lock
+from modelcheck.components.sync import Queue as Queue
+from modelcheck.components.sync import Semaphore as Semaphore
 
 __all__ = [
     "ByzantineFaults",

@@ -12,6 +12,16 @@ from modelcheck.ir import types as ty
 from modelcheck.ir.values import MapValue, Record, Value, format_value, is_tuple
 
 
+def label_identifier(label: str) -> str:
+    """Return a label as the name of its action has it."""
+    return "".join(char if f"_{char}".isidentifier() else "_" for char in label)
+
+
+def frame_name(process: str, label: str) -> str:
+    """Return the name of the class of a frame; further ones for this label end in `__2`, `__3`."""
+    return f"{process}__at__{label_identifier(label)}"
+
+
 @dataclass(frozen=True, slots=True)
 class WaitingPlace:
     """Where an instance waits if its frame is a record named `frame`, and the `action` from there.

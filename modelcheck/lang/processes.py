@@ -39,6 +39,13 @@ _LAYOUTS: Final = "__modelcheck_processes__"
 _SEEN: Final = "__modelcheck_seen_processes__"
 _OUTSIDE_RUN: Final = "a process runs only during a check: use `mc check`"
 
+FAULTS: Final = {"cancels": "cancel", "crashes": "crash", "restarts": "restart"}
+"""Each option of `@process` adds the counter `PROCESS_OPTION` and the action `PROCESS_FAULT`."""
+
+
+class Cancelled(BaseException):
+    """What `cancels=` throws. An instance from whose body it escapes is stopped."""
+
 
 @dataclass(frozen=True, eq=False)
 class ProcessDefinition:
@@ -48,6 +55,9 @@ class ProcessDefinition:
     ids: Iterable[Any] | None
     fair: Literal["weak", "strong"] | None
     unfair: tuple[str, ...]
+    cancels: int = 0
+    crashes: int = 0
+    restarts: int = 0
 
 
 class ProcessHandle(ProcessDefinition):
@@ -69,6 +79,10 @@ class ProcessHandle(ProcessDefinition):
         """Discard its locals, and leave it at "stopped"."""
         raise OutsideRunError(_OUTSIDE_RUN)
 
+    def throw(self, error: type[BaseException] | BaseException, /) -> None:
+        """Raise `error` where it waits, and run it to its next `yield`, unless it has ended."""
+        raise OutsideRunError(_OUTSIDE_RUN)
+
 
 class ProcessFamily(ProcessDefinition, Generic[_I]):
     """The instances of a process, by identifier."""
@@ -85,12 +99,20 @@ def process(
     *,
     fair: Literal["weak", "strong"] | None = None,
     unfair: tuple[str, ...] = (),
+    cancels: int = 0,
+    crashes: int = 0,
+    restarts: int = 0,
 ) -> Callable[[Callable[[_S, _I], Steps]], ProcessFamily[_I]]: ...
 @overload
 def process(method: Callable[[_S], Steps], /) -> ProcessHandle: ...
 @overload
 def process(
-    *, fair: Literal["weak", "strong"] | None = None, unfair: tuple[str, ...] = ()
+    *,
+    fair: Literal["weak", "strong"] | None = None,
+    unfair: tuple[str, ...] = (),
+    cancels: int = 0,
+    crashes: int = 0,
+    restarts: int = 0,
 ) -> Callable[[Callable[[_S], Steps]], ProcessHandle]: ...
 def process(
     argument: Any = None,
@@ -98,19 +120,23 @@ def process(
     *,
     fair: Literal["weak", "strong"] | None = None,
     unfair: tuple[str, ...] = (),
+    cancels: int = 0,
+    crashes: int = 0,
+    restarts: int = 0,
 ) -> object:
     """Declare a sequential process: a generator whose steps run from one `yield` to the next.
 
     `yield "label"` names the place where the process waits, and the step that follows. With `ids`,
     a sort or a constant collection, there is one instance for each element. `fair` applies to
-    every label and instance, except for the labels in `unfair`.
+    every label and instance, except for the labels in `unfair`. The instances share a budget of
+    faults: `cancels` calls of `throw(Cancelled)`, `crashes` of `stop` and `restarts` of `restart`.
     """
     if callable(argument) and not isinstance(argument, type):
         return ProcessHandle(argument, None, fair, unfair)
     kind = ProcessHandle if argument is None else ProcessFamily
 
     def decorate(method: Callable[..., Steps]) -> ProcessDefinition:
-        return kind(method, argument, fair, unfair)
+        return kind(method, argument, fair, unfair, cancels, crashes, restarts)
 
     return decorate
 
@@ -120,26 +146,30 @@ def process(
 
 @dataclass(frozen=True)
 class Site:
-    """A `yield`, `yield from` or `for` in the method `function`, at its position in the AST."""
+    """A `yield`, `yield from` or `for` in the method `function`, at its position in the AST.
+
+    `file` is the real path of the method's source, or "" for the file of the layout.
+    """
 
     function: str
     line: int
     column: int
+    file: str = ""
 
 
 @dataclass(frozen=True)
 class Slot:
     """An attribute of a frame, for the generator at `depth`; the process body has depth 0.
 
-    A "local" holds the local `name`. The other kinds belong to the `for` at `loop`, whose target
-    is `name`: the "next" value of a range, the "index" of the next item of a constant, or the
-    "rest" of the items as a tuple.
+    A "local" holds the local `name`, and a "temporary" a value that CPython keeps on its stack.
+    The other kinds belong to the `for` at `loop`, whose target is `name`: the "next" value of a
+    range, the "index" of the next item of a constant, or the "rest" of the items as a tuple.
     """
 
     attribute: str
     name: str
     depth: int
-    kind: Literal["local", "next", "index", "rest"] = "local"
+    kind: Literal["local", "temporary", "next", "index", "rest"] = "local"
     loop: Site | None = None
 
 
@@ -148,7 +178,8 @@ class Location:
     """A place where an instance can wait, and the frozen dataclass `frame` that stands for it.
 
     `chain` has the `yield from`s, outermost first, and then the `yield`. It is empty at "start",
-    "done" and "stopped"; the last two have no `action`.
+    "done" and "stopped"; the last two have no `action`. A `yield` in a `finally` has a location
+    for each way out of its `try`, all with one `chain`.
     """
 
     label: str
@@ -156,11 +187,15 @@ class Location:
     action: str | None
     chain: tuple[Site, ...]
     slots: tuple[Slot, ...]
+    is_unfair: bool = False
+    """Whether the label is listed in `unfair`."""
+    is_idle: bool = False
+    """Whether it is among the first `yield`s of an iteration of a server."""
 
 
 @dataclass(frozen=True)
 class ProcessLayout:
-    """An expanded process, whose `def` is at `line` of `file`, as are all of its sites.
+    """An expanded process, whose `def` is at `line` of `file`.
 
     The field `name` holds a frame, or with a `parameter` a dict from identifiers to frames. An
     instance begins at the first of `locations`.
@@ -176,6 +211,23 @@ class ProcessLayout:
     """The generator methods that were inlined."""
     members: tuple[str, ...]
     """The field and the methods that were generated."""
+    is_server: bool = False
+    """Whether the body has a top-level `while True:`."""
+    faults: tuple[str, ...] = ()
+    """The keys of `FAULTS` that its `@process` names."""
+
+
+def expect_method(receiver: object, cls: type, name: str) -> None:
+    """Check that `receiver.name` is the method of `cls`, which the loader has inlined.
+
+    Raises: `TypeError` if it is another one.
+    """
+    if getattr(getattr(receiver, name), "__func__", None) is not getattr(cls, name):
+        message = (
+            f"expected `{cls.__name__}.{name}`, but the object is a `{type(receiver).__name__}`:"
+            " annotate it with that class"
+        )
+        raise TypeError(message)
 
 
 def declare_layouts(cls: type, seen: tuple[str, ...], *layouts: ProcessLayout) -> None:

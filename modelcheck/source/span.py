@@ -57,6 +57,11 @@ def is_generated(node: HasLocation) -> bool:
     return node.col_offset >= GENERATED_COLUMN
 
 
+def origin_of(node: ast.AST) -> Span | None:
+    """Return the text of a generated node that a process has inlined from another file."""
+    return getattr(node, "origin", None)
+
+
 def runs_generated_code(entry: TracebackType) -> bool:
     """Return whether an entry of a traceback is at a node that `is_generated`."""
     positions = islice(entry.tb_frame.f_code.co_positions(), max(0, entry.tb_lasti) // 2, None)
@@ -104,6 +109,8 @@ class SourceFile:
 
     def span(self, node: HasLocation) -> Span:
         """Return the span of an AST node.  Memoised, since most are requested repeatedly."""
+        if node.col_offset >= GENERATED_COLUMN and (origin := origin_of(node)):
+            return origin
         location = node.lineno, node.col_offset, node.end_lineno, node.end_col_offset
         span = self._span_cache.get(location)
         if span is None:
