@@ -208,13 +208,15 @@ class ProcessLayout:
     line: int
     locations: tuple[Location, ...]
     helpers: tuple[str, ...]
-    """The generator methods that were inlined."""
+    """The methods of the spec that were inlined."""
     members: tuple[str, ...]
     """The field and the methods that were generated."""
     is_server: bool = False
     """Whether the body has a top-level `while True:`."""
     faults: tuple[str, ...] = ()
     """The keys of `FAULTS` that its `@process` names."""
+    inlined: tuple[Site, ...] = ()
+    """The `def` of each inlined function that is no method of the spec, by its qualified name."""
 
 
 def expect_method(receiver: object, cls: type, name: str) -> None:

@@ -16,7 +16,7 @@ from enum import Enum
 from importlib.machinery import all_suffixes
 from importlib.util import find_spec
 from pathlib import Path
-from typing import Final, TypeAlias, cast
+from typing import Final, TypeAlias
 
 from modelcheck.loader.syntax.parser import parse, read_source
 from modelcheck.loader.syntax.traversal import all_names, scope_statements, unqualified_name, walk
@@ -62,7 +62,7 @@ def find_module(name: str, folder: Path) -> Module:
         return OpaqueModule.LANGUAGE
     for module in _top_level_candidates(first, folder):
         for part in rest:
-            module = _find_submodule(module, part)  # noqa: PLW2901  # descend one level
+            module = find_submodule(module, part)  # noqa: PLW2901  # descend one level
         if module is not OpaqueModule.NOT_FOUND:
             return module
     return OpaqueModule.NOT_FOUND
@@ -87,11 +87,11 @@ def _find_relative_module(name: str, level: int, folder: Path) -> Module:
     module: Module = _package_location(above[0]) if above else OpaqueModule.NOT_FOUND
     if name:
         for part in name.split("."):
-            module = _find_submodule(module, part)
+            module = find_submodule(module, part)
     return module
 
 
-def _find_submodule(module: Module, name: str) -> Module:
+def find_submodule(module: Module, name: str) -> Module:
     return _find_in_folders(module.folders, name) if isinstance(module, ModuleLocation) else module
 
 
@@ -180,10 +180,11 @@ def _read_symbols(path: Path) -> ModuleSymbols:
 
     Raises: `SpecError` or `ConfigError` if it is unreadable or not valid Python.
     """
-    return _symbols(path, parse(read_source(path, str(path))))
+    return module_symbols(path, parse(read_source(path, str(path))))
 
 
-def _symbols(path: Path, tree: ast.Module) -> ModuleSymbols:
+def module_symbols(path: Path, tree: ast.Module) -> ModuleSymbols:
+    """Build the symbol table of `tree`, the module at the resolved `path`."""
     names: dict[str, tuple[Binding, ...]] = {}
     starred: list[ImportRef] = []
     for statement in scope_statements(tree.body):
@@ -346,21 +347,6 @@ class BaseClassResolver:
         ]
         return _join_classifications(kinds)
 
-    def add_module(self, path: Path, tree: ast.Module) -> None:
-        """Take `tree` for the content of the file at `path`, which must be resolved."""
-        self._symbols_by_path[path] = _symbols(path, tree)
-
-    def tree(self, path: Path) -> ast.Module:
-        """Return the AST of a file in which `find_class` has found a class."""
-        return cast("ModuleSymbols", self._symbols_by_path[path]).tree
-
-    def find_class(self, base: ast.expr, path: Path) -> tuple[Path, ast.ClassDef] | None:
-        """Return the user's class that `base` names in the file at `path`, with its file."""
-        for origin in self._resolve_expression(base, path, frozenset()):
-            if isinstance(origin, tuple) and isinstance(origin[1], ast.ClassDef):
-                return origin[0], origin[1]
-        return None
-
     def _classify_class(self, node: ast.ClassDef, path: Path) -> ClassKind:
         """Classify a class; if its bases are undetermined, an `@init` method makes it a spec."""
         kind = self._classify_origin((path, node), frozenset())
@@ -476,7 +462,7 @@ class BaseClassResolver:
                 return [UnresolvedBase(label)]
             case ModuleLocation(file=file):
                 origins = self._resolve_name(name, file, visited) if file else list[_Origin]()
-                if origins or _find_submodule(module, name) is not OpaqueModule.NOT_FOUND:
+                if origins or find_submodule(module, name) is not OpaqueModule.NOT_FOUND:
                     return origins or [Classification.OTHER]
                 return [
                     UnresolvedBase(f"{label}.{name}") if file is None else Classification.UNKNOWN
@@ -523,7 +509,7 @@ class BaseClassResolver:
         """Resolve `module.name` to a submodule, or to a module that `module` imports."""
         if name is None:
             return [(label, module)]
-        inner = _find_submodule(module, name)
+        inner = find_submodule(module, name)
         if (
             inner is OpaqueModule.NOT_FOUND
             and isinstance(module, ModuleLocation)

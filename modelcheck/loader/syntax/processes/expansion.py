@@ -1,70 +1,73 @@
 """Replace the processes of a module by fields and actions, and their handles by method calls.
 
-A class gets a new expansion of a process if it defines the process or overrides one of its
-helpers. Base classes in other files are found statically, since nothing has run yet.
+A class gets a new expansion of a process if it defines the process, overrides one of its
+helpers, or changes what an analysis finds. Each goes through `flattening`, `control_flow`, `steps`
+and `members`.
 """
 
 from __future__ import annotations
 
 import ast
-import os
 from collections.abc import Iterator
-from copy import deepcopy
-from pathlib import Path
-from types import new_class
+from functools import partial
 from typing import Final, cast
 
-from modelcheck.lang.processes import ALL_ENDED, DONE, STOPPED
+from modelcheck.lang.processes import ALL_ENDED, DONE, FAULTS, START, STOPPED
 from modelcheck.loader.errors.classes import UncalledMethod
-from modelcheck.loader.errors.processes import InvalidLabel, InvalidLocal, InvalidProcessUse
-from modelcheck.loader.syntax.base_classes import BaseClassResolver, statement_names
-from modelcheck.loader.syntax.parser import read_source
-from modelcheck.loader.syntax.processes import generators
-from modelcheck.loader.syntax.processes.control_flow import ProcessGraph, is_own_end
-from modelcheck.loader.syntax.processes.generators import Class, HandleCall, handle_call
-from modelcheck.loader.syntax.processes.members import ProcessEmitter, label_hint, query_name
+from modelcheck.loader.errors.processes import InvalidLabel
+from modelcheck.loader.syntax.processes import generators, handles
+from modelcheck.loader.syntax.processes.calls import Callee, CallResolver
+from modelcheck.loader.syntax.processes.control_flow import ProcessGraph
+from modelcheck.loader.syntax.processes.exceptions import Exceptions
+from modelcheck.loader.syntax.processes.flattening import FlatProcess
+from modelcheck.loader.syntax.processes.generators import Class, HandleCall, handle_call, is_helper
+from modelcheck.loader.syntax.processes.handles import known_labels, known_locals
+from modelcheck.loader.syntax.processes.members import ProcessEmitter, action_name, query_name
+from modelcheck.loader.syntax.processes.objects import Objects
+from modelcheck.loader.syntax.processes.program import Program
 from modelcheck.loader.syntax.processes.templates import ModuleEditor
-from modelcheck.loader.syntax.traversal import (
-    is_name,
-    module_classes,
-    scope_blocks,
-    unqualified_name,
-    walk,
-)
+from modelcheck.loader.syntax.traversal import module_classes, scope_blocks, walk
 from modelcheck.source.diagnostic import SpecError
-from modelcheck.source.quoting import did_you_mean, quote_names
 from modelcheck.source.span import SourceFile, is_generated
 
-_OPERATIONS: Final = ("at_", "local_", "restart", "stop")
+_OPERATIONS: Final = ("at_", "local_", "restart", "stop", "throw_")
 
 
 def expand_processes(tree: ast.Module, source: SourceFile) -> ast.Module:
     """Expand the processes in `tree`, which was parsed from `source`, in place.
 
-    Raises: `SpecError` (MC282, MC380 to MC383) for a form that is not supported.
+    Raises: `SpecError` (MC280, MC282, MC380 to MC383) with every form that is not supported.
     """
-    _Expander(tree, source).expand()
+    editor = ModuleEditor(tree, source)
+    with editor.recovering():
+        _Expander(editor).expand()
+    if editor.errors:
+        # Each class that inherits a mistake finds it again.
+        by_place = {error.span: error for error in reversed(editor.errors)}
+        raise SpecError(*(by_place[span] for span in sorted(by_place)))
     return tree
 
 
 class _Expander:
-    def __init__(self, tree: ast.Module, source: SourceFile) -> None:
-        self.editor = ModuleEditor(tree, source)
-        self.path = Path(source.location or source.path).resolve()
-        self.resolver = BaseClassResolver()
-        self.resolver.add_module(self.path, tree)
-        self.editors = {self.path: self.editor}
-        self.classes: dict[ast.ClassDef, Class] = {}
-        self.types: dict[Class, type] = {}
+    def __init__(self, editor: ModuleEditor) -> None:
+        self.editor, self.program = editor, Program(editor)
+        self.analyses: dict[Class, Exceptions] = {}
+        self.processes: dict[tuple[Class, str], FlatProcess] = {}
         self.graphs: dict[tuple[Class, str], ProcessGraph] = {}
 
     def expand(self) -> None:
         editor, tree = self.editor, self.editor.tree
-        classes = [self._class(node, self.path) for node in module_classes(tree)]
+        classes = [self.program.class_of(node, editor) for node in module_classes(tree)]
         self._check_definitions(classes)
         specs = [cls for cls in classes if cls.processes]
-        graphs = [self._graph(cls, name) for cls in specs for name in cls.processes]
-        inlined = {helper.node for graph in graphs for helper in graph.helpers}
+        inlined: set[ast.stmt] = set()
+        for cls in specs:
+            for name in cls.processes:
+                own = (x.node for x in self._process(cls, name).helpers if x.owner in cls.mro)
+                inlined.update(x for x in own if x in self._process(cls, name).generators)
+                with editor.recovering():
+                    handles.check_indirect_ends(self._graph(cls, name), partial(self._graph, cls))
+            self._check_plain_methods(cls)
         self._check_unused_helpers(classes)
         if not specs:
             return
@@ -73,89 +76,101 @@ class _Expander:
         for cls, (before, body, after) in expansions.items():
             block = next(block for block in scope_blocks(tree.body) if cls.node in block)
             index, cls.node.body = block.index(cls.node), body
-            block[index : index + 1] = [*before, cls.node, *after]
+            imports = self.program.imports(cls.node.lineno, [*before, *body])
+            block[index : index + 1] = [*imports, *before, cls.node, *after]
         for cls in classes:  # a base without processes may supply helpers
             cls.node.body = [x for x in cls.node.body if x not in inlined]
             cls.node.body = cls.node.body or editor.statements(cls.node.lineno, "pass")
-        rewriter = _HandleRewriter(self, specs, inlined)
+        rewriter = handles.HandleRewriter(self.program, self.versions, specs, inlined)
         rewriter.visit(tree)
         start = int(ast.get_docstring(tree) is not None)
         while getattr(tree.body[start], "module", None) == "__future__":
             start += 1
         tree.body[start:start] = [*editor.imports(tree.body[start].lineno), *rewriter.functions]
 
-    # --- The class hierarchy.
-
-    def _class(self, node: ast.ClassDef, path: Path) -> Class:
-        if node in self.classes:
-            return self.classes[node]
-        if path not in self.editors:
-            source = read_source(path, os.path.relpath(path))
-            self.editors[path] = ModuleEditor(self.resolver.tree(path), source)
-        members = {name: x for x in node.body for name in statement_names(x)}
-        cls = self.classes[node] = Class(node, self.editors[path], members, [])
-        found = (self.resolver.find_class(base, path) for base in node.bases)
-        bases = [self._class(base, file) for file, base in filter(None, found)]
-        try:  # CPython linearises stand-ins for the classes
-            stand_in = new_class(node.name, tuple(self.types[x] for x in bases if x in self.types))
-        except TypeError:  # executing the file reports it
-            stand_in = new_class(node.name)
-        self.types[cls] = stand_in
-        by_type = {stand_in: owner for owner, stand_in in self.types.items()}
-        cls.mro.extend(by_type[base] for base in stand_in.__mro__[:-1])
-        return cls
+    # --- Checks of the classes as they are written.
 
     def _check_definitions(self, classes: list[Class]) -> None:
         editor = self.editor
         methods = {member: cls for cls in classes for member in cls.node.body}
         for node in walk(editor.tree):
-            if not generators.process_decorator(node, editor):
-                continue
-            node = cast("ast.FunctionDef", node)
-            if not isinstance(node, ast.FunctionDef):
-                hint = 'write `def`, and `yield "label"` wherever others may run'
-                editor.reject(node, "a process is a generator, not an `async def`", hint)
-            if node not in methods:
-                editor.reject(node, "only a spec can have a process", "move it into the spec")
-            if node.name.startswith("_"):  # Python would mangle the names of its queries
-                editor.reject(node, "the name of a process cannot begin with `_`", "remove it")
-            if methods[node].members[node.name] is not node:
-                editor.reject(node, f"`{node.name}` is defined twice", "rename one of them")
+            if generators.process_decorator(node, editor):
+                with editor.recovering():
+                    self._check_definition(cast("ast.stmt", node), methods)
         for cls in classes:
             for name, definition in cls.processes.items():
                 if (member := cls.lookup(name)) != definition and member is not None:
                     problem = f"`{name}` overrides a process, but is not one"
-                    member.owner.editor.reject(member.node, problem, "rename it, or add `@process`")
+                    with editor.recovering():
+                        member.owner.editor.reject(
+                            member.node, problem, "rename it, or add `@process`"
+                        )
+
+    def _check_definition(self, node: ast.stmt, methods: dict[ast.stmt, Class]) -> None:
+        editor = self.editor
+        if not isinstance(node, ast.FunctionDef):
+            hint = 'write `def`, and `yield "label"` wherever others may run'
+            editor.reject(node, "a process is a generator, not an `async def`", hint)
+        if node not in methods:
+            editor.reject(node, "only a spec can have a process", "move it into the spec")
+        if node.name.startswith("_"):  # Python would mangle the names of its queries
+            editor.reject(node, "the name of a process cannot begin with `_`", "remove it")
+        if methods[node].members[node.name] is not node:
+            editor.reject(node, f"`{node.name}` is defined twice", "rename one of them")
+
+    def _check_plain_methods(self, cls: Class) -> None:
+        """Reject a call of an object's generator, such as `self.queue.put(x)`, in an action."""
+        resolver = CallResolver(self.analyses[cls].objects, {})
+        for method in filter(None, map(cls.method, cls.members)):
+            nodes = () if generators.has_yield(method.node) else walk(method.node)
+            for call in (x for x in nodes if isinstance(x, ast.Call)):
+                with self.editor.recovering():
+                    resolver.check_is_no_generator(call, Callee(method))
 
     def _check_unused_helpers(self, classes: list[Class]) -> None:
         """Reject a generator that nothing names, which probably lacks its `@process`."""
         editor = self.editor
         used = {x.attr for x in walk(editor.tree) if isinstance(x, ast.Attribute)}
-        for node in (x for cls in classes for x in cls.node.body if isinstance(x, ast.FunctionDef)):
-            is_generator = _is_helper(node, set()) and generators.has_yield(node)
+        # Another class may be a library, of which a spec needs only a part.
+        specs = (
+            x for x in classes if x.processes or "Spec" in map(editor.api.resolve, x.node.bases)
+        )
+        for node in (x for cls in specs for x in cls.node.body if isinstance(x, ast.FunctionDef)):
+            is_generator = is_helper(node, set()) and generators.has_yield(node)
             if node.name not in used and is_generator and "Steps" not in editor.bound:
                 span = editor.source.name_span(node)
-                raise SpecError(UncalledMethod(node.name, "`@process`", span=span))
+                editor.errors.append(UncalledMethod(node.name, "`@process`", span=span))
+
+    # --- The processes of each class.
+
+    def _process(self, cls: Class, name: str) -> FlatProcess:
+        if cls not in self.analyses:
+            self.analyses[cls] = Exceptions(Objects(self.program, cls))
+        if (cls, name) not in self.processes:
+            self.processes[cls, name] = FlatProcess(self.analyses[cls], name)
+        return self.processes[cls, name]
 
     def _graph(self, cls: Class, name: str) -> ProcessGraph:
         if (cls, name) not in self.graphs:
-            graph = self.graphs[cls, name] = ProcessGraph(cls, name)
-            _check_indirect_ends(graph)
+            process = self._process(cls, name)
+            self.graphs[cls, name] = ProcessGraph(process, handles.thrown_exceptions(process))
         return self.graphs[cls, name]
 
-    def versions(self, cls: Class, name: str) -> list[ProcessGraph]:
+    def versions(self, cls: Class, name: str) -> list[FlatProcess]:
         """Return a process as `cls` and as each of its ancestors run it."""
-        return [self._graph(owner, name) for owner in cls.mro if name in owner.processes]
+        return [self._process(owner, name) for owner in cls.mro if name in owner.processes]
 
     def _expands(self, cls: Class, name: str) -> bool:
         """Return whether `cls` needs its own expansion of a process, and cannot inherit one."""
         owners = (x for x in cls.mro[1:] if name in x.processes and self._expands(x, name))
         if (owner := next(owners, None)) is None:
             return True
-        own, inherited = self.versions(cls, name), self.versions(owner, name)
+        graph = self._graph(cls, name)
+        if owner.editor is not cls.editor and (graph.process.decisions or graph.thrown):
+            return True  # the analyses of that file did not see this one
         # The claims of a second base may query labels that the first does not know.
-        has_new_labels = own[0].editor is cls.editor and _labels(own) != _labels(inherited)
-        return has_new_labels or _sources(own[0]) != _sources(inherited[0])
+        own, inherited = (known_labels(self.versions(x, name)) for x in (cls, owner))
+        return own != inherited or _dependencies(graph) != _dependencies(self._graph(owner, name))
 
     # --- One class.
 
@@ -166,42 +181,48 @@ class _Expander:
         editor, line = self.editor, cls.node.lineno
         emitters: dict[ast.stmt, ProcessEmitter] = {}
         for name in cls.processes:
-            own, *_ = versions = self.versions(cls, name)
-            if self._expands(cls, name):
-                if own.editor is not editor:
-                    problem = f"`{cls.node.name}` changes a generator helper of another file"
-                    editor.reject(cls.node, problem, f"override the process `{name}` too")
-                _check_private_names(own)
-                emitters[own.function] = ProcessEmitter(own, _labels(versions), _locals(versions))
+            with editor.recovering():
+                if self._expands(cls, name):
+                    graph, versions = self._graph(cls, name), self.versions(cls, name)
+                    emitter = ProcessEmitter(graph, known_labels(versions), known_locals(versions))
+                    emitters[versions[0].function.node] = emitter
         body: list[ast.stmt] = []
         for statement in (*cls.node.body, *(x for x in emitters if x not in cls.node.body)):
             if statement in emitters:
                 body += emitters[statement].members
-            elif not _is_helper(statement, inlined):
+            elif not is_helper(statement, inlined):
                 body.append(statement)
-        self._check_collisions(cls, body)
+        with editor.recovering():
+            self._check_collisions(cls, body)
         has_stop = any(call.operation == "stop" for call in _handle_calls(cls.node))
         if not (emitters or has_stop or cls.node.bases[1:]):
             return [], body, []
         body += self._final(cls)
         layouts = "".join(f", {emitter.layout()}" for emitter in emitters.values())
-        frames = [frame for emitter in emitters.values() for frame in emitter.frame_classes()]
+        frames = [frame for emitter in emitters.values() for frame in emitter.definitions()]
         declaration = f"$declare_layouts({cls.node.name}, {(*cls.processes,)}{layouts})"
         return frames, body, editor.statements(cls.node.end_lineno or line, declaration)
 
     def _check_collisions(self, cls: Class, body: list[ast.stmt]) -> None:
         """Reject two meanings of the name of a generated method."""
         owners: dict[str, str] = {}
+        generated = {getattr(x, "name", None) for x in body if is_generated(x)}
         for name in cls.processes:
-            labels = _labels(self.versions(cls, name))
-            for label in (x for x in labels if x not in {DONE, STOPPED}):
-                action, graph = f"{name}_{label}", self._graph(cls, name)
-                is_step = label in graph.labels or any(
-                    is_generated(x) and getattr(x, "name", None) == action for x in body
-                )
-                if is_step and (cls.lookup(action) or owners.setdefault(action, name) != name):
-                    owner, node = cls.lookup(action) or graph.member
-                    problem = f"`{action}` is also the name of the step `{label}` of `{name}`"
+            process = self._process(cls, name)
+            meanings = [
+                (action_name(name, x), f"the step `{x}` of `{name}`")
+                for x in known_labels(self.versions(cls, name))
+                if x in process.labels or (x == START and action_name(name, x) in generated)
+            ]
+            for option in (x for x in FAULTS if x in process.options):
+                meanings.append((f"{name}_{option}", f"the counter for `{option}=`"))
+                meanings.append((f"{name}_{FAULTS[option]}", f"the fault for `{option}=`"))
+            for word, meaning in meanings:
+                if (member := cls.lookup(word)) or owners.setdefault(word, meaning) != meaning:
+                    owner, node = member or cls.processes[name]
+                    problem = f"`{word}` is also the name of {meaning}"
+                    if not member:
+                        problem = f"`{word}` is the name of {owners[word]}, and of {meaning}"
                     owner.editor.reject(node, problem, "rename one of them", InvalidLabel)
         for owner in cls.mro:
             prefixes = tuple(query_name(x, y) for x in cls.processes for y in _OPERATIONS)
@@ -218,9 +239,10 @@ class _Expander:
         for name in cls.processes:
             graph = self._graph(cls, name)
             is_stopped = any(x.process == name and x.operation == "stop" for x in calls)
-            if graph.end not in graph.nodes and not is_stopped:
+            is_stopped |= "crashes" in graph.process.options
+            if {graph.end, graph.stopped}.isdisjoint(graph.nodes) and not is_stopped:
                 return []
-            me = graph.identifier or ""
+            me = graph.process.identifier or ""
             test = " or ".join(f"self.{query_name(name, 'at', x)}({me})" for x in (DONE, STOPPED))
             tests.append(f"$all({test} for {me} in self.{name})" if me else f"({test})")
         members = ((owner.editor, x) for owner in cls.mro for x in owner.members.values())
@@ -230,166 +252,11 @@ class _Expander:
         return self.editor.statements(cls.node.lineno, template)
 
 
-def _sources(graph: ProcessGraph) -> list[generators.Member]:
-    return [graph.member, *graph.helpers]
-
-
-def _labels(versions: list[ProcessGraph]) -> list[str]:
-    return sorted({*generators.RESERVED_LABELS, *(x for graph in versions for x in graph.labels)})
-
-
-def _locals(versions: list[ProcessGraph]) -> list[str]:
-    return sorted({x for graph in versions for x in generators.assigned_names(graph.function)})
-
-
-def _is_helper(member: ast.stmt, inlined: set[ast.stmt]) -> bool:
-    is_plain = isinstance(member, ast.FunctionDef) and not member.decorator_list
-    return member in inlined or (is_plain and generators.returns_steps(member))
+def _dependencies(graph: ProcessGraph) -> list[object]:
+    """Return all in an expansion that a subclass can change."""
+    process = graph.process
+    return [process.function, [*process.helpers], process.decisions, sorted(graph.thrown)]
 
 
 def _handle_calls(scope: ast.AST) -> Iterator[HandleCall]:
     return filter(None, map(handle_call, walk(scope)))
-
-
-def _check_private_names(graph: ProcessGraph) -> None:
-    """Reject a `__name` in inherited code, which Python mangles with the name of its class."""
-    for owner, function in _sources(graph):
-        if owner is not graph.cls:
-            for node in walk(function):
-                name = unqualified_name(node) or ""
-                if name.startswith("__") and not name.endswith("__"):
-                    problem = f"`{name}` would change its meaning in `{graph.cls.node.name}`"
-                    owner.editor.reject(cast("ast.expr", node), problem, f"rename it `{name[1:]}`")
-
-
-def _check_indirect_ends(graph: ProcessGraph) -> None:
-    """Reject a plain method through which a process could restart or stop itself."""
-    members = _sources(graph)
-    direct = len(members)
-    for index, (owner, function) in enumerate(members):  # grows during iteration
-        for node in walk(function):
-            if index >= direct and (call := handle_call(node)) and is_own_end(call, graph.name):
-                problem = f"`{graph.name}` calls this method, so it could {call.operation} itself"
-                hint = f"call `{call.operation}` in the process, on another instance"
-                owner.editor.reject(cast("ast.Call", node), problem, hint, InvalidProcessUse)
-            name = unqualified_name(node)
-            if isinstance(node, ast.Name):
-                functions = (x for x in owner.editor.tree.body if isinstance(x, ast.FunctionDef))
-                callees = [generators.Member(owner, x) for x in functions if x.name == name]
-            elif isinstance(node, ast.Attribute) and name not in graph.cls.processes:
-                is_super = isinstance(node.value, ast.Call)
-                callees = [graph.cls.lookup(name, after=owner if is_super else None)]
-            else:
-                continue
-            members += [x for x in callees if x is not None and x not in members]
-
-
-class _HandleRewriter(ast.NodeTransformer):
-    """Rewrites `self.p[i].at("a")` to `self._p_at_a(i)`, which a variant's expansion overrides."""
-
-    def __init__(self, expander: _Expander, specs: list[Class], inlined: set[ast.stmt]) -> None:
-        self.expander, self.editor = expander, expander.editor
-        self.specs, self.inlined = specs, inlined
-        self.cls: Class | None = None
-        self.functions: list[ast.stmt] = []
-        """The functions that check the class of a local."""
-
-    def visit_ClassDef(self, node: ast.ClassDef) -> ast.AST:
-        outer, self.cls = self.cls, self.expander.classes.get(node)
-        self.generic_visit(node)
-        self.cls = outer
-        return node
-
-    def visit_Attribute(self, node: ast.Attribute) -> ast.AST:
-        if self.cls and _is_self(node.value) and not is_generated(node):
-            name, member = node.attr, self.cls.lookup(node.attr)
-            if name in self.cls.processes:
-                index = "[i]" if self.expander.versions(self.cls, name)[0].identifier else ""
-                problem = f"the process `{name}` is not a value or an action"
-                hint = (
-                    f'write `self.{name}{index}.at("label")`, or call `local`, `restart` or `stop`;'
-                    " for a step, test `at` on `old(self)` and on `self`"
-                )
-                self.editor.reject(node, problem, hint, InvalidProcessUse)
-            if member and self.cls.processes and _is_helper(member.node, self.inlined):
-                problem = f"`{name}` is a generator, so calling it does nothing"
-                hint = f"write `yield from self.{name}(...)`, in a `@process`"
-                self.editor.reject(node, problem, hint)
-        return self.generic_visit(node)
-
-    def visit_Call(self, node: ast.Call) -> ast.AST:
-        call = handle_call(node)
-        if call is None or not (versions := self._versions(call)):
-            return self.generic_visit(node)
-        editor, line, name = self.editor, node.lineno, call.process
-        if (call.identifier is None) != (versions[0].identifier is None):
-            many = call.identifier is None
-            problem = f"`{name}` has {'several instances' if many else 'only one instance'}"
-            hint = f"write `self.{name}{'[i]' if many else ''}.{call.operation}(...)`"
-            editor.reject(node, problem, hint, InvalidProcessUse)
-        parts = [self.visit(deepcopy(x)) for x in (call.receiver, call.identifier) if x]
-        argument = "$1" if call.identifier else ""
-        match call.operation, node.keywords or node.args:
-            case "at", [_, *_] if not node.keywords:
-                labels = [self._label(label, versions) for label in node.args]
-                # An index that may have an effect is evaluated once.
-                is_shared = labels[1:] and any(isinstance(x, ast.Call) for x in walk(parts[-1]))
-                item = editor.fresh("_instance") if is_shared and argument else argument
-                template = " or ".join(f"$0.{query_name(name, 'at', x)}({item})" for x in labels)
-                if item != argument:
-                    template = f"$any({template} for {item} in [$1])"
-            case "local", [ast.Constant(str(local)) as literal, ast.expr() as cls]:
-                checked = self._class_check(literal, local, cls, versions)
-                template = f"{checked}($0.{query_name(name, 'local', local)}({argument}))"
-            case "restart" | "stop", []:
-                template = f"$0.{query_name(name, call.operation)}({argument})"
-            case _:
-                hint = 'write `at("label", ...)`, `local("name", int)`, `restart()` or `stop()`'
-                problem = f"`{call.operation}` has the wrong arguments"
-                editor.reject(node, problem, hint, InvalidProcessUse)
-        return ast.copy_location(editor.expression(line, template, *parts), node)
-
-    def _versions(self, call: HandleCall) -> list[ProcessGraph]:
-        """Return the processes that `call` may refer to."""
-        if self.cls is not None and _is_self(call.receiver):
-            return self.expander.versions(self.cls, call.process)
-        specs = self.specs if isinstance(call.receiver, ast.Name) else ()
-        return [graph for cls in specs for graph in self.expander.versions(cls, call.process)]
-
-    def _label(self, node: ast.expr, versions: list[ProcessGraph]) -> str:
-        label, known = getattr(node, "value", None), _labels(versions)
-        if not isinstance(label, str):
-            problem, hint = "a label must be a literal", 'list the labels: `at("read", "swap")`'
-        elif label not in known:
-            problem, hint = f"`{versions[0].name}` has no label `{label}`", label_hint(label, known)
-        else:
-            return label
-        return self.editor.reject(node, problem, hint, InvalidLabel)
-
-    def _class_check(
-        self, literal: ast.expr, local: str, cls: ast.expr, versions: list[ProcessGraph]
-    ) -> str:
-        """Add a function that returns its argument if that is a `cls`, and return its name."""
-        editor, known = self.editor, _locals(versions)
-        if local not in known:
-            listed = f"its locals are {quote_names(known)}" if known else "it has none"
-            problem = f"the body of `{versions[0].name}` assigns no local `{local}`"
-            editor.reject(literal, problem, did_you_mean(local, known) or listed, InvalidLocal)
-        if is_name(cls, "object"):  # for a local of several classes, such as `Node | None`
-            return ""
-        name, value = editor.fresh(f"_checked_local_{len(self.functions)}"), editor.fresh("_value")
-        message = f"`{local}` is not an instance of `{ast.unparse(cls)}`"
-        template = (
-            f"def {name}({value}):\n"
-            f" if not $isinstance({value}, $0): raise $TypeError({message!r})\n"
-            f" return {value}"
-        )
-        self.functions += editor.statements(literal.lineno, template, cls)
-        return name
-
-
-def _is_self(node: ast.expr) -> bool:
-    """Return whether `node` is `self` or `old(self)`."""
-    if isinstance(node, ast.Call) and unqualified_name(node.func) == "old" and node.args:
-        node = node.args[0]
-    return is_name(node, "self")

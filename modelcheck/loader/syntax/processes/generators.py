@@ -6,21 +6,28 @@ import ast
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, TypeGuard, cast
 
 from modelcheck.lang.processes import DONE, START, STOPPED
-from modelcheck.loader.errors.processes import InvalidLabel, InvalidLocal
+from modelcheck.loader.errors.processes import InvalidLocal, ProcessDiagnostic, UnsupportedInProcess
 from modelcheck.loader.syntax.language_imports import decorator_callee
 from modelcheck.loader.syntax.processes.templates import ModuleEditor
-from modelcheck.loader.syntax.traversal import bound_names, child_nodes, unqualified_name, walk
+from modelcheck.loader.syntax.traversal import (
+    bound_names,
+    child_nodes,
+    is_name,
+    unqualified_name,
+    walk,
+)
 
 RESERVED_LABELS: Final = (START, DONE, STOPPED)
+INTERRUPTIONS: Final = {"restart": "restart", "stop": "stop", "throw": "throw into"}
+"""The operations that move an instance, with their verbs."""
 CAPTURES: Final = (ast.MatchAs, ast.MatchStar, ast.MatchMapping, ast.ExceptHandler)
 """The nodes that bind a name without an `ast.Name`."""
 
 _REFLECTION: Final = ("locals", "vars", "eval", "exec")
 _UNSUPPORTED: Final[dict[type[ast.AST], tuple[str, str]]] = {
-    ast.NamedExpr: ("`:=`", "assign the local in a statement of its own"),
     ast.Global: ("`global`", "keep the value in a field"),
     ast.Nonlocal: ("`nonlocal`", "keep the value in a field"),
     ast.FunctionDef: ("a nested function", "make it a method"),
@@ -45,6 +52,14 @@ class Class:
         owners = self.mro[self.mro.index(after) + 1 :] if after else self.mro
         return next((Member(x, x.members[name]) for x in owners if name in x.members), None)
 
+    def method(self, name: str, after: Class | None = None) -> Function | None:
+        """Return the result of `lookup` if that is a `def`."""
+        match self.lookup(name, after):
+            case Member(owner, ast.FunctionDef() as node):
+                return Function(node, owner.editor, owner)
+            case _:
+                return None
+
     @cached_property
     def processes(self) -> dict[str, Member]:
         """The most derived definition of each process, inherited ones first."""
@@ -63,6 +78,23 @@ class Member(NamedTuple):
     node: ast.stmt
 
 
+class Function(NamedTuple):
+    """A method of `owner`, or without one a function of the module."""
+
+    node: ast.FunctionDef
+    editor: ModuleEditor
+    owner: Class | None = None
+
+
+class Problem(NamedTuple):
+    """The arguments of `ModuleEditor.reject`."""
+
+    node: ast.expr | ast.stmt
+    problem: str
+    instead: str
+    kind: type[ProcessDiagnostic] = UnsupportedInProcess
+
+
 class HandleCall(NamedTuple):
     """A call `receiver.process[index].operation(...)`, where the index is optional."""
 
@@ -75,7 +107,9 @@ class HandleCall(NamedTuple):
 def handle_call(node: ast.AST) -> HandleCall | None:
     """Return the parts of a call that has the shape of an operation on a process."""
     match node:
-        case ast.Call(ast.Attribute(handle, "at" | "local" | "restart" | "stop" as operation)):
+        case ast.Call(
+            ast.Attribute(handle, "at" | "local" | "restart" | "stop" | "throw" as operation)
+        ):
             match handle:
                 case ast.Attribute(receiver, name):
                     return HandleCall(receiver, name, None, operation)
@@ -85,6 +119,11 @@ def handle_call(node: ast.AST) -> HandleCall | None:
                     return None
         case _:
             return None
+
+
+def is_own_end(call: HandleCall, process: str) -> bool:
+    """Return whether `call` restarts, stops or throws into an instance of `process`."""
+    return call.process == process and call.operation in INTERRUPTIONS
 
 
 def process_decorator(node: ast.AST, editor: ModuleEditor) -> ast.expr | None:
@@ -104,10 +143,22 @@ def process_decorator(node: ast.AST, editor: ModuleEditor) -> ast.expr | None:
     return None
 
 
+def decorator_call(process: ast.stmt, editor: ModuleEditor) -> ast.Call:
+    """Return the `@process` of a process as a call."""
+    node = cast("ast.expr", process_decorator(process, editor))
+    return node if isinstance(node, ast.Call) else ast.copy_location(ast.Call(node, [], []), node)
+
+
 def returns_steps(node: ast.AST) -> bool:
     returns = getattr(node, "returns", None)
     text = "" if returns is None else ast.unparse(returns).strip("'")
     return text.partition("[")[0].rpartition(".")[2] == "Steps"
+
+
+def is_helper(member: ast.stmt, inlined: set[ast.stmt]) -> bool:
+    """Return whether a member of a spec is a generator that only processes can call."""
+    is_plain = isinstance(member, ast.FunctionDef) and not member.decorator_list
+    return member in inlined or (is_plain and returns_steps(member))
 
 
 def has_yield(node: ast.AST) -> bool:
@@ -155,89 +206,91 @@ def local_names(function: ast.FunctionDef) -> list[str]:
     return [*dict.fromkeys([*bound_names(parameters(function)), *assigned_names(function)])]
 
 
-def check_generator(function: ast.FunctionDef, editor: ModuleEditor) -> None:
-    """Check that a process or helper has only forms whose meaning the expansion keeps.
+def escapes(node: ast.AST, *, is_in_loop: bool = False) -> Iterator[ast.stmt]:
+    """Yield each `return`, `break` and `continue` that leaves a statement."""
+    is_loop_jump = isinstance(node, ast.Break | ast.Continue) and not is_in_loop
+    if is_loop_jump or isinstance(node, ast.Return):
+        yield cast("ast.stmt", node)
+    body = node.body if isinstance(node, ast.For | ast.While) else []
+    for child in child_nodes(node):
+        if not isinstance(child, ast.expr):
+            yield from escapes(child, is_in_loop=is_in_loop or child in body)
 
-    Raises: `SpecError` (MC380, MC381).
-    """
-    name, signature = function.name, function.args
+
+def bare_raises(node: ast.AST, name: str = "") -> Iterator[ast.Raise]:
+    """Yield each `raise`, or `raise name`, that is in no handler and no `finally` within `node`."""
+    if isinstance(node, ast.Raise) and not node.cause and (not node.exc or is_name(node.exc, name)):
+        yield node
+    for child in child_nodes(node):
+        if not isinstance(child, ast.ExceptHandler) and child not in getattr(node, "finalbody", ()):
+            yield from bare_raises(child, name)
+
+
+def is_endless(node: ast.AST) -> TypeGuard[ast.While]:
+    """Return whether `node` is a `while True:`."""
+    return isinstance(node, ast.While) and getattr(node.test, "value", None) is True
+
+
+def check_is_generator(function: Function) -> None:
+    """Raise `SpecError` (MC380) for a function without a `yield`, unless it is a stub."""
+    node = function.node
+    if not has_yield(node) and not isinstance(node.body[-1], ast.Raise):
+        problem = f"`{node.name}` has no `yield`, so it is not a generator"
+        function.editor.reject(node, problem, 'begin it with `yield "label"`')
+
+
+def unsupported_forms(function: Function, cls: Class) -> Iterator[Problem]:
+    """Yield the forms that would change their meaning if `function` were inlined into `cls`."""
+    definition, name, signature = function.node, function.node.name, function.node.args
     first = [x.arg for x in (*signature.posonlyargs, *signature.args)][:1]
-    if first != ["self"] or signature.vararg or signature.kwarg:
-        problem = f"`{name}` must take `self`, and no variadic parameters"
-        editor.reject(function, problem, f"write `def {name}(self, ...)` with named parameters")
-    if "self" in assigned_names(function):
-        editor.reject(function, f"`{name}` assigns to `self`", "use another name for the local")
-    if not has_yield(function) and not isinstance(function.body[-1], ast.Raise):
-        hint = 'begin it with `yield "label"`'
-        editor.reject(function, f"`{name}` has no `yield`, so it is not a generator", hint)
-    nodes = [node for statement in function.body for node in walk(statement)]
-    _check_locals(function, nodes, editor)
-    suspensions: set[ast.AST] = set()
-    labels: set[str] = set()
-    for node in nodes:  # parents come first
+    if function.owner and first != ["self"]:
+        yield Problem(definition, f"`{name}` must take `self`", f"write `def {name}(self, ...)`")
+    if signature.vararg or signature.kwarg:
+        yield Problem(definition, f"`{name}` has variadic parameters", "name each parameter")
+    if "self" in assigned_names(definition):
+        yield Problem(definition, f"`{name}` assigns to `self`", "use another name for the local")
+    for local in (x for x in local_names(definition) if x.startswith("__")):
+        problem = f"the local `{local}` begins with two underscores"
+        yield Problem(definition, problem, "rename it", InvalidLocal)
+    accepted: set[ast.AST] = set()
+    for node in (x for statement in definition.body for x in walk(statement)):  # parents first
         match node:
-            case ast.Expr(ast.Yield() as suspension):
-                suspensions.add(suspension)
-                _check_label(suspension, labels, editor)
-            case (
-                ast.Expr(ast.YieldFrom() as suspension)
-                | ast.Assign([_], ast.YieldFrom() as suspension)
-                | ast.AnnAssign(value=ast.YieldFrom() as suspension)
+            case _ if node in accepted:
+                pass
+            case ast.Expr(ast.Yield() as inner) | ast.YieldFrom(
+                ast.Call(ast.Attribute(ast.Call(ast.Name("super"), []) as inner))
             ):
-                suspensions.add(suspension)
-            case ast.Yield() if node not in suspensions:
+                accepted.add(inner)
+            case ast.Yield():
                 hint = 'write `yield "label"` on a line of its own; choose values with `oneof`'
-                editor.reject(node, "`yield` is used as a value", hint)
-            case ast.YieldFrom() if node not in suspensions:
+                yield Problem(node, "`yield` is used as a value", hint)
+            case ast.TryStar() if has_yield(node):
+                yield Problem(
+                    node, "a process cannot yield in a `try` with `except*`", "use `except`"
+                )
+            case (
+                ast.match_case(guard=ast.expr() as part)
+                | ast.ExceptHandler(ast.expr() as part)
+                | (ast.Lambda() as part)
+            ) if has_yield(part):
                 hint = "write `result = yield from ...` first, and use `result` here"
-                editor.reject(node, "`yield from` is part of a larger statement", hint)
-            case ast.Try() | ast.TryStar() | ast.With() if has_yield(node):
-                inner = next(x for x in walk(node) if isinstance(x, ast.Yield | ast.YieldFrom))
-                word = "with" if isinstance(node, ast.With) else "try"
-                hint = "move it out, and write the cleanup as ordinary steps: a crash runs none"
-                editor.reject(inner, f"a process cannot yield inside `{word}`", hint)
+                yield Problem(part, "a process cannot yield here", hint)
             case ast.Name(ctx=ast.Del()):
                 hint = "remove the `del`: a local is dropped after its last use"
-                editor.reject(node, "a process cannot delete a local", hint)
+                yield Problem(node, "a process cannot delete a local", hint)
             case ast.Call(ast.Name(callee)) if callee in _REFLECTION:
-                editor.reject(node, f"a process cannot call `{callee}`", "name the locals directly")
+                yield Problem(node, f"a process cannot call `{callee}`", "name the locals directly")
+            case ast.Call(ast.Name("super")) if function.owner is not cls:
+                problem = f"`super()` would change its meaning in `{cls.node.name}`"
+                yield Problem(node, problem, "move the call to a method that does not yield")
+            case ast.Name(word) | ast.Attribute(attr=word) if function.owner is not cls:
+                # Python mangles such a name with that of the class in which it stands.
+                if word.startswith("__") and not word.endswith("__"):
+                    problem = f"`{word}` would change its meaning in `{cls.node.name}`"
+                    yield Problem(node, problem, f"rename it `{word[1:]}`")
             case ast.stmt() | ast.expr() if type(node) in _UNSUPPORTED:
                 what, hint = _UNSUPPORTED[type(node)]
-                editor.reject(node, f"a process cannot contain {what}", hint)
+                yield Problem(node, f"a process cannot contain {what}", hint)
+                accepted.update(walk(node))
             case _:
                 pass
-
-
-def _check_locals(function: ast.FunctionDef, nodes: list[ast.AST], editor: ModuleEditor) -> None:
-    """Reject a local that a frame cannot hold: a private name, or the cell of a lasting closure."""
-    names = local_names(function)
-    for name in (x for x in names if x.startswith("__")):
-        problem, hint = f"the local `{name}` begins with two underscores", "rename it"
-        editor.reject(function, problem, hint, InvalidLocal)
-    consumed = {x.value for x in nodes if isinstance(x, ast.keyword) and x.arg == "key"}
-    for node in nodes:  # parents come first
-        if isinstance(node, ast.Call) and unqualified_name(node.func) in {"map", "filter"}:
-            consumed.update(node.args)
-        elif isinstance(node, ast.YieldFrom):
-            consumed.difference_update(x.value for x in getattr(node.value, "keywords", ()))
-        elif isinstance(node, ast.Lambda) and node not in consumed:
-            for name in (x.id for x in free_names(node.body) if x.id in names):
-                if name not in bound_names(walk(node.args)):
-                    problem = f"this lambda could keep the local `{name}` beyond the step"
-                    hint = f"make it a method that takes `{name}`"
-                    editor.reject(node, problem, hint, InvalidLocal)
-
-
-def _check_label(node: ast.Yield, labels: set[str], editor: ModuleEditor) -> None:
-    label = node.value.value if isinstance(node.value, ast.Constant) else None
-    if not isinstance(label, str) or not label.isidentifier():
-        problem, hint = "a label must be a literal identifier", 'write `yield "next_step"`'
-    elif label in RESERVED_LABELS:
-        problem, hint = f"the label `{label}` is reserved", f'rename it: `yield "{label}_step"`'
-    elif label in labels:
-        problem = f"the label `{label}` is used twice in one function"
-        hint = f'rename one: `yield "{label}_again"`'
-    else:
-        labels.add(label)
-        return
-    editor.reject(node, problem, hint, InvalidLabel)

@@ -1,40 +1,45 @@
 """Emit the frames, the field, the actions and the query methods of one process.
 
-    yield "swap"                 def increment_swap(self, t):
-    if self.counter == seen:         require(isinstance(self.increment[t], increment__at__swap))
-        return              ->       seen = ...  # from the frame
-    yield "read"                     if self.counter == seen:
-                                         self.increment[t] = increment__at__done(); return
-                                     self.increment[t] = increment__at__read()
-
-An action runs the graph from a `yield` to the next ones. A jump is replaced by a copy of the code
-at its target, unless it closes a cycle or the enclosing block ends there.
+yield "swap"                 def increment_swap(self, t):
+if self.counter == seen:         require(isinstance(self.increment[t], increment__at__swap))
+    return              ->       seen = ...  # from the frame
+yield "read"                     if self.counter == seen:
+                                     self.increment[t] = increment__at__done(); return
+                                 self.increment[t] = increment__at__read()
 """
 
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterable, Iterator
-from copy import deepcopy
-from dataclasses import dataclass, field
-from typing import Final, NamedTuple, cast
+from collections.abc import Iterable, Iterator, Mapping
+from typing import NamedTuple, cast
+from zlib import crc32
 
-from modelcheck.lang.processes import DONE, START, STOPPED, Site
+from modelcheck.ir.processes import frame_name, label_identifier
+from modelcheck.lang.processes import DONE, FAULTS, START, STOPPED, Site, Slot
 from modelcheck.loader.errors.loading import InvalidDecoratorArguments
 from modelcheck.loader.errors.processes import InvalidLabel
 from modelcheck.loader.syntax.processes import control_flow as flow
 from modelcheck.loader.syntax.processes import generators
-from modelcheck.loader.syntax.traversal import bound_names, walk
+from modelcheck.loader.syntax.processes.steps import StepEmitter
+from modelcheck.loader.syntax.processes.templates import edited, literal, substitute
+from modelcheck.loader.syntax.traversal import bound_names, unqualified_name, walk
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.quoting import did_you_mean, quote_names
-
-_MAX_STATEMENTS: Final = 3000
-"""The most statements that are emitted for one process, since copies can grow exponentially."""
 
 
 def query_name(process: str, *words: str) -> str:
     """Return the name of the method for an operation on a process, such as `at` with a label."""
-    return "_".join(("", process, *words))
+    return "_".join(("", process, *map(_word, words)))
+
+
+def _word(text: str) -> str:
+    name = label_identifier(text)
+    return name if name == text else f"{name}_{crc32(ascii(text).encode()):x}"
+
+
+def action_name(process: str, label: str) -> str:
+    return f"{process}_{label_identifier(label)}"
 
 
 def label_hint(label: str, labels: Iterable[str]) -> str:
@@ -50,60 +55,73 @@ class _Frame(NamedTuple):
     resume: flow.Node | None = None
     saved: tuple[str, ...] = ()
     chain: tuple[Site, ...] = ()
+    throws: Mapping[str, flow.Node] = {}
     name: str = ""
-
-
-@dataclass
-class _OpenLoop:
-    """A `while` that is being emitted, with the flags of the outer loops that it continues."""
-
-    header: flow.Loop
-    flags: dict[flow.Node, str] = field(default_factory=dict[flow.Node, str])
-    has_break: bool = False
 
 
 class ProcessEmitter:
     """Generates the code of a process, with queries for all of `labels` and `local_names`."""
 
     def __init__(self, graph: flow.ProcessGraph, labels: list[str], local_names: list[str]) -> None:
-        self.graph, self.editor, self.line = graph, graph.editor, graph.function.lineno
-        self._reachable, self._emitted = {*graph.nodes}, 0
+        self.graph, self.editor, self.process = graph, graph.editor, graph.process
+        process, definition = graph.process, graph.process.function.node
+        self.name, self.line, me = process.name, process.line, process.identifier
         self._read_decorator(labels)
-        name, me = graph.name, graph.identifier
-        self._place = f"self.{name}[{me}]" if me else f"self.{name}"
+        self._place = f"self.{self.name}[{me}]" if me else f"self.{self.name}"
         self._frame = self.editor.fresh("frame")
-        self._frames: dict[flow.Node | str, _Frame] = {}
-        if not _begins_at_yield(graph.function):
-            self._add_frame(START, _Frame(START, self.line, graph.entry))
-        for wait in graph.waits:  # in source order, so one at which the process begins is first
-            saved, line = tuple(graph.saved(wait)), wait.chain[-1].line
-            self._add_frame(wait, _Frame(wait.label, line, wait.successors[0], saved, wait.chain))
-        if graph.end in self._reachable:
-            self._add_frame(graph.end, _Frame(DONE, graph.function.end_lineno or self.line))
-        self._add_frame(STOPPED, _Frame(STOPPED, self.line))
-        self._initial = f"{next(iter(self._frames.values())).name}()"
-        steps = dict.fromkeys(frame.label for frame in self._frames.values() if frame.resume)
+        self._sentinel = self.editor.fresh("_Unassigned")
+        self._checks = {x: self.editor.fresh(f"_assigned_{x}") for x in sorted(graph.unassigned)}
+        self._frames: dict[flow.Node, _Frame] = {}
+        if not _begins_at_yield(definition):
+            start = _Frame(START, self.line, graph.entry, throws=graph.throws_at_start)
+            self._add_frame(flow.Node([]), start)
+        for it in graph.waits:  # in source order, so one at which the process begins is first
+            saved = tuple(graph.saved(it))
+            self._add_frame(
+                it, _Frame(it.label, it.line, it.successors[0], saved, it.chain, it.throws)
+            )
+        if graph.end in graph.nodes:
+            is_own = process.function.editor is self.editor
+            self._add_frame(
+                graph.end, _Frame(DONE, (is_own and definition.end_lineno) or self.line)
+            )
+        self._add_frame(graph.stopped, _Frame(STOPPED, self.line))
+        first, stopped = next(iter(self._frames.values())), self._frames[graph.stopped]
+        self._initial = f"{first.name}({f'{self._sentinel}(),' * len(first.saved)})"
+        ends = {
+            node: (frame.line, f"{self._place} = {frame.name}({', '.join(frame.saved)}); return")
+            for node, frame in self._frames.items()
+        }
+        self._steps = StepEmitter(graph, ends, f"{self._sentinel}()")
+        self.labels = [*dict.fromkeys(x.label for x in self._frames.values() if x.resume)]
+        """Those that have an action."""
         self.members: list[ast.AnnAssign | ast.FunctionDef] = [
             self._field(),
-            *map(self._action, steps),
+            *map(self._action, self.labels),
             *map(self._at, labels),
             *map(self._local, local_names),
             self._query(["restart"], " -> None", f"{self._place} = {self._initial}"),
-            self._query(["stop"], " -> None", f"{self._place} = {self._frames[STOPPED].name}()"),
+            self._query(["stop"], " -> None", f"{self._place} = {stopped.name}()"),
+            *map(self._throw, graph.thrown),
+            *(member for option in self.faults for member in self._fault(option)),
         ]
 
     def _read_decorator(self, known: list[str]) -> None:
-        function, editor = self.graph.function, self.editor
-        decorator = cast("ast.expr", generators.process_decorator(function, editor))
-        call = decorator if isinstance(decorator, ast.Call) else ast.Call(decorator, [], [])
+        function, editor, owner = self.process.function
+        call = generators.decorator_call(function, editor)
         options = {keyword.arg: keyword.value for keyword in call.keywords}
-        self.ids, self._fair = next(iter(call.args), None), options.pop("fair", None)
+        self.faults = {x: self._adopt(options.pop(x)) for x in FAULTS if x in options}
+        self.ids = self._adopt(call.args[0]) if call.args else None
+        self._fair = self._adopt(options.pop("fair")) if "fair" in options else None
         unfair = options.pop("unfair", ast.Tuple([]))
         labels = [getattr(x, "value", None) for x in getattr(unfair, "elts", [unfair, None])]
         if options or call.args[1:] or not all(isinstance(label, str) for label in labels):
-            problem = "`@process` takes identifiers, `fair`, and a tuple of literals as `unfair`"
+            problem = (
+                "`@process` takes identifiers, `fair`, a tuple of literals as `unfair`,"
+                " `cancels`, `crashes` and `restarts`"
+            )
             hint = 'write `@process(Thread, fair="weak", unfair=("idle",))`'
-            span = editor.source.span(decorator)
+            span = editor.source.span(call)
             raise SpecError(InvalidDecoratorArguments(problem, hint, span=span))
         self._unfair = cast("list[str]", labels)
         for label in (x for x in self._unfair if x not in known):
@@ -112,19 +130,23 @@ class ProcessEmitter:
         if len(function.decorator_list) > 1:
             editor.reject(function, "a process cannot have another decorator", "remove the other")
         declared = generators.parameters(function)
-        self._type = declared[0].annotation if declared else None
+        annotation = declared[0].annotation if declared else None
+        self._type = annotation and self._adopt(annotation)
         if len(declared) != len(call.args) or (declared and self._type is None):
             problem = f"the parameters of `{function.name}` do not match its `@process`"
             hint = "write `@process` with `(self)`, or `@process(Thread)` with `(self, t: Thread)`"
             editor.reject(function, problem, hint)
-        if self.ids:
-            for name in generators.free_names(self.ids):
-                if name.id in self.graph.member.owner.members:
-                    problem = f"the identifiers depend on the class attribute `{name.id}`"
+        for argument in (*call.args, *(x.value for x in call.keywords if x.arg in FAULTS)):
+            for name in generators.free_names(argument):
+                if owner and name.id in owner.members:
+                    problem = f"`@process` cannot depend on the class attribute `{name.id}`"
                     editor.reject(name, problem, "make it a constant at the top level of the file")
 
-    def _add_frame(self, key: flow.Node | str, frame: _Frame) -> None:
-        name = self.editor.fresh(f"{self.graph.name}__at__{frame.label}", "__")
+    def _adopt(self, node: ast.expr) -> ast.expr:
+        return self.process.program.adopt(node, self.process.function.editor, self.line)
+
+    def _add_frame(self, key: flow.Node, frame: _Frame) -> None:
+        name = self.editor.fresh(frame_name(self.name, frame.label), "__")
         self._frames[key] = frame._replace(name=name)
 
     def _test(self, value: str, frames: Iterable[_Frame]) -> str:
@@ -134,34 +156,64 @@ class ProcessEmitter:
 
     # --- Module-level code.
 
-    def frame_classes(self) -> Iterator[ast.stmt]:
-        """Yield a check that the identifiers are a collection, and the class of each frame."""
-        graph = self.graph
+    def definitions(self) -> Iterator[ast.stmt]:
+        """Yield a check that the identifiers are a collection, and what the members refer to."""
+        editor, slots = self.editor, self.process.slots
         if self.ids and not self._has_all_values():  # an annotation may never be evaluated
-            yield self.editor.statement(self.line, "$element_type($0)", self.ids)
+            yield editor.statement(self.line, "$element_type($0)", self.ids)
+        if self._checks:
+            yield editor.statement(
+                self.line, f"@$dataclass(frozen=True)\nclass {self._sentinel}: pass"
+            )
+        for name, check in self._checks.items():
+            error = f"$UnboundLocalError('`{slots[name].name}` is read before it is assigned')"
+            test = f"if $isinstance(value, {self._sentinel}): raise {error}"
+            yield editor.statement(self.line, f"def {check}(value):\n {test}\n return value")
         for frame in self._frames.values():
             lines = [f"@$dataclass(frozen=True)\nclass {frame.name}:\n pass"]
             for name in frame.saved:
                 # Quoted, since the annotation of a local may name a later class.
-                type_ = graph.annotations.get(name) or graph.bounds.get(name)
-                text = "$Any" if type_ is None else repr(ast.unparse(type_)).replace("$", r"\x24")
-                lines.append(f" {graph.slots[name].attribute}: {text}")
-            yield self.editor.statement(frame.line, "\n".join(lines))
+                type_ = self._local_type(name)
+                text = "$Any" if type_ is None else literal(ast.unparse(type_))
+                lines.append(f" {slots[name].attribute}: {text}")
+            yield editor.statement(frame.line, "\n".join(lines))
+
+    def _local_type(self, name: str) -> ast.expr | None:
+        type_ = self.process.annotations.get(name) or self.process.bounds.get(name)
+        if type_ is not None and name in self._checks:
+            return self.editor.expression(self.line, f"$Union[$0, {self._sentinel}]", type_)
+        return type_
 
     def layout(self) -> str:
         """Return the template of the process's `ProcessLayout`."""
-        graph = self.graph
+        process, (definition, home, _) = self.process, self.process.function
         locations = ""
-        for frame in self._frames.values():
-            action = f"{graph.name}_{frame.label}" if frame.resume else None
-            details = f"{action!r}, {frame.chain}, {tuple(graph.slots[x] for x in frame.saved)}"
-            details = details.replace("Site(", "$Site(").replace("Slot(", "$Slot(")
-            locations += f"$Location({frame.label!r}, {frame.name}, {details}), "
-        helpers = tuple(dict.fromkeys(bound_names(helper.node for helper in graph.helpers)))
-        members = (graph.name, *bound_names(self.members[1:]))
+        for node, frame in self._frames.items():
+            action = action_name(self.name, frame.label) if frame.resume else None
+            slots = tuple(process.slots[x] for x in frame.saved)
+            flags = frame.label in self._unfair, node in self.graph.idle
+            details = ", ".join(map(_template, (action, frame.chain, slots, *flags)))
+            locations += f"$Location({literal(frame.label)}, {frame.name}, {details}), "
+        own = [x for x in process.helpers if x.owner in process.cls.mro]
+        others = tuple(
+            Site(
+                f"{owner.node.name}.{node.name}" if owner else node.name,
+                node.lineno,
+                0,
+                str(editor.path),
+            )
+            for node, editor, owner in process.helpers
+            if owner not in process.cls.mro
+        )
+        helpers = tuple(dict.fromkeys(x.node.name for x in own))
+        members = tuple(bound_names(getattr(x, "target", x) for x in self.members))
+        details = _template((helpers, members, self.graph.is_server, (*self.faults,), others))[1:-1]
+        module = "__name__, __file__"
+        if home is not self.editor:
+            module = f"{process.program.module_name(home)!r}, {literal(str(home.path))}"
         return (
-            f"$ProcessLayout({graph.name!r}, {graph.identifier!r}, __name__, __file__, "
-            f"{self.line}, ({locations}), {helpers}, {members})"
+            f"$ProcessLayout({self.name!r}, {process.identifier!r}, {module}, "
+            f"{definition.lineno}, ({locations}), {details})"
         )
 
     # --- Members.
@@ -172,7 +224,7 @@ class ProcessEmitter:
 
     def _field(self) -> ast.AnnAssign:
         union = " | ".join(frame.name for frame in self._frames.values())
-        name, me = self.graph.name, self.graph.identifier
+        name, me = self.name, self.process.identifier
         if self.ids is None or self._type is None:
             return self.editor.statement(self.line, f"{name}: {union} = {self._initial}")
         key = "$1" if self._has_all_values() else "$element_type($0, $1)"
@@ -181,31 +233,35 @@ class ProcessEmitter:
 
     def _method(self, line: int, head: str, returns: str, body: str) -> ast.FunctionDef:
         """Return `head(self, identifier)`; in it, `$1` is the identifiers and `$2` the fairness."""
-        me = self.graph.identifier
+        me = self.process.identifier
         template = f"{head}(self{f', {me}: $0' if me else ''}){returns}:\n {body}"
         parts = (part or ast.Constant(None) for part in (self._type, self.ids, self._fair))
         return self.editor.statement(line, template, *parts)
 
     def _query(self, words: list[str], returns: str, body: str) -> ast.FunctionDef:
-        me = self.graph.identifier
-        if me and words[0] in {"restart", "stop"}:
+        me = self.process.identifier
+        if me and words[0] in generators.INTERRUPTIONS:
             body = f"if {me} not in $1: raise $KeyError({me})\n {body}"
-        return self._method(self.line, f"def {query_name(self.graph.name, *words)}", returns, body)
+        return self._method(self.line, f"def {query_name(self.name, *words)}", returns, body)
 
     def _at(self, label: str) -> ast.FunctionDef:
-        test = self._test(self._place, (x for x in self._frames.values() if x.label == label))
+        has_ended = label in {DONE, STOPPED}  # a `yield` may have such a label too
+        frames = (x for x in self._frames.values() if x.label == label)
+        test = self._test(self._place, (x for x in frames if not (has_ended and x.resume)))
         return self._query(["at", label], " -> $bool", f"return {test}")
 
     def _local(self, name: str) -> ast.FunctionDef:
         lines = [f"{self._frame} = {self._place}"]
         lines += (
-            f"if {self._test(self._frame, [frame])}: return {self._frame}.{name}"
+            f"if {self._test(self._frame, [frame])}: "
+            f"return {self._checks.get(saved, '')}({self._frame}.{name})"
             for frame in self._frames.values()
-            if any(self.graph.slots[saved].attribute == name for saved in frame.saved)
+            for saved in frame.saved
+            if self.process.slots[saved].attribute == name
         )
         returns = "" if lines[1:] else self._expected_type(name)
         message = (
-            f"`{name}` is not live where `{self.graph.name}` waits: "
+            f"`{name}` is not live where `{self.name}` waits: "
             "test `at` first, or keep it in a field if the process never reads it again"
         )
         lines.append(f"raise $UnboundLocalError({message!r})")
@@ -213,7 +269,7 @@ class ProcessEmitter:
 
     def _expected_type(self, name: str) -> str:
         """Return the result annotation for a local that is never live, from a claim about it."""
-        for node in (node for owner in self.graph.cls.mro for node in walk(owner.node)):
+        for node in (node for owner in self.process.cls.mro for node in walk(owner.node)):
             match node:
                 case ast.Call(ast.Attribute(attr="local"), [ast.Constant(text), cls]) if (
                     text == name
@@ -224,172 +280,102 @@ class ProcessEmitter:
         return ""
 
     def _action(self, label: str) -> ast.FunctionDef:
-        graph, editor, me = self.graph, self.editor, self.graph.identifier
-        frames = [frame for frame in self._frames.values() if frame.label == label]
+        me = self.process.identifier
+        frames = [x for x in self._frames.values() if x.label == label and x.resume]
         line, fair = frames[0].line, ", fair=$2" if self._fair and label not in self._unfair else ""
         guards = [] if self._has_all_values() else [f"$require({me} in $1)"]
         guards.append(f"$require({self._test(self._place, frames)})")
         if frames[0].saved or frames[1:]:
             guards.append(f"{self._frame} = {self._place}")
             guards.append(f"$require({self._test(self._frame, frames)})")
-        head = f"@$action(by={me or graph.name!r}{fair})\ndef {graph.name}_{label}"
+        head = f"@$action(by={me or self.name!r}{fair})\ndef {action_name(self.name, label)}"
         action = self._method(line, head, " -> None", "\n ".join(guards))
-        body: list[ast.stmt] = []
-        for frame in reversed(frames):
-            loads = (f"{x} = {self._frame}.{graph.slots[x].attribute}" for x in frame.saved)
-            code = editor.statements(frame.line, "\n".join(loads))
-            code += self._block(cast("flow.Node", frame.resume), None, [])[0]
-            if body:
-                choice = editor.statement(frame.line, f"if {self._test(self._frame, [frame])}: 0")
-                choice.body, choice.orelse, code = code, body, [choice]
-            body = code
-        stored = {*bound_names(node for statement in body for node in walk(statement))}
-        for name, annotation in graph.annotations.items():
-            if name in stored:
-                action.body += editor.statements(line, f"{name}: $0", annotation)
-        action.body += body
+        action.body += self._resume([(x, cast("flow.Node", x.resume)) for x in frames], [])
         return action
 
-    # --- The body of an action.
+    def _throw(self, exception: str) -> ast.FunctionDef:
+        method = self._query(["throw", exception], " -> None", f"{self._frame} = {self._place}")
+        targets = [(x, x.throws[exception]) for x in self._frames.values() if x.resume]
+        method.body += self._resume(targets, self.editor.statements(self.line, "return"))
+        return method
 
-    def _block(
-        self, node: flow.Node | None, stop: flow.Node | None, loops: list[_OpenLoop]
-    ) -> tuple[list[ast.stmt], bool]:
-        """Return the code from `node` on, and whether its end can be reached, which is `stop`."""
-        code: list[ast.stmt] = []
-        while node in self._reachable and node is not None:
-            if node is stop:
-                return code, True
-            if jump := self._jump(node, loops):
-                return code + jump, False
-            self._count(node)
-            match node:
-                case flow.Call():
-                    block, falls = self._block(node.successors[0], node.follow, loops)
-                    code += block
-                    node = node.follow if falls else None
-                case flow.Run():
-                    code += deepcopy(node.code)
-                    if node.exits:
-                        code += self._dispatch(node.exits, node.code[-1].lineno, loops)
-                    node = node.follow
-                case flow.Loop() if _is_cyclic(node):
-                    node = self._while(node, code, loops)
-                case flow.Loop(test=None):
-                    node = node.successors[0]
-                case flow.Loop(test=ast.expr() as test):
-                    choice = self.editor.statement(node.line, "if $0: 0", test)
-                    node = self._branch(choice, node.successors, node.follow, code, loops)
-                case _:
-                    node = cast("flow.Branch", node)
-                    choice = deepcopy(node.statement)
-                    join = _join(node, stop, loops)
-                    node = self._branch(choice, node.arms, join, code, loops)
-        return code, False
+    def _fault(self, option: str) -> Iterator[ast.AnnAssign | ast.FunctionDef]:
+        """Yield the counter and the action for an option such as `crashes=`."""
+        counter, budget, me = f"{self.name}_{option}", self.faults[option], self.process.identifier
+        yield self.editor.statement(
+            self.line, f"{counter}: $element_type($range($0 + 1)) = 0", budget
+        )
+        ended = self._test(self._place, (x for x in self._frames.values() if not x.resume))
+        words = {"cancels": ("throw", "Cancelled"), "crashes": ("stop",), "restarts": ("restart",)}
+        guards = [] if self._has_all_values() else [f"$require({me} in $1)"]
+        head = f"@$action(by={me or self.name!r}, fault=True)\ndef {self.name}_{FAULTS[option]}"
+        action = self._method(
+            self.line, head, " -> None", "\n ".join([*guards, f"$require(not {ended})"])
+        )
+        template = (
+            f"$require(self.{counter} < $0); self.{counter} += 1\n"
+            f"self.{query_name(self.name, *words[option])}({me or ''})"
+        )
+        action.body += self.editor.statements(self.line, template, budget)
+        yield action
 
-    def _count(self, node: flow.Node) -> None:
-        self._emitted += len(node.code) if isinstance(node, flow.Run) else 1
-        if self._emitted > _MAX_STATEMENTS:
-            problem = f"`{self.graph.name}` expands to more than {_MAX_STATEMENTS:,} statements"
-            hint = (
-                "write repeated calls as a loop, and `if`/`else` in place of a nested `return`,"
-                " `break` or `continue`"
+    def _resume(
+        self, targets: list[tuple[_Frame, flow.Node]], body: list[ast.stmt]
+    ) -> list[ast.stmt]:
+        """Return the code that loads the current frame and runs from its target; else `body`."""
+        editor, slots, is_chain = self.editor, self.process.slots, not body
+        for frame, target in reversed(targets):
+            live = (x for x in frame.saved if x in target.live)
+            code = editor.statements(
+                frame.line, "\n".join(f"{x} = {self._frame}.{slots[x].attribute}" for x in live)
             )
-            self.editor.reject(self.graph.function, problem, hint)
+            code += self._steps.step(target)
+            if body:
+                choice = editor.statement(frame.line, f"if {self._test(self._frame, [frame])}: 0")
+                choice.body = code
+                # Every step ends in a `return`, so a test for each location need not be nested.
+                code = [edited(choice, orelse=body)] if is_chain else [choice, *body]
+            body = code
+        self._check_reads(root := ast.Module(body, []))
+        stored, line = {*bound_names(walk(root))}, targets[0][0].line
+        types = {x: self._local_type(x) for x in self.process.annotations if x in stored}
+        return [*(editor.statement(line, f"{x}: $0", it) for x, it in types.items() if it), *body]
 
-    def _jump(self, node: flow.Node, loops: list[_OpenLoop]) -> list[ast.stmt]:
-        """Return the code that ends the step or an iteration at `node`, if one ends there."""
-        if frame := self._frames.get(node):
-            template = f"{self._place} = {frame.name}({', '.join(frame.saved)}); return"
-            return self.editor.statements(frame.line, template)
-        if not loops:
-            return []
-        inner = loops[-1]
-        if node is inner.header:
-            template = "continue"
-        elif node is inner.header.follow:
-            template, inner.has_break = "break", True
-        elif any(node is outer.header for outer in loops):
-            template = f"{inner.flags.setdefault(node, self.editor.fresh('_again'))} = True; break"
-        else:
-            return []
-        return self.editor.statements(inner.header.line, template)
-
-    def _dispatch(
-        self, exits: dict[str, flow.Node], line: int, loops: list[_OpenLoop]
-    ) -> Iterator[ast.stmt]:
-        """Yield a test of each flag, with the code that follows if it is set."""
-        for flag, target in exits.items():
-            if code := self._block(target, None, loops)[0]:
-                test = self.editor.statement(line, f"if {flag}: 0")
-                test.body = code
-                yield test
-
-    def _branch(
-        self,
-        choice: ast.If | ast.Match,
-        arms: list[flow.Node],
-        follow: flow.Node,
-        code: list[ast.stmt],
-        loops: list[_OpenLoop],
-    ) -> flow.Node | None:
-        """Append `choice` with the code of its arms, and return the node that comes next."""
-        blocks, falls = zip(*(self._block(arm, follow, loops) for arm in arms), strict=True)
-        bodies = [block or self.editor.statements(choice.lineno, "pass") for block in blocks]
-        code.append(choice)
-        if isinstance(choice, ast.If):
-            choice.body, choice.orelse = bodies[0], blocks[1]
-            return follow if any(falls) else None
-        for case, body in zip(choice.cases, bodies, strict=True):
-            case.body = body
-        last = choice.cases[-1]
-        is_total = last.guard is None and flow.is_irrefutable(last.pattern)
-        return follow if any(falls) or not is_total else None
-
-    def _while(
-        self, header: flow.Loop, code: list[ast.stmt], loops: list[_OpenLoop]
-    ) -> flow.Node | None:
-        """Append a loop that can repeat within a step, and return the node that comes next."""
-        editor, line, own = self.editor, header.line, _OpenLoop(header)
-        inner, loop = [*loops, own], editor.statement(line, "while True: pass")
-        loop.body = self._block(header.successors[0], header, inner)[0] or loop.body
-        if header.test is not None and header.successors[1] is header.follow:
-            loop.test, own.has_break = deepcopy(header.test), True
-        elif header.test is not None:
-            leave = editor.statement(line, "if not $0: pass", header.test)
-            leave.body = self._block(header.successors[1], None, inner)[0] or leave.body
-            loop.body.insert(0, leave)
-        code += (editor.statement(line, f"{flag} = False") for flag in own.flags.values())
-        code.append(loop)
-        code += self._dispatch({flag: node for node, flag in own.flags.items()}, line, loops)
-        return header.follow if own.has_break else None
+    def _check_reads(self, code: ast.Module) -> None:
+        """Make each read of a local that may be unassigned raise if it is; saving it is no read."""
+        if not self._checks:
+            return
+        editor, nodes, frames = self.editor, walk(code), {x.name for x in self._frames.values()}
+        calls = (x for x in nodes if isinstance(x, ast.Call) and unqualified_name(x.func) in frames)
+        saved = {argument for call in calls for argument in call.args}
+        updates = {x.target: x for x in nodes if isinstance(x, ast.AugAssign)}
+        checked: dict[ast.AST, ast.AST | list[ast.stmt]] = {}
+        for name in (x for x in generators.free_names(code) if x.id in self._checks):
+            read = f"{self._checks[name.id]}({name.id})"
+            if name in updates:
+                checked[updates[name]] = [
+                    editor.statement(name.lineno, f"{name.id} = {read}"),
+                    updates[name],
+                ]
+            elif isinstance(name.ctx, ast.Load) and name not in saved:
+                checked[name] = ast.copy_location(editor.expression(name.lineno, read), name)
+        substitute(code, checked)
 
 
-def _join(branch: flow.Branch, stop: flow.Node | None, loops: list[_OpenLoop]) -> flow.Node:
-    """Return where the arms meet: `stop` after an early exit to it, which then needs no copy.
-
-    Either choice keeps the meaning, except that a `match` may have no arm to take.
-    """
-    if stop is None or isinstance(branch.statement, ast.Match):
-        return branch.follow
-    barriers = {branch.follow, stop, *(loop.header for loop in loops)}
-    for arm in branch.arms:
-        path = flow.reachable(arm, lambda x: isinstance(x, flow.Wait) or x in barriers)
-        if stop in path and branch.follow not in path:
-            return stop
-    return branch.follow
-
-
-def _is_cyclic(loop: flow.Loop) -> bool:
-    """Return whether an iteration can lead to the next one without a `yield`."""
-    barriers = (loop, *loop.enclosing)
-    body = loop.successors[0]
-    return loop in flow.reachable(body, lambda x: isinstance(x, flow.Wait) or x in barriers)
+def _template(value: object) -> str:
+    """Return the template of a part of a layout."""
+    if isinstance(value, Site | Slot):
+        return f"${type(value).__name__}{_template((*vars(value).values(),))}"
+    if isinstance(value, tuple):
+        return f"({''.join(f'{_template(x)}, ' for x in cast('tuple[object, ...]', value))})"
+    return literal(value)
 
 
 def _begins_at_yield(function: ast.FunctionDef) -> bool:
     """Return whether only a docstring and `while True:` headers precede a plain `yield`."""
     first = function.body[ast.get_docstring(function) is not None]
-    while isinstance(first, ast.While) and getattr(first.test, "value", None) is True:
+    while generators.is_endless(first):
         first = first.body[0]
-    return isinstance(first, ast.Expr) and isinstance(first.value, ast.Yield)
+    # A label that takes a call to compute needs a step.
+    is_plain = not any(isinstance(x, ast.Call | ast.NamedExpr) for x in walk(first))
+    return isinstance(first, ast.Expr) and isinstance(first.value, ast.Yield) and is_plain

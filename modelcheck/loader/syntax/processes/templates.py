@@ -4,28 +4,68 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Iterable, Iterator
-from copy import deepcopy
+from collections.abc import Generator, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from itertools import count
-from typing import Any, Final, NoReturn, cast
+from pathlib import Path
+from typing import Any, Final, NoReturn, TypeVar, cast
 
+from modelcheck import lang
 from modelcheck.loader.errors.processes import ProcessDiagnostic, UnsupportedInProcess
-from modelcheck.loader.syntax.base_classes import statement_names
+from modelcheck.loader.syntax.base_classes import module_symbols, statement_names
 from modelcheck.loader.syntax.language_imports import find_api_imports
 from modelcheck.loader.syntax.traversal import bound_names, walk
-from modelcheck.source.diagnostic import SpecError
+from modelcheck.source.diagnostic import Diagnostic, SpecError
 from modelcheck.source.span import GENERATED_COLUMN, HasLocation, SourceFile
+
+_T = TypeVar("_T")
 
 _LAYOUT_CLASSES: Final = ("Location", "ProcessLayout", "Site", "Slot")
 _HOMES: Final = {
     "Any": "typing",
+    "Union": "typing",
     "dataclass": "dataclasses",
-    **dict.fromkeys(("action", "final", "require"), "modelcheck.lang"),
+    **dict.fromkeys(lang.PUBLIC_NAMES, "modelcheck.lang"),
     **dict.fromkeys(
-        (*_LAYOUT_CLASSES, "declare_layouts", "element_type"), "modelcheck.lang.processes"
+        (*_LAYOUT_CLASSES, "declare_layouts", "element_type", "expect_method"),
+        "modelcheck.lang.processes",
     ),
 }
 """The modules of the names that generated code uses, other than builtins."""
+
+
+def clone(value: _T) -> _T:
+    """Copy a node or a list of nodes. Unlike `deepcopy`, this never shares a subtree."""
+    if isinstance(value, list):
+        return cast("_T", [*map(clone, cast("list[object]", value))])
+    if not isinstance(value, ast.AST):
+        return value
+    return edited(value, **{name: clone(child) for name, child in vars(value).items()})
+
+
+def edited(node: _T, **fields: object) -> _T:
+    """Return a shallow copy of a node, with other values in some fields."""
+    copy = type(node).__new__(type(node))
+    vars(copy).update(vars(node), **fields)
+    return copy
+
+
+def substitute(root: ast.AST, replacements: Mapping[ast.AST, ast.AST | list[ast.stmt]]) -> None:
+    """Replace nodes below `root`, in place; a replacement may contain the node that it replaces."""
+    for parent in walk(root) if replacements else ():
+        for name, child in ast.iter_fields(parent):
+            if isinstance(child, list):
+                items = (replacements.get(x, x) for x in cast("list[ast.AST]", child))
+                child[:] = [
+                    x for item in items for x in (item if isinstance(item, list) else [item])
+                ]
+            elif isinstance(child, ast.AST) and child in replacements:
+                setattr(parent, name, replacements[child])
+
+
+def literal(value: object) -> str:
+    """Return the template of a value that may contain the user's text."""
+    return repr(value).replace("$", r"\x24")
 
 
 class ModuleEditor:
@@ -37,6 +77,9 @@ class ModuleEditor:
         self.bound = {*bound_names(x for x in nodes if not isinstance(x, ast.alias))}
         self.names = {*bound_names(nodes), *(x.id for x in nodes if isinstance(x, ast.Name))}
         self.globals = {x for statement in tree.body for x in statement_names(statement)}
+        self.path = Path(source.location or source.path).resolve()
+        self.symbols = module_symbols(self.path, tree)
+        self.errors: list[Diagnostic] = []
         self._imports: dict[str, str] = {}
         self._columns = count(GENERATED_COLUMN)
 
@@ -52,6 +95,14 @@ class ModuleEditor:
         span = self.source.name_span(node) if is_named else self.source.span(node)
         raise SpecError(kind(problem, instead, span=span))
 
+    @contextmanager
+    def recovering(self) -> Generator[None]:
+        """Add the diagnostics of a `SpecError` to `errors`, and continue after the block."""
+        try:
+            yield
+        except SpecError as error:
+            self.errors += (x for x in error.diagnostics if x not in self.errors)
+
     def fresh(self, stem: str, separator: str = "_") -> str:
         """Return a name that occurs nowhere in the module, and reserve it."""
         numbered = (f"{stem}{separator}{number}" for number in count(2))
@@ -65,13 +116,17 @@ class ModuleEditor:
         `$name` is a builtin or one of `_HOMES`, and `$0` is a copy of `parts[0]`.
         """
         tree = ast.parse(re.sub(r"\$(\w+)", lambda match: self._resolve(match[1]), template))
+        self.place(tree, line)
+        return _PartInserter(parts).visit(tree).body if parts else tree.body
+
+    def place(self, tree: ast.AST, line: int) -> None:
+        """Give each node a position of its own on `line`, beyond the text."""
         for node in walk(tree):
             if hasattr(node, "lineno"):
                 column = next(self._columns)
                 vars(node).update(
                     lineno=line, end_lineno=line, col_offset=column, end_col_offset=column
                 )
-        return _PartInserter(parts).visit(tree).body if parts else tree.body
 
     def statement(self, line: int, template: str, *parts: ast.AST) -> Any:  # noqa: ANN401  # the template decides
         return self.statements(line, template, *parts)[0]
@@ -85,10 +140,17 @@ class ModuleEditor:
             imported = name if alias == name else f"{name} as {alias}"
             yield self.statement(line, f"from {_HOMES.get(name, 'builtins')} import {imported}")
 
+    def generated_import(self, alias: str) -> str | None:
+        """Return the dotted name of what a template has imported as `alias`."""
+        names = (name for name, other in self._imports.items() if other == alias)
+        return next((f"{_HOMES.get(name, 'builtins')}.{name}" for name in names), None)
+
     def _resolve(self, name: str) -> str:
         if name.isdecimal():
             return f"__part{name}"
-        is_visible = name not in _HOMES or self.api.names.get(name) == name
+        is_visible = (
+            self.api.names.get(name) == name if name in _HOMES else name not in self.globals
+        )
         if is_visible and name not in self.bound and name not in self.api.rebound:
             return name
         if name not in self._imports:
@@ -102,4 +164,4 @@ class _PartInserter(ast.NodeTransformer):
         self.parts = {f"__part{index}": part for index, part in enumerate(parts)}
 
     def visit_Name(self, node: ast.Name) -> ast.AST:
-        return deepcopy(self.parts[node.id]) if node.id in self.parts else node
+        return clone(self.parts[node.id]) if node.id in self.parts else node

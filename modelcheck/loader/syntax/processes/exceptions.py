@@ -1,0 +1,277 @@
+"""Exception analysis: the class of a `raise`, what code may raise, and what a handler catches.
+
+A user's exception class is represented by an empty class with the same bases, so that `issubclass`
+decides as it will at run time. An exception that the analysis misses is an evaluation error.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from functools import cached_property
+from pkgutil import resolve_name
+from typing import Final, NamedTuple, TypeAlias
+
+from modelcheck.lang.intrinsics import Failure
+from modelcheck.loader.syntax.processes import generators
+from modelcheck.loader.syntax.processes.generators import Class
+from modelcheck.loader.syntax.processes.objects import COLLECTION_METHODS, CONSTRUCTORS, Objects
+from modelcheck.loader.syntax.processes.program import Definition
+from modelcheck.loader.syntax.processes.templates import ModuleEditor
+from modelcheck.loader.syntax.traversal import is_name, unqualified_name, walk
+
+Error: TypeAlias = type[BaseException]
+
+_SAFE_FUNCTIONS: Final = frozenset(
+    {"abs", "all", "any", "bool", "dict", "enumerate", "frozenset", "isinstance", "len", "list"}
+    | {"print", "range", "reversed", "set", "sorted", "str", "sum", "super", "tuple", "type"}
+    | {"Counter", "copy", "deepcopy", "deque", "expect_method", "oneof", "replace", "require"}
+)
+_SAFE_METHODS: Final = frozenset(
+    {"add", "append", "appendleft", "clear", "copy", "count", "discard", "extend", "get", "items"}
+    | {"keys", "setdefault", "update", "values", "_replace", "at", "restart", "stop", "throw"}
+)
+_CALLBACKS: Final = "<callbacks>"
+"""In the call graph, all functions that are passed as values."""
+
+
+class _LibraryError(Exception):
+    """Stands for any `Exception` that the user has not defined."""
+
+
+class _UnknownError(Exception):
+    """Stands for any exception."""
+
+
+class _OperandError(TypeError):
+    """An operand of the wrong type, which nearly every statement could have."""
+
+
+class Clause(NamedTuple):
+    """An `except` clause. One that only cleans up and raises again does not `handle` anything."""
+
+    classes: tuple[Error, ...]
+    handles: bool
+
+
+class TryBlock(NamedTuple):
+    """What a `try` catches; `nested` has the classes of the clauses inside its handlers."""
+
+    clauses: tuple[Clause, ...]
+    nested: tuple[Error, ...] = ()
+    catches_operand_errors: bool = False
+
+
+def is_caught(error: Error, blocks: Sequence[TryBlock]) -> bool:
+    """Return whether one of the enclosing blocks handles `error`."""
+    return any(
+        next((x.handles for x in block.clauses if issubclass(error, x.classes)), False)
+        for block in blocks
+    )
+
+
+def only_cleans_up(handler: ast.ExceptHandler) -> bool:
+    """Return whether a bare `raise` at its end is the only way out of a handler."""
+    raises = [x for x in walk(handler) if isinstance(x, ast.Raise)]
+    has_other_exit = any(x.exc for x in raises) or any(generators.escapes(handler))
+    return handler.body[-1] in raises and not has_other_exit
+
+
+class _Effects(NamedTuple):
+    """The classes that code raises with and without `raise`, and the names that it may call."""
+
+    explicit: set[Error]
+    implicit: set[Error]
+    callees: set[str]
+
+
+class Exceptions:
+    """The exception classes of one spec, and a call graph by name."""
+
+    def __init__(self, objects: Objects) -> None:
+        self.objects, self.program = objects, objects.program
+        self._stand_ins: dict[Class, Error | None] = {}
+        self._definitions: dict[Error, Class] = {}
+        self._by_name: dict[str, _Effects] = {}
+
+    # --- Classes.
+
+    def resolve(self, node: ast.expr, editor: ModuleEditor) -> Error | None:
+        """Return the class of `C` or `C(...)`, if `C` is certainly an exception class."""
+        node = node.func if isinstance(node, ast.Call) else node
+        if isinstance(name := self.program.resolve(node, editor), str):
+            with suppress(ImportError, AttributeError, ValueError):
+                cls = resolve_name(":".join(name.rsplit(".", 1)))
+                return cls if isinstance(cls, type) and issubclass(cls, BaseException) else None
+        return (definition := self.program.find_class(node, editor)) and self._stand_in(definition)
+
+    def _stand_in(self, cls: Class) -> Error | None:
+        if cls not in self._stand_ins:
+            self._stand_ins[cls] = None
+            bases = [self.resolve(base, cls.editor) for base in cls.node.bases]
+            if bases and all(bases):
+                with suppress(TypeError):  # executing the file reports it
+                    error = type(cls.node.name, tuple(filter(None, bases)), {})
+                    self._stand_ins[cls], self._definitions[error] = error, cls
+        return self._stand_ins[cls]
+
+    def caught_by(self, node: ast.expr | None, editor: ModuleEditor) -> tuple[Error, ...] | None:
+        """Return the classes of `except node:`, or `None` if only running the code would tell."""
+        match node, node and self.program.resolve(node, editor):
+            case None, _:
+                return (BaseException,)
+            case _, Definition(home, ast.Tuple() as classes):
+                return self.caught_by(classes, home)
+            case ast.Tuple(items), _:
+                found = [self.caught_by(item, editor) for item in items]
+                return None if None in found else tuple(x for it in found for x in it or ())
+            case ast.Name() | ast.Attribute() as name, _:
+                return (error := self.resolve(name, editor)) and (error,)
+            case _:
+                return None
+
+    def reference(self, error: Error) -> str:
+        """Return the template that names a class in the host."""
+        cls = self._definitions.get(error)
+        return self.program.reference(error.__name__, cls.editor if cls else error.__module__)
+
+    def has_constructor(self, error: Error) -> bool:
+        """Return whether creating an instance runs the user's code, which must not be skipped."""
+        owners = self._definitions[error].mro if error in self._definitions else ()
+        return any(x.node.decorator_list or x.members.keys() & CONSTRUCTORS for x in owners)
+
+    # --- What code may raise.
+
+    def raises_caught(self, function: generators.Function, blocks: Sequence[TryBlock]) -> bool:
+        """Return whether a handler may catch a `raise` in a function or in its callees."""
+        explicit = self._closure(self._effects([(function.editor, function.node)])).explicit
+        return any(is_caught(error, blocks) for error in explicit)
+
+    def to_catch(self, node: ast.AST, blocks: Sequence[TryBlock]) -> tuple[Error, ...]:
+        """Return the classes that a real `try` around code must tell apart, subclasses first."""
+        if not any(clause.handles for block in blocks for clause in block.clauses):
+            return ()
+        effects = self._closure(self._effects([(self.program.host, node)]))
+        raised = effects.explicit | effects.implicit
+        if not any(block.catches_operand_errors for block in blocks):
+            raised.discard(_OperandError)
+        named = [x for block in blocks[::-1] for clause in block.clauses for x in clause.classes]
+        named += (x for block in blocks for x in block.nested)
+        # No named class may stand for one with two bases. `BaseException` would catch Ctrl-C.
+        for error in sorted(raised, key=lambda x: x.__name__):
+            if not issubclass(error, Exception) or any(x.__bases__[1:] for x in error.__mro__):
+                named.append(error)
+        classes = [*dict.fromkeys(Exception if x is BaseException else x for x in named)]
+        if _UnknownError in raised:
+            raised.update(classes)
+        if _LibraryError in raised:
+            raised.update(
+                x for x in classes if issubclass(x, Exception) and x not in self._definitions
+            )
+        caught = [error for error in raised if is_caught(error, blocks)]
+        needed = tuple(x for x in classes if any(issubclass(error, x) for error in caught))
+        # A subclass is listed even if it is not expected, lest it take its base's handler.
+        return (
+            *sorted((x for x in classes if issubclass(x, needed)), key=lambda x: -len(x.__mro__)),
+        )
+
+    def _closure(self, effects: _Effects) -> _Effects:
+        names = [*effects.callees, *self._operators]
+        for name in names:  # grows during iteration
+            if name not in self._by_name:
+                self._by_name[name] = self._effects(self._bodies(name))
+            explicit, implicit, callees = self._by_name[name]
+            effects.explicit.update(explicit)
+            effects.implicit.update(implicit)
+            names += callees.difference(names)
+        return effects
+
+    @cached_property
+    def _operators(self) -> set[str]:
+        """The special methods, which any statement may call."""
+        special = {x for x in self.objects.functions if x.startswith("__") and x.endswith("__")}
+        return special - {*CONSTRUCTORS, "__enter__", "__exit__"}
+
+    def _bodies(self, name: str) -> Iterator[tuple[ModuleEditor, ast.AST]]:
+        objects = self.objects
+        for function in objects.functions.get(name, ()):
+            node, editor, _ = function
+            if not (generators.returns_steps(node) or generators.process_decorator(node, editor)):
+                yield editor, node
+        for editor, node in objects.code if name == _CALLBACKS else ():
+            is_function = type(node) is ast.Lambda or unqualified_name(node) in objects.functions
+            if is_function and getattr(objects.parents[node], "func", None) is not node:
+                yield editor, node
+
+    def _effects(self, code: Iterable[tuple[ModuleEditor, ast.AST]]) -> _Effects:
+        explicit, implicit, callees = effects = _Effects(set(), set(), set())
+        for editor, root in code:
+            for node in _evaluated_nodes(root):
+                if (name := unqualified_name(node)) in self.objects.functions:
+                    callees.add(name)
+                match node:
+                    case ast.Raise(ast.expr() as value):
+                        explicit.add(self.resolve(value, editor) or _UnknownError)
+                    case ast.Assert():
+                        implicit.add(AssertionError)
+                    case ast.Subscript():
+                        implicit.update((KeyError, IndexError, _OperandError))
+                    case ast.Div() | ast.FloorDiv() | ast.Mod() | ast.Pow():
+                        implicit.update((ZeroDivisionError, _OperandError))
+                    case ast.operator() | ast.Lt() | ast.LtE() | ast.Gt() | ast.GtE() | ast.USub():
+                        implicit.add(_OperandError)
+                    case ast.Tuple(ctx=ast.Store()) | ast.List(ctx=ast.Store()):
+                        implicit.update((ValueError, _OperandError))
+                    case ast.For() | ast.comprehension():  # a dict may change its size
+                        implicit.update((RuntimeError, _OperandError))
+                    case ast.Attribute(value) if not is_name(value, "self"):
+                        if not (
+                            self.program.resolve(value, editor) or self.objects.is_fixed(value)
+                        ):
+                            implicit.add(AttributeError)
+                    case ast.With():
+                        callees.update(("__enter__", "__exit__"))
+                    case ast.Call():
+                        self._add_call(node, editor, effects)
+                    case _:
+                        pass
+        return effects
+
+    def _add_call(self, call: ast.Call, editor: ModuleEditor, effects: _Effects) -> None:
+        _, implicit, callees = effects
+        name = unqualified_name(call.func)
+        implicit.add(_OperandError)
+        match self.program.resolve(call.func, editor):
+            case "modelcheck.lang.fail":
+                implicit.add(Failure)
+            case str(full) if full.rpartition(".")[2] in _SAFE_FUNCTIONS or self.resolve(
+                call, editor
+            ):
+                pass
+            case str(full) if full.startswith("builtins."):
+                implicit.update((ValueError, StopIteration, ZeroDivisionError, AttributeError))
+            case Definition(home, ast.FunctionDef(defined)) if home in self.program.modules:
+                callees.add(defined)
+            case Definition(home, ast.ClassDef() as node) if home in self.program.modules:
+                owners = self.program.class_of(node, home).mro
+                callees.update(x for owner in owners for x in CONSTRUCTORS if x in owner.members)
+                if any("Enum" in ast.unparse(base) for x in owners for base in x.node.bases):
+                    implicit.add(ValueError)
+            case None if name in _SAFE_METHODS:
+                pass
+            case None if name in COLLECTION_METHODS:
+                implicit.update((KeyError, IndexError, ValueError))
+            case None if name in self.objects.functions:
+                pass
+            case _:
+                implicit.add(_LibraryError)
+                callees.add(_CALLBACKS)
+
+
+def _evaluated_nodes(root: ast.AST) -> list[ast.AST]:
+    """Return the nodes of some code, or of the body of a function, without annotations."""
+    parts = root.body if isinstance(root, ast.FunctionDef) else [root]
+    nodes = [node for part in parts for node in walk(part)]
+    skipped = {x for it in nodes if isinstance(it, ast.AnnAssign) for x in walk(it.annotation)}
+    return [node for node in nodes if node not in skipped]

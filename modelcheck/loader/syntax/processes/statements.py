@@ -1,0 +1,81 @@
+"""The statements that replace `yield`, inlined calls, `try` and `raise` in a flattened process."""
+
+from __future__ import annotations
+
+import ast
+from dataclasses import dataclass
+
+from modelcheck.lang.processes import Site
+from modelcheck.loader.syntax.processes.exceptions import Error, TryBlock
+
+
+@dataclass(eq=False)
+class Statement(ast.stmt):
+    """A statement that Python does not have. `_fields` names the children that `walk` visits."""
+
+    lineno: int
+
+
+@dataclass(eq=False)
+class Suspend(Statement):
+    """A `yield value`, reached through the `yield from`s that precede it in `chain`."""
+
+    label: str
+    chain: tuple[Site, ...]
+    value: ast.expr
+
+
+@dataclass(eq=False)
+class Inlined(Statement):
+    """The body of a function, in which a `return` assigns `result`."""
+
+    code: list[ast.stmt]
+    result: ast.expr | None
+
+
+@dataclass(eq=False)
+class Unbind(Statement):
+    """Leaves some locals unassigned."""
+
+    names: tuple[str, ...]
+
+
+@dataclass(eq=False)
+class Throw(Statement):
+    """A `raise value` that is a jump. Without `error`, it raises the current exception again."""
+
+    error: Error | None
+    value: ast.expr
+
+
+@dataclass(eq=False)
+class Protected(Statement):
+    """Ordinary statements in a real `try`, which jumps on each of `errors`."""
+
+    _fields = ("body",)
+    body: list[ast.stmt]
+    errors: tuple[Error, ...]
+
+
+@dataclass(eq=False)
+class Catch(Statement):
+    """A `try` with `except`; the local `variable` holds the exception if any code reads that."""
+
+    _fields = ("body", "handlers", "orelse")
+    body: list[ast.stmt]
+    block: TryBlock
+    variable: str
+    handlers: list[ast.ExceptHandler]
+    orelse: list[ast.stmt]
+
+
+@dataclass(eq=False)
+class Cleanup(Statement):
+    """A `try` with `finally`; the local `pending` holds a returned value until that has run."""
+
+    _fields = ("body", "finalbody")
+    body: list[ast.stmt]
+    block: TryBlock
+    variable: str
+    finalbody: list[ast.stmt]
+    pending: str

@@ -1,0 +1,215 @@
+"""Turn a part of a control-flow graph back into structured code: the body of one step.
+
+A step runs the graph from a `yield` to the next ones. A jump is replaced by a copy of the code at
+its target, unless it closes a cycle or the enclosing block ends there.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import cast
+
+from modelcheck.loader.syntax.processes import control_flow as flow
+from modelcheck.loader.syntax.processes.templates import clone, edited
+
+
+@dataclass
+class _OpenLoop:
+    """A `while` that is being emitted, with the flags of the outer loops that it continues."""
+
+    header: flow.Loop
+    flags: dict[flow.Node, str] = field(default_factory=dict[flow.Node, str])
+    has_break: bool = False
+
+
+class StepEmitter:
+    """Emits the steps of one graph.
+
+    `ends` has the line and the template of the code that ends a step at a node, and `unassigned`
+    is the template of the value of an unassigned local.
+    """
+
+    def __init__(
+        self, graph: flow.ProcessGraph, ends: Mapping[flow.Node, tuple[int, str]], unassigned: str
+    ) -> None:
+        self.graph, self.editor = graph, graph.editor
+        self._ends, self._unassigned = ends, unassigned
+        self._reachable, self._emitted = {*graph.nodes}, 0
+
+    def step(self, start: flow.Node) -> list[ast.stmt]:
+        """Return the code from `start` on. Raises: `SpecError` (MC380) once there is too much."""
+        return self._block(start, None, [])[0]
+
+    def _block(
+        self, node: flow.Node | None, stop: flow.Node | None, loops: list[_OpenLoop]
+    ) -> tuple[list[ast.stmt], bool]:
+        """Return the code from `node` on, and whether its end can be reached, which is `stop`."""
+        code: list[ast.stmt] = []
+        while node in self._reachable and node is not None:
+            if node is stop:
+                return code, True
+            if jump := self._jump(node, loops):
+                return code + jump, False
+            self._count(node)
+            match node:
+                case flow.Region():
+                    block, falls = self._block(node.successors[0], node.follow, loops)
+                    code += block
+                    node = node.follow if falls else None
+                case flow.Protected():
+                    block, falls = self._try(node, stop, loops)
+                    return code + block, falls
+                case flow.Unbind():
+                    for name in node.live_writes():
+                        code += self.editor.statements(node.line, f"{name} = {self._unassigned}")
+                    node = node.successors[0]
+                case flow.OptionalStore() if not node.live_writes():
+                    node = node.follow
+                case flow.Run():
+                    code += map(clone, node.code)
+                    if node.exits:
+                        code += self._dispatch(node.exits, node.code[-1].lineno, loops)
+                    node = node.follow
+                case flow.Loop() if _is_cyclic(node):
+                    node = self._while(node, code, loops)
+                case flow.Loop(test=None):
+                    node = node.successors[0]
+                case flow.Loop(test=ast.expr() as test):
+                    choice = self.editor.statement(node.line, "if $0: 0", test)
+                    node = self._branch(choice, node.successors, node.follow, code, loops)
+                case _:
+                    node = cast("flow.Branch", node)
+                    choice = _header(node.statement)
+                    join = _join(node, stop, loops)
+                    node = self._branch(choice, node.arms, join, code, loops)
+        return code, False
+
+    def _count(self, node: flow.Node) -> None:
+        self._emitted += (
+            len(node.code) if isinstance(node, flow.Run) else type(node) is not flow.Unbind
+        )
+        if self._emitted > flow.MAX_STATEMENTS:
+            self.graph.reject_size()
+
+    def _try(
+        self, node: flow.Protected, stop: flow.Node | None, loops: list[_OpenLoop]
+    ) -> tuple[list[ast.stmt], bool]:
+        """Return a real `try`, and then the handlers and the code that follows, as `_block` does."""
+        editor, line, exceptions = self.editor, node.line, self.graph.process.exceptions
+        flags = {
+            target: editor.fresh("_caught") for target in dict.fromkeys(node.handlers.values())
+        }
+        lines = [*(f"{flag} = False" for flag in flags.values()), "try: pass"]
+        for error, target in node.handlers.items():
+            is_read = node.variable in target.live
+            binding = (
+                f" as {node.variable}_: {node.variable} = {node.variable}_;" if is_read else ":"
+            )
+            lines.append(f"except {exceptions.reference(error)}{binding} {flags[target]} = True")
+        code = editor.statements(line, "\n".join(lines))
+        code[-1] = edited(code[-1], body=[*map(clone, node.body.code)])
+        rest, falls = self._block(node.body.follow, stop, loops)
+        rest[:0] = self._dispatch(node.body.exits, line, loops)
+        for target, flag in flags.items():
+            handler, handler_falls = self._block(target, stop, loops)
+            test = editor.statement(line, f"if {flag}: pass")
+            test.body, falls = handler or test.body, falls or handler_falls
+            rest = [edited(test, orelse=rest)] if handler_falls else [test, *rest]
+        return code + rest, falls
+
+    def _jump(self, node: flow.Node, loops: list[_OpenLoop]) -> list[ast.stmt]:
+        """Return the code that ends the step or an iteration at `node`, if one ends there."""
+        if node in self._ends:
+            return self.editor.statements(*self._ends[node])
+        if not loops:
+            return []
+        inner = loops[-1]
+        if node is inner.header:
+            template = "continue"
+        elif node is inner.header.follow:
+            template, inner.has_break = "break", True
+        elif any(node is outer.header for outer in loops):
+            template = f"{inner.flags.setdefault(node, self.editor.fresh('_again'))} = True; break"
+        else:
+            return []
+        return self.editor.statements(inner.header.line, template)
+
+    def _dispatch(
+        self, exits: dict[str, flow.Node], line: int, loops: list[_OpenLoop]
+    ) -> Iterator[ast.stmt]:
+        """Yield a test of each flag, with the code that follows if it is set."""
+        for flag, target in exits.items():
+            if code := self._block(target, None, loops)[0]:
+                test = self.editor.statement(line, f"if {flag}: 0")
+                test.body = code
+                yield test
+
+    def _branch(
+        self,
+        choice: ast.If | ast.Match,
+        arms: list[flow.Node],
+        follow: flow.Node,
+        code: list[ast.stmt],
+        loops: list[_OpenLoop],
+    ) -> flow.Node | None:
+        """Append `choice` with the code of its arms, and return the node that comes next."""
+        blocks, falls = zip(*(self._block(arm, follow, loops) for arm in arms), strict=True)
+        bodies = [block or self.editor.statements(choice.lineno, "pass") for block in blocks]
+        code.append(choice)
+        if isinstance(choice, ast.If):
+            choice.body, choice.orelse = bodies[0], blocks[1]
+            return follow if any(falls) else None
+        for case, body in zip(choice.cases, bodies, strict=True):
+            case.body = body
+        last = choice.cases[-1]
+        is_total = last.guard is None and flow.is_irrefutable(last.pattern)
+        return follow if any(falls) or not is_total else None
+
+    def _while(
+        self, header: flow.Loop, code: list[ast.stmt], loops: list[_OpenLoop]
+    ) -> flow.Node | None:
+        """Append a loop that can repeat within a step, and return the node that comes next."""
+        editor, line, own = self.editor, header.line, _OpenLoop(header)
+        inner, loop = [*loops, own], editor.statement(line, "while True: pass")
+        loop.body = self._block(header.successors[0], header, inner)[0] or loop.body
+        if header.test is not None and header.successors[1] is header.follow:
+            loop.test, own.has_break = clone(header.test), True
+        elif header.test is not None:
+            leave = editor.statement(line, "if not $0: pass", header.test)
+            leave.body = self._block(header.successors[1], None, inner)[0] or leave.body
+            loop.body.insert(0, leave)
+        code += (editor.statement(line, f"{flag} = False") for flag in own.flags.values())
+        code.append(loop)
+        code += self._dispatch({flag: node for node, flag in own.flags.items()}, line, loops)
+        return header.follow if own.has_break else None
+
+
+def _join(branch: flow.Branch, stop: flow.Node | None, loops: list[_OpenLoop]) -> flow.Node:
+    """Return where the arms meet: `stop` after an early exit to it, which then needs no copy.
+
+    Either choice keeps the meaning, except that a `match` may have no arm to take.
+    """
+    if stop is None or isinstance(branch.statement, ast.Match):
+        return branch.follow
+    barriers = {branch.follow, stop, *(loop.header for loop in loops)}
+    for arm in branch.arms:
+        path = flow.reachable(arm, lambda x: isinstance(x, flow.Wait) or x in barriers)
+        if stop in path and branch.follow not in path:
+            return stop
+    return branch.follow
+
+
+def _is_cyclic(loop: flow.Loop) -> bool:
+    """Return whether an iteration can lead to the next one without a `yield`."""
+    barriers = (loop, *loop.enclosing)
+    body = loop.successors[0]
+    return loop in flow.reachable(body, lambda x: isinstance(x, flow.Wait) or x in barriers)
+
+
+def _header(choice: ast.If | ast.Match) -> ast.If | ast.Match:
+    """Return a copy of a statement without its blocks."""
+    if isinstance(choice, ast.If):
+        return edited(choice, test=clone(choice.test))
+    return clone(edited(choice, cases=[edited(case, body=[]) for case in choice.cases]))
