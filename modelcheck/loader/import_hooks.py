@@ -36,6 +36,7 @@ from modelcheck.host.overrun import enforced
 from modelcheck.host.watchdog import GiveUpCallback, run_with_watchdog
 from modelcheck.loader import user_modules
 from modelcheck.loader.syntax import canonical_iteration
+from modelcheck.loader.syntax.exception_handlers import protect_guards
 from modelcheck.loader.syntax.parameters import LiteralValue, substitute_matching
 from modelcheck.loader.syntax.parsed_module import with_processes_expanded
 from modelcheck.loader.syntax.traversal import CACHED_MODULES
@@ -409,4 +410,4 @@ def _compile_with_overrides(
         tree = with_processes_expanded(tree, source)
     if values:
         tree = substitute_matching(tree, source, values)
-    return compile(rewrite(tree), filename, "exec", dont_inherit=True, optimize=0)
+    return compile(protect_guards(rewrite(tree)), filename, "exec", dont_inherit=True, optimize=0)

@@ -6,6 +6,7 @@ import io
 import logging
 import sys
 from contextlib import contextmanager, redirect_stderr, redirect_stdout, suppress
+from copy import copy
 from dataclasses import replace
 from functools import cached_property
 from math import inf, prod
@@ -133,13 +134,17 @@ def spec_file(spec: PreparedSpec) -> instance.SpecFile:
     """Return what the cross-check needs in order to execute a spec with its parameters."""
     loaded, executed = spec.loaded, spec.loaded.file.executed
     name, layouts = loaded.module.name, processes_of(loaded.spec_class)
+    # The Python tier runs code in other folders, which must not catch a failed `require` either.
+    external = None if loaded.module.has_bodies else Instrumentation(copy, {}, expands=False)
 
     def execute(rewrite: Callable[[ast.Module], ast.Module], hooks: Namespace) -> list[Namespace]:
         try:
-            fresh = executed.run_instrumented(Instrumentation(rewrite, hooks, expands=False))
+            fresh = executed.run_instrumented(
+                Instrumentation(rewrite, hooks, external, expands=False)
+            )
             if layouts and processes_of(cast("type", fresh.namespace[name])):
                 # A base class is expanded already, in a module that can run only once.
-                fresh = executed.run_instrumented(Instrumentation(rewrite, hooks))
+                fresh = executed.run_instrumented(Instrumentation(rewrite, hooks, external))
         except (SpecError, ConfigError):  # it registers something, so it can run only once
             fresh = executed
         imported = (module.namespace for module in fresh.imported.values())

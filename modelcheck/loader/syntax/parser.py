@@ -13,6 +13,7 @@ from shlex import quote
 from types import CodeType
 
 from modelcheck.loader.errors.loading import InvalidSyntax, UnreadableFile
+from modelcheck.loader.syntax.exception_handlers import protect_guards
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.quoting import did_you_mean
 from modelcheck.source.span import SourceFile, Span, char_column, file_span
@@ -58,7 +59,7 @@ def parse(source: SourceFile) -> ast.Module:
 
 
 def compile_tree(tree: ast.Module, filename: str, source: SourceFile) -> CodeType:
-    """Compile `tree`, which was parsed from `source`; debuggers will show `filename`.
+    """Compile `tree`, which was parsed from `source` and is modified; debuggers show `filename`.
 
     Raises: `SpecError` (MC104) for errors that only the compiler detects, such as `return` in a
     class body.
@@ -66,7 +67,7 @@ def compile_tree(tree: ast.Module, filename: str, source: SourceFile) -> CodeTyp
     try:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore", SyntaxWarning)
-            return compile(tree, filename, "exec", dont_inherit=True, optimize=0)
+            return compile(protect_guards(tree), filename, "exec", dont_inherit=True, optimize=0)
     except SyntaxError as error:
         raise SpecError(syntax_diagnostic(error, source, in_bytes=True)) from None
     except (RecursionError, MemoryError):

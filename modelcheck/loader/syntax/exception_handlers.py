@@ -1,0 +1,76 @@
+"""An AST rewrite that keeps `except`, `finally` and `with` from catching a failed `require`.
+
+                              outer = __guards__.current_exception()
+    try:                      try:
+        with lock: ...            with __guards__.managed(lock): ...
+    except Exception: ...     except __guards__.caught(Exception): ...
+    finally: ...              finally:
+                                  with __guards__.Cleanup(outer): ...
+
+The hooks are in `runtime/failed_guards.py`.
+"""
+
+from __future__ import annotations
+
+import ast
+from typing import Final, TypeVar
+
+_N = TypeVar("_N", bound=ast.AST)
+
+_HOOKS: Final = "__guards__"
+_BLOCKS: Final = ("body", "orelse", "finalbody", "handlers", "cases")
+
+
+def protect_guards(tree: ast.Module) -> ast.Module:
+    """Rewrite the functions of `tree` in place, preserving source positions."""
+    if _rewrite_blocks(tree, is_in_function=False):
+        start = int(ast.get_docstring(tree) is not None)
+        while getattr(tree.body[start], "module", None) == "__future__":
+            start += 1
+        hooks = ast.ImportFrom("modelcheck.runtime", [ast.alias("failed_guards", _HOOKS)], 0)
+        tree.body.insert(start, _at(hooks, tree.body[start]))
+    return tree
+
+
+def _rewrite_blocks(parent: ast.AST, *, is_in_function: bool) -> bool:
+    """Rewrite the statements within `parent`, and return whether any has changed."""
+    is_in_function |= isinstance(parent, ast.FunctionDef | ast.AsyncFunctionDef)
+    has_changed = False
+    for name in _BLOCKS:
+        block: list[ast.AST] = getattr(parent, name, [])
+        for node in [*block]:
+            has_changed |= _rewrite_blocks(node, is_in_function=is_in_function)
+            has_changed |= is_in_function and _rewrite(node, block)
+    return has_changed
+
+
+def _rewrite(node: ast.AST, block: list[ast.AST]) -> bool:
+    match node:
+        case ast.ExceptHandler(ast.Attribute(ast.Name(name))) if not name.isidentifier():
+            return False  # It belongs to a search, which raises the exception again.
+        case ast.ExceptHandler():
+            hook = _hook("caught", *filter(None, [node.type]))
+            names = (getattr(x, "id", None) or getattr(x, "attr", None) for x in ast.walk(node))
+            if node.name and "Disabled" in names:  # as in `isinstance(error, Disabled)`
+                hook.keywords = [ast.keyword("is_named", ast.Constant(True))]
+            node.type = _at(hook, node.type or node)
+        case ast.With():
+            for item in node.items:
+                item.context_expr = _at(_hook("managed", item.context_expr), item.context_expr)
+        case ast.Try(finalbody=[first, *_]) | ast.TryStar(finalbody=[first, *_]):
+            outer = f".try{node.lineno}"  # not an identifier, so no local has this name
+            setup = ast.Assign([ast.Name(outer, ast.Store())], _hook("current_exception"))
+            block.insert(block.index(node), _at(setup, node))
+            cleanup = ast.withitem(_hook("Cleanup", ast.Name(outer, ast.Load())))
+            node.finalbody = [_at(ast.With([cleanup], node.finalbody), first)]
+        case _:
+            return False
+    return True
+
+
+def _hook(name: str, *arguments: ast.expr) -> ast.Call:
+    return ast.Call(ast.Attribute(ast.Name(_HOOKS, ast.Load()), name, ast.Load()), [*arguments], [])
+
+
+def _at(node: _N, location: ast.AST) -> _N:
+    return ast.fix_missing_locations(ast.copy_location(node, location))

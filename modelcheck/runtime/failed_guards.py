@@ -1,0 +1,79 @@
+"""Let the `Disabled` of a failed guard pass every handler that does not name it.
+
+Cleanup still runs, since it may restore a global, but cannot end or replace the exception.
+`loader/syntax/exception_handlers.py` inserts the calls.
+"""
+
+from __future__ import annotations
+
+import sys
+from contextlib import suppress
+from typing import Any, Final, TypeAlias
+
+from modelcheck.lang.intrinsics import Disabled
+from modelcheck.lang.processes import Cancelled
+
+_Any: TypeAlias = Any  # an object of the user's program, known only at run time
+
+_NAMED: Final = "is_named"
+"""The attribute of a `Disabled` that has reached a handler which names it."""
+
+current_exception: Final = sys.exception
+
+
+def caught(classes: _Any = BaseException, *, is_named: bool = False) -> object:
+    """Return the classes of an `except` clause, or none if it must let a failed guard pass."""
+    if isinstance(error := sys.exception(), Disabled):
+        if not (is_named or _lists_disabled(classes)):
+            return ()
+        setattr(error, _NAMED, True)
+    return classes
+
+
+def _lists_disabled(classes: _Any) -> bool:
+    if isinstance(classes, type):
+        return issubclass(classes, Disabled)
+    return type(classes) is tuple and any(map(_lists_disabled, classes))
+
+
+class Cleanup:
+    """Surrounds a `finally` block.  `outer` was the current exception before its `try`."""
+
+    def __init__(self, outer: BaseException | None) -> None:
+        self._pending = None if sys.exception() is outer else sys.exception()
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, _cls: object, error: object, _traceback: object) -> None:
+        if isinstance(self._pending, Disabled) and isinstance(error, Exception | Cancelled | None):
+            raise self._pending
+
+
+def managed(manager: object) -> object:
+    """Wrap a context manager, unless it names `Disabled`; `with` rejects any other object."""
+    cls: _Any = type(manager)
+    if not (hasattr(cls, "__enter__") and hasattr(cls, "__exit__")):
+        return manager
+    names = getattr(getattr(cls.__exit__, "__code__", None), "co_names", ())
+    is_listed = cls is suppress and _lists_disabled((*vars(manager).values(),))
+    return manager if is_listed or Disabled.__name__ in names else _Manager(manager)
+
+
+class _Manager:
+    def __init__(self, manager: _Any) -> None:
+        self._manager = manager
+
+    def __enter__(self) -> object:
+        return self._manager.__enter__()
+
+    def __exit__(self, cls: object, error: object, traceback: object) -> object:
+        if not isinstance(error, Disabled):
+            return self._manager.__exit__(cls, error, traceback)
+        setattr(error, _NAMED, False)  # The handler of a `@contextmanager` may name it.
+        try:
+            return self._manager.__exit__(cls, error, traceback) and getattr(error, _NAMED)
+        except (Exception, Cancelled):
+            if getattr(error, _NAMED):
+                raise
+            return False
