@@ -4,6 +4,9 @@ The compiler presumes that an f-string formats only certain integers, and that a
 not `None` where a type excludes it.  Compiled code leaves any other step to CPython, whose result
 may then not fit the types; the interpreter gives up at once.  Either way the tables grow, and when
 they cannot, the spec runs on the Python tier.
+
+The Python tier presumes that no shared object is mutated, so that sharing adds no states.  If one
+is, and the spec has processes, the next attempt records sharing, as other commands always do.
 """
 
 from __future__ import annotations
@@ -12,10 +15,13 @@ import re
 from collections.abc import Generator
 from contextlib import contextmanager
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
+from modelcheck.limits import Progress, ProgressObserver
+from modelcheck.runner.progress_log import PythonTierStart
 from modelcheck.runner.spec_runner import SpecContext
-from modelcheck.semantics.interpreter.environment import IS_SPECULATING, Misspeculation
+from modelcheck.semantics.interpreter.environment import IS_SPECULATING, PRESUMES_COPIES, HeldReference, Misspeculation
 
 _FIRST_INTEGERS: Final = frozenset(range(8))
 _GROWTH: Final = 3
@@ -29,6 +35,7 @@ class Speculation:
         """Unless it `is_enabled`, nothing is presumed, and the first attempt is the only one."""
         self._is_enabled = is_enabled
         self._integers = _FIRST_INTEGERS
+        self._presumes_copies = True
 
     @contextmanager
     def attempt(self, context: SpecContext) -> Generator[SpecContext]:
@@ -36,13 +43,23 @@ class Speculation:
         if not self._is_enabled:
             yield context
             return
-        token = IS_SPECULATING.set(True)
+        if not self._presumes_copies and context.on_progress is not None:
+            context = replace(context, on_progress=partial(_unless_announced, context.on_progress))
+        token, copies_token = IS_SPECULATING.set(True), PRESUMES_COPIES.set(self._presumes_copies)
         try:
             yield replace(context, file=replace(context.file, presumed_integers=self._integers))
+        except HeldReference:
+            self._presumes_copies = False
         except Misspeculation as error:
             self._integers = _grown(self._integers, error.text)
         finally:
             IS_SPECULATING.reset(token)
+            PRESUMES_COPIES.reset(copies_token)
+
+
+def _unless_announced(observer: ProgressObserver, progress: Progress) -> None:
+    if not isinstance(progress, PythonTierStart):
+        observer(progress)
 
 
 def _grown(integers: frozenset[int], text: str) -> frozenset[int]:

@@ -89,6 +89,8 @@ class StepControl:
         """The built-in function, whose name the spec may have rebound."""
         self.keys: dict[int, Place] = {}
         """The sort keys of immutable objects by `id`; whoever adds one keeps the object alive."""
+        self.positions: dict[int, tuple[int, PyObject]] = {}
+        """The position and object, by `id`, of members of sets that may differ only in sharing."""
         self._adapters = {
             id(function): self._adapter(function, positions)
             for module, functions in _CONSUMERS.items()
@@ -107,12 +109,19 @@ class StepControl:
         """Return the key of an object in the canonical order."""
         return self.keys.get(id(obj)) or sort_key(obj, self.key)
 
+    def by_position(self, members: PyObject) -> PyObject:
+        """Order `members` so that a stable sort breaks their ties alike in each run of a step."""
+        if not self.positions:
+            return members
+        return sorted(members, key=lambda obj: self.positions.get(id(obj), (-1,))[0])
+
     def any_order(self, iterable: PyObject) -> PyObject:
         """Order a set for code whose errors, but not whose results, may depend on the order."""
         if type(iterable) in _ORDERED:
             return iterable
         if isinstance(iterable, (set, frozenset)):
-            return sorted(iterable, key=self.key) if len(iterable) > 1 else iterable
+            has_order = len(iterable) > 1
+            return sorted(self.by_position(iterable), key=self.key) if has_order else iterable
         if type(iterable) in _MAP_CLASSES and _is_map(iterable):
             return in_order(iterable)
         return iterable

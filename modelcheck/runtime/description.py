@@ -180,6 +180,8 @@ class Observations:
     has_default_dicts: bool
     lookup_tables: frozenset[str]
     """The global containers that are only read, or only gain defaults that nothing can observe."""
+    exception_links: frozenset[str]
+    """Those of `EXCEPTION_LINKS` that code names."""
 
 
 @dataclass(frozen=True, eq=False)

@@ -9,6 +9,7 @@ from __future__ import annotations
 import struct
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Container, Hashable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from enum import Enum
 from functools import cache, cached_property, partial
@@ -33,6 +34,9 @@ PyObject: TypeAlias = Any  # an object of the user's program, whose type is know
 
 attributes_of: Callable[[PyObject], dict[str, PyObject]] = vars
 """`vars`, with a type for objects of the user's program."""
+
+EXCEPTION_LINKS: Final = frozenset({"__cause__", "__context__", "__suppress_context__", "obj"})
+"""The attributes in which CPython records the circumstances of an exception."""
 
 _SCALARS: Final = frozenset({type(None), bool, int, str, bytes})
 _VALUE_CLASSES: Final = frozenset(
@@ -171,16 +175,19 @@ def check_keys(obj: PyObject, base: PyObject) -> None:
 
 
 def decompose(
-    obj: PyObject, *, keeps_order: bool = False, keeps_caches: bool = False
+    obj: PyObject, *, keeps_order: bool = False, keeps_caches: bool = False, keeps_zeros: bool = False
 ) -> tuple[Shape, list[PyObject]]:
     """Return the shape and the children of an object that is not a leaf.
 
-    A `Counter` loses its zero counts (decision 003).  Attributes are sorted unless `keeps_order`.
+    A `Counter` loses its zero counts (decision 003) unless `keeps_zeros`.
+    Attributes are sorted unless `keeps_order`.
     Unless `keeps_caches`, a deeply immutable dataclass loses the values of its `cached_property`s,
     which follow from its fields.
     Raises: `UnsupportedObject`.
     """
     shape, children = _decompose(obj, keeps_order=keeps_order)
+    if keeps_zeros and shape.base is Counter:
+        children[: len(children) - len(shape.names)] = _contents(obj, dict)[0]
     bare = shape.without_caches
     if bare is shape or keeps_caches or not all(map(is_immutable, children)):
         return shape, children
@@ -212,6 +219,24 @@ def _decompose(obj: PyObject, *, keeps_order: bool) -> tuple[Shape, list[PyObjec
     shape = (_exact_shape if keeps_order else _shape)(cls, tuple(attributes), detail)
     children += map(attributes.__getitem__, shape.names)
     return shape, children
+
+
+def with_builtin_attributes(
+    error: BaseException, shape: Shape, children: list[PyObject], links: Container[str]
+) -> tuple[Shape, list[PyObject]]:
+    """Add the attributes, such as `filename`, that an exception's `args` do not determine.
+
+    Of `EXCEPTION_LINKS`, only `links` are added.  The traceback never is.
+    """
+    bare = _with_contents(shape, error.args)
+    names = [
+        name
+        for name in _builtin_attributes(shape.cls)
+        if (name in links or name not in EXCEPTION_LINKS)
+        and getattr(error, name, None) is not getattr(bare, name, None)
+    ]
+    extended = _exact_shape(shape.cls, (*shape.names, *names), None)
+    return extended, [*children, *(getattr(error, name, None) for name in names)]
 
 
 def compose(shape: Shape, children: Sequence[PyObject]) -> PyObject:
@@ -292,7 +317,7 @@ def _with_contents(shape: Shape, contents: Sequence[PyObject]) -> PyObject:
     if base is MethodType or base is CellType:
         return base(*contents)
     if base is BaseException:
-        return _builtin_exception(cls).__new__(cls, *contents)
+        return _new_exception(cls, contents)
     if base is partial:
         return base.__new__(cls, contents[0], *contents[1], **contents[2])
     if base is FunctionType:
@@ -331,7 +356,31 @@ class _Code:
 
 
 def _builtin_exception(cls: type[PyObject]) -> type[PyObject]:
-    return next(base for base in cls.__mro__ if base.__module__ == "builtins")
+    """Return the built-in class whose layout an exception class has."""
+    return cls if cls.__module__ == "builtins" else _builtin_exception(cls.__base__ or object)
+
+
+def _new_exception(cls: type[PyObject], args: Sequence[PyObject]) -> BaseException:
+    builtin = _builtin_exception(cls)
+    error = builtin.__new__(cls, *args)
+    with suppress(TypeError):  # A subclass may have other `args` than its base takes.
+        builtin.__init__(error, *args)
+    object.__setattr__(error, "args", tuple(args))
+    return error
+
+
+@cache
+def _builtin_attributes(cls: type[PyObject]) -> tuple[str, ...]:
+    """Return the writable attributes of an exception that CPython stores outside `__dict__`."""
+    members = (
+        name
+        for base in _builtin_exception(cls).__mro__
+        for name, member in vars(base).items()
+        if is_a(member, MemberDescriptorType)
+        and getattr(cls, name) is member
+        and base is not BaseExceptionGroup
+    )
+    return "__cause__", "__context__", *members
 
 
 def _is_frozen_dataclass(cls: type[PyObject]) -> bool:

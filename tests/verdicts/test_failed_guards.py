@@ -86,4 +86,4 @@ def test_only_a_handler_that_names_disabled_catches_it(
     (path := tmp_path / "specs" / "spec.py").write_text("\n".join(lines))
     result = check(path)
     assert result.verdict == "holds", result
-    assert result.statistics.distinct == 1 + len(ENABLED)
+    assert result.figures.distinct == 1 + len(ENABLED)

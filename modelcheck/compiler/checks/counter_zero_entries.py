@@ -2,6 +2,7 @@
 
 CPython keeps a key whose count drops to 0; the IR's bags do not.  Such keys are removed between
 steps, so the two differ only in `in`, `len` and iteration after a decrement in the same body.
+Only the saved locals of a process carry them into later steps.
 Counts, `total()` and comparisons agree.
 """
 
@@ -19,7 +20,9 @@ from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.module import Module
 from modelcheck.ir.traversal import Node, children, is_expr, walk
+from modelcheck.ir.type_relations import union_members
 from modelcheck.ir.types import Type
+from modelcheck.ir.values import frame_label
 from modelcheck.loader.errors.checks import ZeroCountObserved
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
@@ -31,10 +34,17 @@ DecrementSites: TypeAlias = Mapping[str, Span]
 def find_zero_counts(module: Module) -> tuple[Diagnostic, ...]:
     """Report reads of a bag's keys that could observe a zero count (MC193)."""
     analysis = _ZeroCountAnalysis()
-    for function in module.transition_functions():
-        analysis.analyse_block(function.body, {})
-    for claim in module.claims:
-        analysis.analyse_block(claim.function.body, {})
+    processes = {f"self.{field.name}" for field in module.fields if _holds_frames(field.type)}
+    saved: DecrementSites = {}
+    while True:
+        bodies = (function.body for function in module.transition_functions())
+        ends = [analysis.analyse_function_body(body, saved) or {} for body in bodies]
+        found = {name: span for end in ends for name, span in end.items() if name in processes}
+        if found.keys() <= saved.keys():
+            break
+        saved = {**found, **saved}
+    for claim in (*module.claims, *module.refinements):
+        analysis.analyse_block(claim.function.body, saved)
     return tuple(dict.fromkeys(analysis.diagnostics))
 
 
@@ -205,6 +215,11 @@ class _ZeroCountAnalysis(ForwardAnalysis[DecrementSites]):
                 return 0
             case _:
                 return -math.inf
+
+
+def _holds_frames(type_: Type) -> bool:
+    members = union_members(type_.value if isinstance(type_, ty.MapType) else type_)
+    return any(isinstance(x, ty.RecordType) and frame_label(x.name) for x in members)
 
 
 def _holds_bag(type_: Type) -> bool:

@@ -29,6 +29,7 @@ from modelcheck.loader.execution import UserModule
 from modelcheck.loader.syntax.iterator_locals import inline_iterators
 from modelcheck.loader.syntax.leading_guards import MUTATING_METHODS
 from modelcheck.runtime.description import OUTPUT_PACKAGES, Observations
+from modelcheck.runtime.structure import EXCEPTION_LINKS
 
 _ALL: Final = -1
 _MAX_DEPTH: Final = 6
@@ -91,6 +92,9 @@ def find_observations(local: Sequence[UserModule], external: Sequence[UserModule
         has_default_dicts=analysis.has_default_dicts,
         lookup_tables=source_analyses.find_lookup_tables(all_trees, effects)
         | source_analyses.find_constant_tables(all_trees, effects),
+        exception_links=frozenset(
+            name for name in EXCEPTION_LINKS if source_analyses.names_attribute(nodes, name)
+        ),
     )
 
 

@@ -48,6 +48,14 @@ class Misspeculation(BaseException):  # a spec's `except Exception` must not cat
         self.text = text
 
 
+PRESUMES_COPIES: Final = ContextVar("PRESUMES_COPIES", default=False)
+"""Whether the Python tier may store a saved local as a copy: the caller handles `HeldReference`."""
+
+
+class HeldReference(Misspeculation):
+    """A step of a spec with processes depends on sharing that its state does not record."""
+
+
 class ActionDisabled(Exception):  # a false guard is not an error
     """The step is disabled: a guard is false, or a choice has no options.
 

@@ -6,13 +6,14 @@ its first place, or to a module constant.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from functools import cache
 from typing import TypeAlias
 
 from modelcheck.engines.python.tier.heap import Heap, Node
 from modelcheck.ir.values import format_value, written_name
-from modelcheck.runtime.structure import PyObject, compose
+from modelcheck.runtime.structure import PyObject, Shape, compose
 
 Path: TypeAlias = tuple[int, ...]
 """A field's index, and then a child's index in each node."""
@@ -36,11 +37,23 @@ class AmbiguousOrder(Exception):
 
 
 def find_pattern(
-    heap: Heap, fields: Iterable[tuple[int, PyObject, int]], constants: Mapping[int, object]
+    heap: Heap, fields: Sequence[tuple[int, PyObject, int]], constants: Mapping[int, object]
 ) -> Pattern:
     """Return the aliases among objects, which are given with their field index and order mask."""
     first: dict[int, tuple[Path, Node]] = {}
     aliases: list[Alias] = []
+
+    @cache
+    def ranks() -> dict[int, int]:
+        """Number the objects that are held outside sets, by their `id`."""
+        found: dict[int, int] = {}
+        pending = [obj for _, obj, _ in fields]
+        for obj in pending:
+            if id(obj) not in found and heap.freeze(obj, -1) in heap.parts:
+                found[id(obj)] = len(found)
+                shape, children = heap.decompose(obj)
+                pending += () if shape.is_set else children
+        return found
 
     def visit(obj: PyObject, node: Node, place: Path, mask: int) -> None:
         if node in heap.immutable or node not in heap.parts:
@@ -56,12 +69,21 @@ def find_pattern(
         shape, children = heap.decompose(obj)
         masks = heap.child_masks(shape, len(children), mask)
         nodes = [*map(heap.freeze, children, masks)]
-        for index, n in enumerate(heap.child_order(shape, nodes, mask)):
+        order = heap.child_order(shape, nodes, mask)
+        if _has_tied_members(shape, nodes):  # Their addresses must not decide the pattern.
+            order = sorted(
+                order, key=lambda n: (heap.rank(nodes[n]), ranks().get(id(children[n]), -1))
+            )
+        for index, n in enumerate(order):
             visit(children[n], nodes[n], (*place, index), masks[n])
 
     for index, obj, mask in fields:
         visit(obj, heap.freeze(obj, mask), (index,), mask)
     return tuple(aliases)
+
+
+def _has_tied_members(shape: Shape, nodes: Sequence[Node]) -> bool:
+    return shape.is_set and not shape.names and len({*nodes}) < len(nodes)
 
 
 class SharedThawer:
@@ -82,6 +104,7 @@ class SharedThawer:
         ]
         self._prefixes = {place[:n] for place in places for n in range(1, len(place))}
         self._objects: dict[Path, PyObject] = {}
+        heap.control.positions.clear()
 
     def thaw(self, place: Path) -> PyObject:
         """Return the object at a place; a second call returns the same one."""
@@ -92,7 +115,12 @@ class SharedThawer:
             node = _node_at(self._heap, self._nodes, place)
             if place in self._prefixes:
                 shape, children = self._heap.parts[node]
-                obj = compose(shape, [self.thaw((*place, n)) for n in range(len(children))])
+                parts = [self.thaw((*place, n)) for n in range(len(children))]
+                obj = compose(shape, parts)
+                if _has_tied_members(shape, children):
+                    positions = self._heap.control.positions
+                    for part in parts:
+                        positions.setdefault(id(part), (len(positions), part))
             else:
                 obj = self._heap.thawers[node]()
             self._objects[place] = obj

@@ -20,6 +20,7 @@ from modelcheck.lang.order import is_a
 from modelcheck.runtime.control import MAX_ITERATIONS, IterationLimit, SkippedError
 from modelcheck.runtime.description import TypeHint
 from modelcheck.runtime.structure import PyObject
+from modelcheck.semantics.interpreter.environment import HeldReference
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.span import SourceFile, Span, runs_generated_code
 
@@ -81,7 +82,7 @@ class Options:
 
     def ordered(self, members: Iterable[PyObject], hint: TypeHint | None = None) -> Offer:
         """Return the members that `hint` admits.  Raises: `Unfreezable`."""
-        heap, objects = self._heap, list(members)
+        heap, objects = self._heap, list(self._heap.control.by_position(members))
         nodes: list[PyObject] = [*map(heap.by_id.get, map(id, objects))]
         if None in nodes:
             nodes = [errors.freeze_or_refuse(heap, obj, 0, "a choice") for obj in objects]
@@ -175,7 +176,7 @@ class StepChooser(ActionContext):
 # --- Watch spec code while it runs: limit its output, and find the line at which it misbehaves.
 
 REJECTING_EXCEPTIONS: Final = (IterationLimit, ChoiceLimit, RecursionError, SkippedError)
-STOPPING_EXCEPTIONS: Final = (KeyboardInterrupt, LimitExceeded, MemoryError, SpecError)
+STOPPING_EXCEPTIONS: Final = (KeyboardInterrupt, LimitExceeded, MemoryError, SpecError, HeldReference)
 CHECKER_EXCEPTIONS: Final = (
     *REJECTING_EXCEPTIONS,
     *STOPPING_EXCEPTIONS,

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, MappingView
 
+from modelcheck.engines.python.tier.frames import CapturedLocal
 from modelcheck.engines.python.tier.heap import Heap, Node
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.order import class_of, is_a
@@ -18,7 +19,8 @@ class SharedMutation(Diagnostic):
     code = "MC401"
     message_template = "`{step}` mutates an object shared by `{first}` and `{second}`"
     help_template = (
-        "store a separate object in each place, such as `copy.deepcopy(x)` (`import copy`)"
+        "if both should see the change, keep the object in one place and its key in the other;"
+        " if not, store a copy, such as `copy.deepcopy(x)` (`import copy`)"
     )
 
     step: str
@@ -131,7 +133,11 @@ class Unfreezable(BaseException):
     """The state cannot be stored.  `args` holds the problem and the fix."""
 
 
-def freeze_or_refuse(heap: Heap, obj: PyObject, mask: int, place: str) -> Node:
+class UnsavableLocal(Unfreezable):
+    """The cause is a local of a process."""
+
+
+def freeze_or_refuse(heap: Heap, obj: PyObject, mask: int, place: str, *, is_local: bool = False) -> Node:
     """Return the node of the object at `place`.  Raises: `Unfreezable`."""
     try:
         return heap.freeze(obj, mask)
@@ -139,8 +145,21 @@ def freeze_or_refuse(heap: Heap, obj: PyObject, mask: int, place: str) -> Node:
         problem = f"{place} holds a key whose hash has changed, so lookups no longer find it"
         hint = "remove the key before changing it, or use a key that does not change, such as an id"
         raise Unfreezable(problem, hint) from None
+    except CapturedLocal as error:
+        line = error.args[0].__code__.co_firstlineno
+        problem = f"{place} keeps the lambda of line {line}, which reads a local, beyond its step"
+        hint = "write the lambda in the step that calls it, or pass the local in each call"
+        raise UnsavableLocal(problem, hint) from None
     except structure.UnsupportedObject as error:
         (part,) = error.args
+        if is_local and is_a(part, MappingView):
+            problem = f"{place} holds a view of a dict across a `yield`"
+            hint = "keep the dict itself, and take the view after the `yield`"
+            raise UnsavableLocal(problem, hint) from None
+        if is_local and is_a(part, Iterator):
+            problem = f"{place} holds an iterator across a `yield`"
+            hint = "keep the collection and an index; `tuple(...)` would read all the items at once"
+            raise UnsavableLocal(problem, hint) from None
         problem = f"{place} holds a `{class_of(part).__name__}`, which cannot be part of a state"
         hint = "store plain data instead: numbers, strings, collections and instances of classes"
         if is_a(part, (Spec, Component)):

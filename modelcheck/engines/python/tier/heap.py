@@ -14,6 +14,7 @@ from operator import attrgetter, call
 from types import CodeType, FunctionType, MethodType
 from typing import Final, TypeAlias
 
+from modelcheck.engines.python.tier.frames import CapturedLocal, ProcessFrames
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value, make_tuple_value
 from modelcheck.lang import Component, Map, Spec
 from modelcheck.lang.marks import MARK
@@ -52,12 +53,18 @@ class Heap:
     """The table of nodes.  Immutable objects are interned, and then recognised by identity."""
 
     def __init__(self, description: SpecDescription, owner_paths: Sequence[str]) -> None:
-        self._control = description.control
+        self.control = description.control
         self._order_mask = description.order_mask
         self._compares_identities = description.observations.compares_identities
         self._writes_frozen_objects = description.observations.writes_frozen_objects
         self._keeps_attribute_order = bool(description.observations.inspecting_classes)
         self._owner_paths = owner_paths
+        self._exception_links = description.observations.exception_links
+        self.frames = ProcessFrames(description.root.cls)
+        self.keeps_zeros = False
+        """Whether a `Counter` keeps its zero counts, as it does within a frame."""
+        self.trimmed: dict[int, Counter[object]] = {}
+        """The `Counter`s whose zero counts were left out, by `id`.  Whoever reads it clears it."""
         self.root: PyObject = None
         """The spec instance that is being frozen or thawed; its objects may refer back to it."""
         self.visited: list[int] = []
@@ -158,13 +165,17 @@ class Heap:
         key = None if type(obj) in self._compound_classes else structure.leaf_key(obj)
         if key is not None:
             if key not in self._by_content:
-                self._by_content[key] = self._add_immutable(obj, self._control.key(obj))
+                self._by_content[key] = self._add_immutable(obj, self.control.key(obj))
             return self._by_content[key]
         if is_a(obj, (Spec, Component)) and (owner := self._owner_node(obj)):
             return owner
         shape, children = self.decompose(obj)
         if shape.base is not FunctionType:
             self._compound_classes.add(shape.cls)
+        elif obj.__code__ in self.frames.capturing_code:
+            raise CapturedLocal(obj)
+        if shape.base is Counter and not self.keeps_zeros and 0 in dict.values(obj):
+            self.trimmed[id(obj)] = obj
         if not self.is_value(shape, children):
             self.visited.append(id(obj))
         elif shape.base is tuple and children and not any(self.child_masks(shape, 0, 0)):
@@ -175,8 +186,13 @@ class Heap:
         nodes: list[PyObject] = [*map(self._known, map(id, children))]
         if None in nodes:
             masks = self.child_masks(shape, len(children), mask)
-            for index, child in enumerate(children):
-                nodes[index] = nodes[index] or self.freeze(child, masks[index])
+            kept_zeros = self.keeps_zeros
+            self.keeps_zeros |= shape.cls in self.frames.slots
+            try:
+                for index, child in enumerate(children):
+                    nodes[index] = nodes[index] or self.freeze(child, masks[index])
+            finally:
+                self.keeps_zeros = kept_zeros
         key = (shape, mask & 1, *nodes)
         node = self._by_content.get(key)
         if node is None:
@@ -204,8 +220,10 @@ class Heap:
     def decompose(self, obj: PyObject) -> tuple[structure.Shape, list[PyObject]]:
         """Return the shape and children of an object as the heap stores them."""
         shape, children = structure.decompose(
-            obj, keeps_order=self._keeps_attribute_order, keeps_caches=self._writes_frozen_objects
+            obj, keeps_order=self._keeps_attribute_order, keeps_caches=self._writes_frozen_objects, keeps_zeros=self.keeps_zeros
         )
+        if shape.base is BaseException:
+            return structure.with_builtin_attributes(obj, shape, children, self._exception_links)
         if shape.cls is defaultdict and not self._compares_identities:
             children[-1] = self._shared_factory(children[-1])
         return shape, children
@@ -218,7 +236,7 @@ class Heap:
             return factory
         if factory.__code__ not in self._factories:
             self._factories[factory.__code__] = factory
-            self._add_immutable(factory, self._control.key(factory))
+            self._add_immutable(factory, self.control.key(factory))
         return self._factories[factory.__code__]
 
     def is_value(self, shape: structure.Shape, children: Sized) -> bool:
@@ -348,7 +366,7 @@ class Heap:
         self.immutable[node] = obj
         self._immutable_nodes.add(node)
         self.by_id[id(obj)] = node
-        self._control.keys[id(obj)] = key
+        self.control.keys[id(obj)] = key
         return node
 
     def key(self, node: Node) -> Place:

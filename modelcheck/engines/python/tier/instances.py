@@ -26,6 +26,7 @@ from modelcheck.lang.defaults import assign_defaults
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.runtime.description import ObjectDescription, SpecDescription, TypeHint
 from modelcheck.runtime.structure import PyObject, UnsupportedObject, attributes_of, leaf_key
+from modelcheck.semantics.interpreter.environment import PRESUMES_COPIES, HeldReference
 from modelcheck.semantics.trace import State
 
 _ROOT_ATTRIBUTE: Final = "modelcheck_root"
@@ -140,7 +141,13 @@ class PythonTierInstances(InstanceFactory):
                 self.heap.pin(obj, name)
         self._constant_ids = self.globals.constants.keys()
         self._is_eager = description.observations.is_reflective
-        self._compares_identities = description.observations.compares_identities
+        self._processes = {x.index for x in slots if x.name in self.heap.frames.fields}
+        self.tracks_references = bool(self._processes) and not PRESUMES_COPIES.get()
+        """Whether a step may mutate an object that a saved local shares."""
+        # Sharing among fields decides which of them a local will share an object with.
+        self._keeps_all_sharing = (
+            description.observations.compares_identities or self.tracks_references
+        )
         self.entries = Entries(self.heap)
         self.viewable_slots: dict[tuple[type, str], Slot] = {}
         """The fields by the class of their lazy owner and their name."""
@@ -239,6 +246,7 @@ class PythonTierInstances(InstanceFactory):
                 attributes.update(ordered)
         if self.heap.reverses_dicts:
             skipped = {*self._constant_ids}
+            skipped.update(id(thawer.thaw(x.place)) for x in pattern if self.is_reference(x))
             for slot, obj in self._thawed_fields(self._root, instance):
                 self.heap.reverse_dicts(obj, slot.mask, skipped)
         return [(alias, thawer.thaw(alias.place)) for alias in pattern]
@@ -286,6 +294,13 @@ class PythonTierInstances(InstanceFactory):
         nodes = self.frozen_fields(state, instance)
         visited = self.heap.visited
         is_shared = len({*visited}) < len(visited) or not self._constant_ids.isdisjoint(visited)
+        if is_shared and self._processes and self.heap.trimmed:
+            # A field's `Counter` loses its zero counts, even if a saved local refers to it.
+            for key in self.heap.trimmed.keys() - self._constant_ids:
+                counter = self.heap.trimmed[key]
+                for element in [element for element, n in counter.items() if n == 0]:
+                    del counter[element]
+            nodes = self.frozen_fields(state, instance)
         for slot in self._bounded:
             if nodes[slot.index] not in slot.within_bounds:
                 self.check_bounds(slot, nodes[slot.index])
@@ -308,12 +323,13 @@ class PythonTierInstances(InstanceFactory):
         heap, nodes = self.heap, [*state[: self.size]]
         heap.root = instance
         heap.visited.clear()
+        heap.trimmed.clear()
         self.writes.clear()
         try:
             self._freeze_object(self._root, instance, nodes)
         except (UnsupportedObject, RecursionError):
             too_deep = "the state is nested too deeply", "use a list instead of nested objects"
-            raise Unfreezable(*self.refusal(instance) or too_deep) from None
+            raise self.refusal(instance) or Unfreezable(*too_deep) from None
         return nodes
 
     def is_unchanged(self, instance: PyObject) -> bool:
@@ -392,16 +408,19 @@ class PythonTierInstances(InstanceFactory):
             if name in attributes_of(obj):
                 yield from self._thawed_fields(component, attributes_of(obj)[name])
 
-    def refusal(self, instance: PyObject) -> tuple[str, ...] | None:
-        """Return the arguments of `Unfreezable` for the first field that cannot be frozen."""
+    def refusal(self, instance: PyObject) -> Unfreezable | None:
+        """Return the error for the first field that cannot be frozen."""
         self.heap.root = instance
         try:
             for name in attributes_of(instance).keys() - self._root.slots.keys():
                 _component(self._root, name)
             for slot, obj in self._thawed_fields(self._root, instance):
+                if slot.index in self._processes:
+                    for place, value in self.heap.frames.saved_values(obj):
+                        freeze_or_refuse(self.heap, value, slot.mask, place, is_local=True)
                 freeze_or_refuse(self.heap, obj, slot.mask, f"`self.{slot.name}`")
         except Unfreezable as error:
-            return error.args
+            return error
         return None
 
     def check_bounds(self, slot: Slot, node: Node) -> None:
@@ -427,13 +446,34 @@ class PythonTierInstances(InstanceFactory):
         fields = sorted(
             self._thawed_fields(self._root, instance), key=lambda pair: pair[0].mask == 0
         )
+        if self.tracks_references:  # so that each alias between two fields is listed as such
+            fields.sort(key=lambda pair: pair[0].index in self._processes)
+        self.heap.keeps_zeros = bool(self._processes)  # Only frames have any left.
         try:
-            roots = ((slot.index, obj, slot.mask) for slot, obj in fields)
+            roots = [(slot.index, obj, slot.mask) for slot, obj in fields]
             return aliasing.find_pattern(self.heap, roots, self.globals.constants)
         except aliasing.AmbiguousOrder as error:
+            self.restart_for_references()
+            if self.tracks_references and error.args[1][0] in self._processes:
+                # Only a saved local sees the order, so only this state has to keep it.
+                for slot, obj in fields:
+                    nodes[slot.index] = self.heap.freeze(obj, -1)
+                roots = [(slot.index, obj, -1) for slot, obj in fields]
+                return aliasing.find_pattern(self.heap, roots, self.globals.constants)
             first, second = (self.describe_place(tuple(nodes), arg) for arg in error.args)
             problem = f"`{first}` and `{second}` share a dict whose order matters"
             raise Unfreezable(problem, "store a copy: `d.copy()`") from None
+        finally:
+            self.heap.keeps_zeros = False
+
+    def restart_for_references(self) -> None:
+        """Raise `HeldReference` if the search can start again with references tracked."""
+        if self._processes and PRESUMES_COPIES.get():
+            raise HeldReference
+
+    def is_reference(self, alias: aliasing.Alias) -> bool:
+        """Return whether an alias is in a saved local, and has CPython's meaning."""
+        return self.tracks_references and alias.place[0] in self._processes
 
     def _suffix_id(self, pattern: aliasing.Pattern, mirror: InternedState | None = None) -> int:
         if (pattern, mirror) not in self._suffix_ids:
@@ -450,7 +490,7 @@ class PythonTierInstances(InstanceFactory):
             return state, False
         pattern = self._pattern_of(state)
         observable = tuple(
-            alias for alias in pattern if alias.has_identity or self._compares_identities
+            alias for alias in pattern if alias.has_identity or self._keeps_all_sharing
         )
         if not observable:
             return state[:-1], True

@@ -2,7 +2,8 @@
 
 Sharing that the spec cannot observe is not part of a state.  Each way in which a state was reached
 with shared objects is kept as a shadow of it, whose steps run too: they must not mutate a shared
-object, and they pass the sharing on to their successors.
+object, and they pass the sharing on to their successors.  If references are tracked, all sharing is
+part of the state, and an object that only saved locals share with one place may be mutated.
 
 Runs are memoised by the fields and entries that they read (`views.py`).  A sample of the states,
 and every step of a replayed trace, run again without that cache and without views, which detects
@@ -28,6 +29,7 @@ from modelcheck.engines.python.tier.views import ViewRecorder
 from modelcheck.ir.module import Action
 from modelcheck.lang import Disabled
 from modelcheck.lang.intrinsics import current_run
+from modelcheck.loader.errors.processes import InvalidLocal
 from modelcheck.runtime.control import MAX_ITERATIONS, IterationLimit
 from modelcheck.runtime.description import SpecDescription
 from modelcheck.runtime.structure import PyObject, UnsupportedObject
@@ -237,6 +239,7 @@ class StepRunner:
         )
         if not differing:
             return
+        instances.restart_for_references()
         index, labels, *_ = differing[0]
         callee, (alias, _) = self._actions[index], instances.instance_with_aliases(shadow)[1][0]
         places = (instances.describe_place(shadow, place) for place in (alias.target, alias.place))
@@ -514,6 +517,7 @@ class StepRunner:
         """Return an instance, and a function that names the places of a mutated shared object."""
         instances, heap = self.instances, self.instances.heap
         instance, aliases = instances.instance_with_aliases(state)
+        aliases = [pair for pair in aliases if not instances.is_reference(pair[0])]
         before = [heap.freeze(obj, -1) for _, obj in aliases]
 
         def mutated_places() -> tuple[str, str] | None:
@@ -536,6 +540,7 @@ class StepRunner:
         self, callee: Callee, binding: Binding, state: InternedState, places: tuple[str, str]
     ) -> NoReturn:
         self.instances.globals.restore()
+        self.instances.restart_for_references()
         instance, is_mutated = self._instance_with_aliases(state)
         span = self.locator.first_line(lambda: self._call(callee, binding, instance), is_mutated)
         step = callee.describe(binding.labels)
@@ -562,8 +567,10 @@ class StepRunner:
         instance = self._fresh_instance(state)
         span = self.locator.raised_at(error) or self.locator.first_line(
             lambda: self._call(callee, binding, instance),
-            lambda: self.instances.refusal(instance) == error.args,
+            lambda: getattr(self.instances.refusal(instance), "args", None) == error.args,
         )
+        if isinstance(error, errors.UnsavableLocal):
+            raise SpecError(InvalidLocal(*error.args, span=span or callee.method.span))
         step = callee.describe(binding.labels)
         raise SpecError(errors.UnsupportedValue(step, *error.args, span=span or callee.method.span))
 
