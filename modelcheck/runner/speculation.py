@@ -21,7 +21,12 @@ from typing import Final
 from modelcheck.limits import Progress, ProgressObserver
 from modelcheck.runner.progress_log import PythonTierStart
 from modelcheck.runner.spec_runner import SpecContext
-from modelcheck.semantics.interpreter.environment import IS_SPECULATING, PRESUMES_COPIES, HeldReference, Misspeculation
+from modelcheck.semantics.interpreter.environment import (
+    IS_SPECULATING,
+    PRESUMES_COPIES,
+    HeldReference,
+    Misspeculation,
+)
 
 _FIRST_INTEGERS: Final = frozenset(range(8))
 _GROWTH: Final = 3

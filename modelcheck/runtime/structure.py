@@ -175,7 +175,11 @@ def check_keys(obj: PyObject, base: PyObject) -> None:
 
 
 def decompose(
-    obj: PyObject, *, keeps_order: bool = False, keeps_caches: bool = False, keeps_zeros: bool = False
+    obj: PyObject,
+    *,
+    keeps_order: bool = False,
+    keeps_caches: bool = False,
+    keeps_zeros: bool = False,
 ) -> tuple[Shape, list[PyObject]]:
     """Return the shape and the children of an object that is not a leaf.
 

@@ -16,11 +16,13 @@ FOR_SORT, FOR_N = "prove --for-all Process", "prove --for-all N"
 
 # The case, the command, and the codes of the rejection or the claims that do not hold.
 ANSWERS = [
+    ("constant_loop_is_rebuilt", CHECK, "one_alarm_per_batch violated"),
     (
         "counter_bound_assumed",
         "prove --for-all Node --property few_votes",
         "evaluation inconclusive, few_votes inconclusive",
     ),
+    ("counter_local_loses_zeros", CHECK, "deadlock violated"),
     ("dict_of_map", CHECK, ""),
     ("dict_order_hides_error", CHECK, "MC409"),
     ("dict_order_hides_error", PYTHON, "MC409"),
@@ -49,6 +51,9 @@ ANSWERS = [
         f"{CHECK} --symmetry off",
         "keeps_6 violated, keeps_7 violated",
     ),
+    ("held_reference", CHECK, "every_run_is_recorded violated, runs_once violated"),
+    ("help_hides_the_bug", CHECK, "runs_once violated"),
+    ("key_lambda_outlives_step", CHECK, "MC382"),
     ("list_deletions_commute", CHECK, "tail_survives violated"),
     ("map_of_colliding_pairs", CHECK, "owner_is_2 violated"),
     ("min_of_equal_objects", CHECK, "spare_is_last violated"),

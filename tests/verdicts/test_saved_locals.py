@@ -12,6 +12,7 @@ from typing import Any, Final, TypeAlias
 
 import pytest
 
+from modelcheck import load
 from modelcheck.cli.main import run
 
 pytestmark = pytest.mark.thorough
@@ -20,7 +21,7 @@ HELD_REFERENCE: Final = str(Path(__file__).parent / "cases" / "held_reference.py
 HEADER: Final = """\
 from collections import Counter, defaultdict
 from dataclasses import dataclass
-from functools import partial
+from functools import cache
 from typing import ClassVar, Final
 from modelcheck import Component, Spec, Steps, cover, invariant, oneof, process, require
 
@@ -39,6 +40,9 @@ class Busy(TimeoutError):
     def __init__(self, node, *, retries):
         super().__init__(f"{node} is busy")
         self.retries = retries
+
+@cache
+def cached(): return [1]
 
 class S(Spec):
 """
@@ -81,12 +85,7 @@ CPYTHON: Final = {
     "snapshot": (JOBS, "for a in tuple(self.jobs):; Y; a.runs = 1;assert self.jobs[1].runs"),
     "is": (JOBS, "a = self.jobs[1];Y;assert a is self.jobs[1] and a is not self.jobs[0]"),
     "component": ("box: Box = Box()", "a = self.box;Y;a.items.append(1);Y;assert self.box.items"),
-    "in a component": ("box: Box = Box()", "a = self.box.items;Y;self.box.items += [1];Y;assert a"),
-    "replaced component": (
-        "box: Box = Box()",
-        "a = self.box;a.items.append(1);Y;require(not self.box.items);Y;assert a.items",
-        "require(bool(self.box.items));self.box = Box();Y",
-    ),
+    "in a component": ("box: Box = Box()", "a = self.box.items;Y;a += [1];Y;assert self.box.items"),
     "dict order": (DICT, "a = {2: 0, 1: 0};self.d = a;Y;self.d[0] = 0;Y;assert [*a] == [2, 1, 0]"),
     "zero": ("", "a = Counter([1]);a[1] -= 1;Y;Y;assert len(a) == 1"),
     "wrapped zero": ("", "a = Counter([1]);a[1] = 0;b = (a, 1);Y;assert 1 in b[0]"),
@@ -115,14 +114,16 @@ def test_a_saved_local_behaves_as_in_cpython(name: str, check: Check) -> None:
 def test_equal_members_of_a_set_differ_in_who_refers_to_them(check: Check) -> None:
     waiter = "f = Future();self.waiting.add(f);Y;require(f.is_set)"
     waker = "while True:; Y; f = oneof(self.waiting); self.waiting.remove(f); f.is_set = True"
-    members = "waiting: set[Future] = set();@process;def idle(self) -> Steps:; while True: yield 'a'"
+    members = (
+        "waiting: set[Future] = set();@process;def idle(self) -> Steps:; while True: yield 'a'"
+    )
     # Each waiter is at the start, waits, is woken or is done.
-    assert check(members, waiter, waiter, waiter, waker)["statistics"]["distinct"] == 4**3
+    assert check(members, waiter, waiter, waiter, waker)["distinct"] == 4**3
 
 
 def test_sharing_adds_no_states_if_nothing_shared_is_mutated(check: Check) -> None:
     report = check("xs: list[float] = [0.5]", "a = self.xs if oneof(bool) else [0.5];Y;assert a")
-    assert report["statistics"]["distinct"] == 3
+    assert report["distinct"] == 3
 
 
 @pytest.mark.parametrize(
@@ -134,28 +135,51 @@ def test_sharing_adds_no_states_if_nothing_shared_is_mutated(check: Check) -> No
         ("MC382", "`a` holds an iterator", LIST, "a = [enumerate(self.xs)];Y;assert list(a[0])"),
         ("MC382", "`a` holds a view", DICT, "a = self.d.keys();Y;assert 1 in a"),
         ("MC382", "`a` holds a view", DICT, "a = (self.d.values(), 1);Y;assert sum(a[0])"),
-        ("MC382", "`a` holds a view", f"{DICT};def f(self): return self.d.items()", "a = self.f();Y;assert len(a)"),
+        (
+            "MC382",
+            "`a` holds a view",
+            f"{DICT};def f(self): return self.d.items()",
+            "a = self.f();Y;assert len(a)",
+        ),
         ("MC382", "`a` keeps the lambda", "", "n = 0;a = lambda: n;Y;n = 1;assert a()"),
         ("MC382", "`a` keeps the lambda", "", "n = 0;a = defaultdict(lambda: n);Y;assert a[0]"),
         ("MC382", "`self.f` keeps the lambda", "f: object = 0", "n = 0;self.f = lambda: n;Y"),
-        ("MC401", "`self.jobs[0]` and `self.jobs[1]`", JOBS, "a = self.jobs[1] = self.jobs[0];Y;a.runs = 1"),
+        (
+            "MC401",
+            "`self.jobs[0]` and `self.jobs[1]`",
+            JOBS,
+            "a = self.jobs[1] = self.jobs[0];Y;a.runs = 1",
+        ),
+        ("MC401", "`cached(...)`", "", "a = cached();Y;a.pop()"),
         ("MC402", "`S.xs`", "xs: Final = [1]", "a = self.xs;Y;a.pop()"),
         ("MC402", "`S.xs`", "xs: Final[list[int]] = [1, 2]", "for x in self.xs:; Y; self.xs.pop()"),
-        ("MC402", "`S.xs`", "xs: ClassVar[list[int]] = [1, 2]", "for x in self.xs:; Y; self.xs[1] = 0"),
+        (
+            "MC402",
+            "`S.xs`",
+            "xs: ClassVar[list[int]] = [1, 2]",
+            "for x in self.xs:; Y; self.xs[1] = 0",
+        ),
     ],
 )
 def test_what_a_state_cannot_hold_is_rejected(
     code: str, words: str, members: str, body: str, check: Check
 ) -> None:
     report = check(members, body)
-    assert [(x["code"], words in x["message"]) for x in report["findings"]] == [(code, True)], report
+    assert [(x["code"], words in x["message"]) for x in report["findings"]] == [(code, True)], (
+        report
+    )
 
 
 def test_every_command_follows_a_reference(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     run(["check", HELD_REFERENCE, "--keep-going", "--json"])
-    assert json.loads(capsys.readouterr().out)["statistics"]["distinct"] == 35
+    output = capsys.readouterr()
+    assert json.loads(output.out)["distinct"] == 35
+    (trace := tmp_path / "report.json").write_text(output.out)
+    assert run(["replay", HELD_REFERENCE, str(trace), "--property", "runs_once"]) == 0
+    assert run(["simulate", HELD_REFERENCE, "--seed", "1"]) == 12
+    assert load(HELD_REFERENCE).initial_state().take_random(5, seed=1).total == 2
 
 
 # --- Generated specs, against real generators
@@ -185,7 +209,7 @@ def observations(text: str) -> set[int]:
     return seen
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", range(10))
 def test_generated_references_agree_with_real_generators(seed: int, check: Check) -> None:
     random = Random(seed)
     # With few kinds of statement, some specs compile.

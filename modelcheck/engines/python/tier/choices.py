@@ -176,7 +176,13 @@ class StepChooser(ActionContext):
 # --- Watch spec code while it runs: limit its output, and find the line at which it misbehaves.
 
 REJECTING_EXCEPTIONS: Final = (IterationLimit, ChoiceLimit, RecursionError, SkippedError)
-STOPPING_EXCEPTIONS: Final = (KeyboardInterrupt, LimitExceeded, MemoryError, SpecError, HeldReference)
+STOPPING_EXCEPTIONS: Final = (
+    KeyboardInterrupt,
+    LimitExceeded,
+    MemoryError,
+    SpecError,
+    HeldReference,
+)
 CHECKER_EXCEPTIONS: Final = (
     *REJECTING_EXCEPTIONS,
     *STOPPING_EXCEPTIONS,

@@ -99,7 +99,8 @@ class ClaimGuard:
             return [(-1, 0, 0)]
         if tuple(nodes) == state:
             return []
-        return [(n, a, b) for n, (a, b) in enumerate(zip(state, nodes, strict=False)) if a != b]
+        pairs = enumerate(zip(state, nodes, strict=False))
+        return [(n, a, b) for n, (a, b) in pairs if a != b and self._instances.refrozen(n, a) != b]
 
     def _mutated_field(self, views: list[PyObject]) -> str | None:
         """Return a changed field.  Reading a missing key of a `defaultdict` does not count."""

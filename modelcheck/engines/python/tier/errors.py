@@ -137,7 +137,9 @@ class UnsavableLocal(Unfreezable):
     """The cause is a local of a process."""
 
 
-def freeze_or_refuse(heap: Heap, obj: PyObject, mask: int, place: str, *, is_local: bool = False) -> Node:
+def freeze_or_refuse(
+    heap: Heap, obj: PyObject, mask: int, place: str, *, is_local: bool = False
+) -> Node:
     """Return the node of the object at `place`.  Raises: `Unfreezable`."""
     try:
         return heap.freeze(obj, mask)

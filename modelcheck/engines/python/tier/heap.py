@@ -220,7 +220,10 @@ class Heap:
     def decompose(self, obj: PyObject) -> tuple[structure.Shape, list[PyObject]]:
         """Return the shape and children of an object as the heap stores them."""
         shape, children = structure.decompose(
-            obj, keeps_order=self._keeps_attribute_order, keeps_caches=self._writes_frozen_objects, keeps_zeros=self.keeps_zeros
+            obj,
+            keeps_order=self._keeps_attribute_order,
+            keeps_caches=self._writes_frozen_objects,
+            keeps_zeros=self.keeps_zeros,
         )
         if shape.base is BaseException:
             return structure.with_builtin_attributes(obj, shape, children, self._exception_links)

@@ -332,6 +332,12 @@ class PythonTierInstances(InstanceFactory):
             raise self.refusal(instance) or Unfreezable(*too_deep) from None
         return nodes
 
+    def refrozen(self, index: int, node: Node) -> Node:
+        """Return a field's node without the dict order that it keeps only for a saved local."""
+        if node == ABSENT or not self.tracks_references:
+            return node
+        return self.heap.freeze(self.heap.thawers[node](), self._slots[index].mask)
+
     def is_unchanged(self, instance: PyObject) -> bool:
         """Return whether a lazy instance still has its state; `False` if that is not evident."""
         if type(instance) is not self._root.lazy:

@@ -517,7 +517,11 @@ class StepRunner:
         """Return an instance, and a function that names the places of a mutated shared object."""
         instances, heap = self.instances, self.instances.heap
         instance, aliases = instances.instance_with_aliases(state)
-        aliases = [pair for pair in aliases if not instances.is_reference(pair[0])]
+        aliases = [
+            (alias, obj)
+            for alias, obj in aliases
+            if isinstance(alias.target, int) or not instances.is_reference(alias)
+        ]
         before = [heap.freeze(obj, -1) for _, obj in aliases]
 
         def mutated_places() -> tuple[str, str] | None:
@@ -527,7 +531,8 @@ class StepRunner:
                     is_same = heap.freeze(obj, -1) == node
                 except (UnsupportedObject, RecursionError):
                     is_same = False
-                if not is_same:
+                # A constant that is changed through a saved local is reported as a global.
+                if not (is_same or (instances.is_reference(alias) and instances.globals.changed())):
                     first = instances.describe_place(state, alias.target)
                     return first, instances.describe_place(state, alias.place)
             return None
