@@ -98,8 +98,10 @@ CPYTHON: Final = {
     "value": ("", "e = StopIteration(1), SystemExit(2);Y;assert e[0].value + e[1].code == 3"),
     "group": ("", "e = ExceptionGroup('a', [KeyError(1)]);Y;assert e.exceptions[0].args == (1,)"),
     "cause": (
-        "e: object = None;def fail(self):; try: raise KeyError from ValueError(1)"
-        "; except KeyError as e: self.e = e",
+        (
+            "e: object = None;def fail(self):; try: raise KeyError from ValueError(1)"
+            "; except KeyError as e: self.e = e"
+        ),
         "self.fail();e = self.e;Y;e.add_note('a');Y;assert e.__cause__.args and self.e.__notes__",
     ),
 }
@@ -179,7 +181,7 @@ def test_every_command_follows_a_reference(
     (trace := tmp_path / "report.json").write_text(output.out)
     assert run(["replay", HELD_REFERENCE, str(trace), "--property", "runs_once"]) == 0
     assert run(["simulate", HELD_REFERENCE, "--seed", "1"]) == 12
-    assert load(HELD_REFERENCE).initial_state().take_random(5, seed=1).total == 2
+    assert load(HELD_REFERENCE).initial_state.take_random(5, seed=1).total == 2
 
 
 # --- Generated specs, against real generators
@@ -211,7 +213,7 @@ def observations(text: str) -> set[int]:
 
 @pytest.mark.parametrize("seed", range(10))
 def test_generated_references_agree_with_real_generators(seed: int, check: Check) -> None:
-    random = Random(seed)
+    random = Random(seed)  # noqa: S311
     # With few kinds of statement, some specs compile.
     pick, statements = random.choice, random.sample(STATEMENTS, 1 + seed % 5)
     bodies = [

@@ -2,20 +2,15 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from modelcheck.source.process_errors import InvalidLocal, ProcessDiagnostic
 
-from modelcheck.source.diagnostic import Diagnostic
-
-
-@dataclass(frozen=True)  # its subclasses inherit the fields
-class ProcessDiagnostic(Diagnostic):
-    """A problem with a process, and its fix."""
-
-    message_template = "{problem}"
-    help_template = "{instead}"
-
-    problem: str
-    instead: str
+__all__ = [
+    "InvalidLabel",
+    "InvalidLocal",
+    "InvalidProcessUse",
+    "ProcessDiagnostic",
+    "UnsupportedInProcess",
+]
 
 
 class UnsupportedInProcess(ProcessDiagnostic):
@@ -28,12 +23,6 @@ class InvalidLabel(ProcessDiagnostic):
     """A label is unknown, reserved, repeated or not a literal."""
 
     code = "MC381"
-
-
-class InvalidLocal(ProcessDiagnostic):
-    """A local of a process is unknown, may be unassigned, or cannot be part of a state."""
-
-    code = "MC382"
 
 
 class InvalidProcessUse(ProcessDiagnostic):

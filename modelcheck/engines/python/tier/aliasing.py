@@ -45,7 +45,7 @@ def find_pattern(
 
     @cache
     def ranks() -> dict[int, int]:
-        """Number the objects that are held outside sets, by their `id`."""
+        """Return a number for each object that is held outside sets, by its `id`."""
         found: dict[int, int] = {}
         pending = [obj for _, obj, _ in fields]
         for obj in pending:

@@ -29,11 +29,11 @@ from modelcheck.engines.python.tier.views import ViewRecorder
 from modelcheck.ir.module import Action
 from modelcheck.lang import Disabled
 from modelcheck.lang.intrinsics import current_run
-from modelcheck.loader.errors.processes import InvalidLocal
 from modelcheck.runtime.control import MAX_ITERATIONS, IterationLimit
 from modelcheck.runtime.description import SpecDescription
 from modelcheck.runtime.structure import PyObject, UnsupportedObject
 from modelcheck.source.diagnostic import SpecError
+from modelcheck.source.process_errors import InvalidLocal
 from modelcheck.source.span import Span
 
 THOROUGH_RUNS: Final = 16
