@@ -365,8 +365,8 @@ def _builtin_exception(cls: type[PyObject]) -> type[PyObject]:
 
 
 def _new_exception(cls: type[PyObject], args: Sequence[PyObject]) -> BaseException:
-    builtin = _builtin_exception(cls)
-    error = builtin.__new__(cls, *args)
+    builtin: PyObject = _builtin_exception(cls)
+    error: PyObject = builtin.__new__(cls, *args)
     with suppress(TypeError):  # A subclass may have other `args` than its base takes.
         builtin.__init__(error, *args)
     object.__setattr__(error, "args", tuple(args))
