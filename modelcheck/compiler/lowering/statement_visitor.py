@@ -7,6 +7,7 @@ from typing import Final
 
 from modelcheck.compiler.lowering.calls.call_expressions import lower_call_allowing_effects
 from modelcheck.compiler.lowering.calls.closures import define_closure
+from modelcheck.compiler.lowering.calls.process_checks import lower_expect_method
 from modelcheck.compiler.lowering.calls.sequential import desugar_outcome_loop
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.arguments import match_arguments
@@ -37,9 +38,11 @@ from modelcheck.ir.expr import Call, Expr
 from modelcheck.ir.stmt import Break, CallStmt, Continue, If, Require, Return, Stmt
 from modelcheck.ir.types import NEVER, IterableType
 from modelcheck.lang import fail, require
+from modelcheck.lang.processes import expect_method
 from modelcheck.loader.errors import expressions
 from modelcheck.loader.errors.typing import TypeMismatch
 from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.span import is_generated
 
 _UNSUPPORTED_STATEMENTS: Final[dict[type[ast.stmt], type[Diagnostic]]] = {
     ast.TryStar: expressions.TryStatement,
@@ -201,6 +204,8 @@ def _lower_expression_statement(value: ast.expr, scope: Scope) -> Block:
         scope.narrow(narrowing_maps(test)[0])
         is_always_disabled = isinstance(condition, ast.Constant) and condition.value is False
         return (Require(test, span=span),), not is_always_disabled
+    if callee is expect_method:
+        return lower_expect_method(value, scope), True
     if callee is fail:
         if len(value.args) != 1 or value.keywords:
             raise LoweringError(expressions.FailWithoutMessage(span=span))
@@ -218,7 +223,7 @@ def _lower_expression_statement(value: ast.expr, scope: Scope) -> Block:
         raise _unused_value_error(value, scope)
     if has_effect(call.function):
         scope.invalidate_field_narrowing()
-    elif call.function.result is not None:
+    elif call.function.result is not None and not is_generated(value):  # as for `__enter__`
         raise _unused_value_error(value, scope)
     return (CallStmt(call, None, span=span),), True
 

@@ -145,8 +145,8 @@ def _observe(place: ast.expr, refine: _Refinement, scope: Scope) -> None:
     match place:
         case ast.Name(id=name) if name in scope.facts.types:
             _extend_local(name, _each_member(scope.facts.types[name], refine), place, scope)
-        case ast.Attribute(value=owner, attr=name) if scope.is_self(owner):
-            instance, inference = scope.instance, scope.context.inference
+        case ast.Attribute(value=owner, attr=name) if instance := scope.writable_instance(owner):
+            inference = scope.context.inference
             if name in instance.inferred_fields:
                 known = instance.fields[name]
                 refined = _refine_place(place, known, refine)

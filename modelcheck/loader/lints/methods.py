@@ -188,6 +188,8 @@ def _uncalled_methods(spec: SpecSource) -> Iterator[Diagnostic]:
     """Report the undecorated methods whose name no file mentions."""
     nodes = [node for file in (spec.file, *spec.files.values()) for node in walk(file.tree)]
     mentioned = {getattr(use, "attr", None) or getattr(use, "id", None) for use in nodes}
+    # `expect_method` names a method that a process has inlined.
+    mentioned |= {x.value for x in nodes if isinstance(x, ast.Constant) and is_generated(x)}
     if "getattr" in mentioned:
         return
     for method in spec.methods:

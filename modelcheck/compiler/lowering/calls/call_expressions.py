@@ -14,6 +14,7 @@ from modelcheck.compiler.lowering.calls.closures import lower_closure_call, lowe
 from modelcheck.compiler.lowering.calls.helper_calls import Helper, lower_helper_call
 from modelcheck.compiler.lowering.calls.library import lower_library_call
 from modelcheck.compiler.lowering.calls.method_calls import lower_method_call
+from modelcheck.compiler.lowering.calls.process_checks import lower_checked_read
 from modelcheck.compiler.lowering.calls.sequential import lower_history_event, lower_sequential_call
 from modelcheck.compiler.lowering.core import builders, dispatch, effects
 from modelcheck.compiler.lowering.core.arguments import require_deterministic
@@ -99,7 +100,7 @@ def _called_method(node: ast.Call, scope: Scope) -> object:
 
 def lower_call_allowing_effects(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     """Lower a call, allowing helpers with side effects (see `CallStmt`)."""
-    if (folded := _lower_variadic_call(node, scope)) is not None:
+    if folded := lower_checked_read(node, scope) or _lower_variadic_call(node, scope):
         return folded
     node = _expand_starred_arguments(node, scope)
     for keyword in node.keywords:

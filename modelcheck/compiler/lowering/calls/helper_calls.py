@@ -238,6 +238,8 @@ def bind_call(helper: Helper, node: ast.Call, scope: Scope) -> CallFrame:
         path = " -> ".join(call.rpartition(".")[2] for call in calls)
         raise LoweringError(RecursiveHelper(definition.name, path, span=span))
     hints = _annotations(helper.function, names, scope.context)
+    if definition.name == "__exit__":  # its usual annotations have no IR type
+        hints |= dict.fromkeys(names, Any)
     if helper.definition is not None:
         hints["return"] = Any
     type_arguments = dict(helper.instance.type_arguments)

@@ -21,7 +21,7 @@ from modelcheck.ir.types import Type
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.syntax.traversal import child_nodes, walk
 from modelcheck.source.diagnostic import Diagnostic
-from modelcheck.source.span import HasLocation, Span
+from modelcheck.source.span import HasLocation, Span, is_generated
 
 _CACHE_SIZE: Final = 512
 """Number of functions cached. A function is lowered again for each spec that inherits it."""
@@ -170,6 +170,11 @@ class Scope:
         if isinstance(node, ast.Attribute) and (owner := self.resolve_instance(node.value)):
             return owner.components.get(node.attr)
         return None
+
+    def writable_instance(self, node: ast.expr) -> Instance | None:
+        """Return the instance for `self`, or for the path that replaces it in an inlined method."""
+        instance = self.resolve_instance(node)
+        return instance if instance and (self.is_self(node) or is_generated(node)) else None
 
     def is_helper_receiver(self, node: ast.expr) -> bool:
         """Return whether `node` is an instance or `super()`, whose methods are helpers."""

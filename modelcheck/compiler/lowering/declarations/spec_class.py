@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
+from inspect import isgeneratorfunction
 from typing import TypeVar
 
 from modelcheck.compiler.lowering.calls import functions, helper_calls
@@ -113,6 +114,8 @@ def check_unused_helpers(members: Members, context: LoweringContext) -> None:
 
 
 def _check_helper(method: Method, context: LoweringContext) -> None:
+    if isgeneratorfunction(method.function) or method.name == "__exit__":
+        return  # a process inlines the one, and passes only `None` to the other
     analysed = helper_calls.standalone_signature(method, context)
     if analysed is None:  # a generic helper is lowered only at its calls
         return

@@ -222,6 +222,8 @@ def _referenced_method_names(tree: ast.stmt) -> frozenset[str]:
                     names.add(node.attr)
                 case ast.Attribute(ast.Call()):
                     names.add(node.attr)
+                case ast.Call(args=[_, _, ast.Constant(str(name))]) if is_generated(node):
+                    names.add(name)  # in `expect_method`
                 case _:
                     pass
     return frozenset(names)

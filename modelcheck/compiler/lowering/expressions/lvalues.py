@@ -57,15 +57,15 @@ def lower_place(
         case ast.Attribute(value=ast.Name(id=name) as value) if scope.is_abstract_state(value):
             raise LoweringError(AbstractStateRead(name, span=span))
         case ast.Attribute(value=value, attr=name) if (
-            scope.is_self(value) and not scope.reads_pre_state
-        ):
-            if name in scope.instance.arguments or name in scope.instance.components:
+            instance := scope.writable_instance(value)
+        ) and not scope.reads_pre_state:
+            if name in instance.arguments or name in instance.components:
                 hint = "components and their arguments are fixed when they are constructed"
                 raise LoweringError(
                     EncapsulationViolation(ast.unparse(node), verb, hint, span=span)
                 )
-            path = scope.instance.qualified_name(name)
-            return st.FieldPlace(path, field_type(node, scope.instance, scope), span=span)
+            path = instance.qualified_name(name)
+            return st.FieldPlace(path, field_type(node, instance, scope), span=span)
         case ast.Attribute(value=value) if place := _lower_record_place(node, scope, verb):
             return place
         case ast.Call() | ast.IfExp() | ast.BoolOp() | ast.NamedExpr():
@@ -179,7 +179,11 @@ def encapsulation_error(node: ast.expr, scope: Scope, verb: str) -> Encapsulatio
     while isinstance(node, ast.Subscript):
         node = node.value
     instance = scope.resolve_instance(node.value) if isinstance(node, ast.Attribute) else None
-    if instance is None or instance is scope.instance or not isinstance(node, ast.Attribute):
+    if (
+        instance is None
+        or not isinstance(node, ast.Attribute)
+        or scope.writable_instance(node.value)
+    ):
         return None
     hint = f"call one of its methods instead: `{ast.unparse(node.value)}.request(...)`"
     return EncapsulationViolation(ast.unparse(node), verb, hint, span=scope.span(node))

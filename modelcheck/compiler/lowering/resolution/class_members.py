@@ -25,7 +25,11 @@ from modelcheck.compiler.lowering.resolution.component_instantiation import (
     is_implicit_init,
 )
 from modelcheck.compiler.lowering.resolution.container_options import with_container_options
-from modelcheck.compiler.lowering.resolution.record_classes import is_frozen, is_plain_class
+from modelcheck.compiler.lowering.resolution.record_classes import (
+    CONTEXT_METHODS,
+    is_frozen,
+    is_plain_class,
+)
 from modelcheck.compiler.lowering.resolution.source_lookup import find_source_unit
 from modelcheck.compiler.lowering.resolution.type_analysis import analyse_annotation
 from modelcheck.ir.claims import ROLES
@@ -444,7 +448,11 @@ class _MemberCollector:
         if _is_plain_descriptor(node, body.cls):
             self.methods.pop(name, None)
             return
-        if name.startswith("__") and name.endswith("__"):
+        if (
+            name.startswith("__")
+            and name.endswith("__")
+            and not (is_component and name in CONTEXT_METHODS)
+        ):
             raise LoweringError(ReservedMethod(name, span=method.span))
         if not isinstance(function, FunctionType) or len(node.decorator_list) != bool(mark):
             raise _unknown_decorator_error(node, body.module)

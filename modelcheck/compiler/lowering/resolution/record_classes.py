@@ -22,6 +22,9 @@ SPECIAL_METHODS: Final = frozenset(
 )
 """The special methods of a class that compiled code calls."""
 
+CONTEXT_METHODS: Final = ("__enter__", "__exit__")
+"""Ordinary methods to the compiler: in a process, `with` expands to explicit calls."""
+
 _DISPLAY_METHODS: Final = ("__repr__", "__str__", "__format__")
 """Compiled code builds no text, so it displays no object whose class has its own."""
 
@@ -131,7 +134,7 @@ def unsupported_method(cls: type) -> str | None:
         if name.startswith("__") and (callable(member) or isinstance(member, classmethod))
     )
     allowed = {*SPECIAL_METHODS, *_DISPLAY_METHODS, "__init__", "__annotate_func__", "__annotate__"}
-    return next((name for name in special if name not in allowed), None)
+    return next((name for name in special if name not in {*allowed, *CONTEXT_METHODS}), None)
 
 
 def own_display_method(cls: type) -> str | None:

@@ -20,7 +20,7 @@ from modelcheck.ir.expr import Constant, Expr, Literal, Local
 from modelcheck.ir.stmt import Fail, Stmt
 from modelcheck.ir.type_relations import nested_types
 from modelcheck.ir.types import IterableType
-from modelcheck.lang import Disabled
+from modelcheck.lang import Cancelled, Disabled
 from modelcheck.loader.errors.expressions import FailWithoutMessage, RaiseStatement
 from modelcheck.loader.errors.typing import UnsupportedType
 
@@ -70,7 +70,7 @@ def lower_raise(node: ast.Raise, scope: Scope) -> tuple[Stmt, ...]:
     if (
         node.exc is None
         or not (node.cause is None or isinstance(node.cause, ast.Constant))
-        or not (isinstance(cls, type) and issubclass(cls, Exception))
+        or not (isinstance(cls, type) and issubclass(cls, Exception | Cancelled))
         or issubclass(cls, Disabled | StopIteration | MemoryError | RecursionError)
     ):
         raise LoweringError(RaiseStatement(span=span))
