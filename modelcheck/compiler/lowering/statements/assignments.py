@@ -303,7 +303,7 @@ def lower_annotated_assignment(node: ast.AnnAssign, scope: Scope) -> list[Stmt]:
 
     Raises: `LoweringError` if the target is not a local or the type is unsupported.
     """
-    is_field = isinstance(node.target, ast.Attribute) and scope.is_self(node.target.value)
+    is_field = isinstance(node.target, ast.Attribute) and scope.writable_instance(node.target.value)
     if node.value and (is_field or is_open(_evaluate_local_annotation(node.annotation, scope))):
         return _lower_single_assignment(node.target, node.value, scope, node)
     if not isinstance(node.target, ast.Name):

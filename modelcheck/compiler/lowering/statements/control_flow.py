@@ -157,6 +157,8 @@ def written_fields(node: ast.stmt, scope: Scope) -> tuple[set[str], bool]:
         match child:
             case ast.Attribute(value=ast.Name(), attr=name, ctx=ast.Store()):
                 fields.add(scope.instance.qualified_name(name))
+            case ast.Attribute(value=owner, ctx=ast.Store()) if scope.writable_instance(owner):
+                fields |= _mentioned_fields(child, scope)
             case ast.Subscript(value=receiver, ctx=ast.Store() | ast.Del()):
                 fields |= _mentioned_fields(receiver, scope)
             case ast.Call(func=ast.Attribute(value=receiver)):
@@ -169,8 +171,8 @@ def written_fields(node: ast.stmt, scope: Scope) -> tuple[set[str], bool]:
 
 def _mentioned_fields(node: ast.expr, scope: Scope) -> set[str]:
     attributes = (child for child in ast.walk(node) if isinstance(child, ast.Attribute))
-    names = (attribute.attr for attribute in attributes if scope.is_self(attribute.value))
-    return set(map(scope.instance.qualified_name, names))
+    owners = ((scope.writable_instance(x.value), x.attr) for x in attributes)
+    return {instance.qualified_name(name) for instance, name in owners if instance}
 
 
 # --- Lower loops that are left by `break`, or else run a final block.
