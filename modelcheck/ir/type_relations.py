@@ -231,6 +231,8 @@ def is_assignable(source: Type, target: Type) -> bool:
 
     Bounds are ignored: an out-of-bounds value is an evaluation error at run time.
     """
+    if type(source) is RecordType and type(target) is RecordType and source.name != target.name:
+        return False  # the common case in a wide union
     # NOTE(pairs-in-lists): when matching a tuple, pyright narrows the remaining pairs of classes
     # after each `case`, which can take seconds; with a list it does not.
     match [source, target]:
@@ -534,7 +536,7 @@ def overlapping_members(type_: Type) -> tuple[Type, Type] | None:
     """
     match type_:
         case UnionType(options):
-            pairs = combinations(options, 2)
+            pairs = combinations(may_overlap(options), 2)
             return next((pair for pair in pairs if _is_ambiguous_pair(*pair)), None)
         case SetType(element) | ListType(element) | BagType(element) | IterableType(element):
             return overlapping_members(element)
@@ -544,6 +546,12 @@ def overlapping_members(type_: Type) -> tuple[Type, Type] | None:
             return next(filter(None, (overlapping_members(part) for _, part in fields)), None)
         case _:
             return None
+
+
+def may_overlap(members: tuple[Type, ...]) -> tuple[Type, ...]:
+    """Return the members to test in pairs: none if they are distinct dataclasses, as frames are."""
+    names = {x.name for x in members if isinstance(x, RecordType) and x.by_class}
+    return () if len(names) == len(members) else members
 
 
 def _is_ambiguous_pair(left: Type, right: Type) -> bool:

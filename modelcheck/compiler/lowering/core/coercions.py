@@ -100,6 +100,8 @@ def comparable_with(expr: Expr, other: Type) -> Expr:
 def is_subclass(member: Type, tested: Type) -> bool:
     """Return whether `isinstance(value, tested)` is true for the values of a non-union type."""
     match member:
+        case ty.RecordType():
+            return is_assignable(member, tested)
         case ty.EnumType(values=(value, *_)) if member != tested:
             return tested == (ty.STR if isinstance(value, str) else ty.INT)
         case _:

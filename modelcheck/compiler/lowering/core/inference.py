@@ -10,6 +10,7 @@ inference.  Dicts of several shapes in one place are a union.
 from __future__ import annotations
 
 import ast
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
@@ -20,7 +21,7 @@ from modelcheck.compiler.lowering.core.narrowing import make_union
 from modelcheck.ir import types as ty
 from modelcheck.ir.type_relations import assignable_join, erase_bounds
 from modelcheck.ir.types import Type
-from modelcheck.ir.values import dict_record_name, is_tuple
+from modelcheck.ir.values import dict_record_name, frame_label, is_tuple
 from modelcheck.loader.errors.expressions import StringValue
 from modelcheck.loader.errors.typing import RecursiveType
 from modelcheck.loader.spec_file import LoadedFile
@@ -33,6 +34,9 @@ Shape: TypeAlias = tuple[str, ...]
 _MAX_OPTIONAL_KEYS: Final = 4
 
 _MAX_ROUNDS: Final = 16
+_ROUNDS_AFTER_NEW_SLOT: Final = 4
+_LONG_LIVE_RANGE: Final = 32
+"""The number of frames beyond which a local is not passed on by one frame a round."""
 
 
 @dataclass
@@ -204,6 +208,12 @@ class Inference:
     unsettled: Diagnostic | None = None
     """Set if this round changed a fact: the error to report if the rounds run out."""
     rounds: int = 0
+    max_rounds: int = _MAX_ROUNDS
+    forwards_slots: bool = False
+    """Whether the read of a frame's slot sees what this round has stored (Gauss-Seidel iteration).
+
+    That may reorder the members of a union, so it is off where a few rounds suffice.
+    """
 
     def needs_extensions(self) -> bool:
         """Record that the extensions may help; return whether this attempt uses them."""
@@ -214,8 +224,11 @@ class Inference:
         """Return whether the facts are final.  Raises: `SpecError` if they keep changing."""
         unsettled, self.unsettled = self.unsettled, None
         self.rounds += 1
-        if unsettled is not None and self.rounds == _MAX_ROUNDS:
+        if unsettled is not None and self.rounds == self.max_rounds:
             raise SpecError(unsettled)
+        slots = Counter(name for cls, name in self.record_fields if frame_label(cls.__name__))
+        is_long = max(slots.values(), default=0) > _LONG_LIVE_RANGE
+        self.forwards_slots = is_long or self.rounds >= _MAX_ROUNDS - 1
         if self.record_fields:
             self._refresh_records()
         return unsettled is None
@@ -272,3 +285,5 @@ class Inference:
         if joined != before:
             self.record_fields[cls, name] = joined
             self.unsettled = RecursiveType(cls.__name__, span=span)
+            if before in {ty.NEVER, ty.NONE} and frame_label(cls.__name__):  # finitely often
+                self.max_rounds = max(self.max_rounds, self.rounds + _ROUNDS_AFTER_NEW_SLOT)

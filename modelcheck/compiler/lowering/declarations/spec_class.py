@@ -30,6 +30,7 @@ from modelcheck.loader.errors.classes import NoActions, NoInit
 from modelcheck.loader.errors.temporal import AbstractFieldsUnset, InvalidRefinementTarget
 from modelcheck.loader.spec_file import SpecClass
 from modelcheck.loader.user_modules import is_component_module
+from modelcheck.source.span import is_generated
 
 _Lowered = TypeVar("_Lowered")
 
@@ -116,6 +117,8 @@ def check_unused_helpers(members: Members, context: LoweringContext) -> None:
 def _check_helper(method: Method, context: LoweringContext) -> None:
     if isgeneratorfunction(method.function) or method.name == "__exit__":
         return  # a process inlines the one, and passes only `None` to the other
+    if is_generated(method.definition) and "_at_" in method.name and "_throw_" not in method.name:
+        return  # the query for a label has no errors
     analysed = helper_calls.standalone_signature(method, context)
     if analysed is None:  # a generic helper is lowered only at its calls
         return

@@ -22,7 +22,7 @@ from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.type_relations import assignable_join, dict_shapes, is_assignable, union_members
 from modelcheck.ir.types import Type
-from modelcheck.ir.values import Atom
+from modelcheck.ir.values import Atom, frame_label
 from modelcheck.lang import Component, Spec
 from modelcheck.lang import old as old_intrinsic
 from modelcheck.loader.errors.classes import ClassAttribute, ComponentAsValue
@@ -186,6 +186,10 @@ def _lower_record_attribute(operand: Expr, node: ast.Attribute, scope: Scope) ->
     match operand.type:
         case ty.RecordType(_, fields):
             type_ = _record_field_type(operand.type, node.attr) or ty.NEVER
+            inference, name = scope.context.inference, operand.type.name
+            if inference.forwards_slots and inference.unsettled and frame_label(name):
+                type_ = inference.record_fields.get((scope.context.classes[name], node.attr), type_)
+                scope.report(inference.unsettled)  # this round's frames are out of date
             if type_ != ty.NEVER:
                 return ex.Attribute(operand, node.attr, type_, span=span)
             names = [name for name, _ in fields]

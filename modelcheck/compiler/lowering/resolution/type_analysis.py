@@ -54,6 +54,7 @@ from modelcheck.ir.type_relations import (
     erase_bounds,
     interval_join,
     is_overlapping,
+    may_overlap,
     union_members,
 )
 from modelcheck.ir.types import Type
@@ -345,7 +346,7 @@ class _TypeAnalyser:
         merged = (strings if isinstance(member, ty.StrType) else member for member in flat)
         members = tuple(dict.fromkeys(merged))
         special_types.check_union(members, self.span)
-        for left, right in combinations(members, 2):
+        for left, right in combinations(may_overlap(members), 2):
             if is_overlapping(left, right):
                 raise LoweringError(overlap_error(left, right, self.span))
             if _are_same_length_tuples(left, right):

@@ -21,6 +21,7 @@ target of a step that the constraint rejects.
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Final
 
 from modelcheck.ir.bit_width import bit_width
@@ -32,7 +33,7 @@ from modelcheck.ir.types import show_type
 WORD_BITS: Final = 64
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class FieldSlot:
     """A field and its position in the state: `width` bits from bit `offset`."""
 
@@ -50,7 +51,7 @@ class FieldSlot:
         """The number of words that it fills, if it starts at a word boundary."""
         return -(-self.width // WORD_BITS)
 
-    @property
+    @cached_property
     def is_boxed(self) -> bool:
         """Whether compiled code decodes it into arrays."""
         return has_boxed_part(value_type(self.field.type))

@@ -14,7 +14,12 @@ from modelcheck.engines.native.codegen.compilation_unit import CompilationUnit
 from modelcheck.engines.native.codegen.values import array_runtime, cells, ssa_values
 from modelcheck.engines.native.codegen.values.array_runtime import call_routine
 from modelcheck.engines.native.codegen.values.conversions import convert
-from modelcheck.engines.native.codegen.values.encoding import pack, unpack
+from modelcheck.engines.native.codegen.values.encoding import (
+    PackedVariable,
+    is_wide_union,
+    pack,
+    unpack,
+)
 from modelcheck.engines.native.codegen.values.packed_access import BitAddress
 from modelcheck.engines.native.codegen.values.sparse_encoding import SparseCodec
 from modelcheck.engines.native.codegen.values.ssa_values import ReadOnlyVariable, TypedValue
@@ -76,6 +81,8 @@ class StateFields(Mapping[str, TypedValue]):
     def _new_variable(self, name: str, value: TypedValue) -> TypedValue:
         if name not in self._assigned:
             return ReadOnlyVariable(value.type, value.parts, value.encoding)
+        if is_wide_union(value.type) and name not in self._cell_offsets:
+            return PackedVariable(value.type, (self._emitter.variable(value.encoding),))
         return ssa_values.new_variable(self._emitter, value, name)
 
     def __iter__(self) -> Iterator[str]:

@@ -289,7 +289,8 @@ def emit_attribute(emitter: FunctionEmitter, operand: TypedValue, name: str) -> 
         return part
     if not isinstance(operand.type, ty.UnionType):
         raise Unsupported(operand.type)
-    records = [part for part in operand.parts[1:] if isinstance(part.type, ty.RecordType)]
+    members = operand.parts[1:]
+    records = [part for part in members if isinstance(part.type, ty.RecordType)]
     with_field = [part for part in records if part.type.field_type(name) is not None]
     if not with_field:
         raise Unsupported(name)
@@ -298,7 +299,7 @@ def emit_attribute(emitter: FunctionEmitter, operand: TypedValue, name: str) -> 
     parts = [emit_attribute(emitter, part, name) for part in with_field]
     type_ = reduce(interval_join, (part.type for part in parts))
     result = zeroed_variable(emitter, type_)
-    for index, member in enumerate(operand.parts[1:]):
+    for index, member in enumerate(members):
         if member not in with_field:
             continue
         is_active = emitter.equals(operand.parts[0], index)

@@ -40,8 +40,8 @@ def try_convert(
             return _in_range(emitter, value, have, into), TypedValue(type_, value.parts)
         case ty.StrType() as have, ty.StrType() as into:
             return _convert_string(emitter, value, have, into)
-        case ty.UnionType(), _:
-            return _convert_from_union(emitter, value, type_)
+        case ty.UnionType() as have, _:
+            return _convert_from_union(emitter, value, have, type_)
         case _, ty.UnionType() as into:
             return _convert_to_union(emitter, value, into)
         case ty.RecordType(), ty.RecordType(fields=fields):
@@ -120,19 +120,18 @@ def _compare_with_bound(
 
 
 def _convert_from_union(
-    emitter: FunctionEmitter, value: TypedValue, type_: Type
+    emitter: FunctionEmitter, value: TypedValue, source: ty.UnionType, type_: Type
 ) -> tuple[Value, TypedValue]:
     builder = emitter.builder
-    tag, *members = value.parts
-    match [(n, part) for n, part in enumerate(members) if _may_convert(part.type, type_)]:
+    tag, options = value.parts[0], enumerate(union_members_in_order(source))
+    members = [(n, value.parts[1 + n]) for n, option in options if _may_convert(option, type_)]
+    match members:
         case [(index, member)] if member.type == type_ and is_flat(type_):
             return emitter.equals(tag, index), member
         case _:
             pass
     result, fits = ssa_values.zeroed_variable(emitter, type_), emitter.variable(emitter.false())
-    for index, member in enumerate(members):
-        if not _may_convert(member.type, type_):
-            continue
+    for index, member in members:
         is_active = emitter.equals(tag, index)
         with emitter.if_then(is_active):
             fits_here, converted = try_convert(emitter, member, type_)

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from typing import Any, Final, cast
+
 from modelcheck.engines.native import llvm
 from modelcheck.engines.native.abi import packing
 from modelcheck.engines.native.abi.bailouts import Bailout, Unsupported
@@ -11,6 +14,8 @@ from modelcheck.engines.native.llvm.emitter import I64, FunctionEmitter, Value, 
 from modelcheck.ir import types as ty
 from modelcheck.ir.bit_width import SATURATION_LIMIT, bit_width, cardinality
 from modelcheck.ir.types import Type
+
+_MAX_UNPACKED_MEMBERS: Final = 16
 
 
 def pack(emitter: FunctionEmitter, value: TypedValue) -> Value:
@@ -77,10 +82,48 @@ def _pack_union(emitter: FunctionEmitter, value: TypedValue, width: int) -> Valu
 
 def unpack(emitter: FunctionEmitter, packed: Value, type_: Type) -> TypedValue:
     """Decode a value from its bit encoding, whose unused bits must be 0."""
+    if isinstance(type_, ty.UnionType) and is_wide_union(type_):
+        packed = emitter.resize(packed, bit_width(type_))
+        return TypedValue(type_, cast("Any", _LazyParts(emitter, packed, type_)), packed)
     value = _unpack_parts(emitter, packed, type_)
     width = bit_width(type_)
     has_width = width > 0 and packed.type.width == storage_int_type(width).width
     return TypedValue(type_, value.parts, packed) if has_width else value
+
+
+def is_wide_union(type_: Type) -> bool:
+    """Return whether the type is a union that stays packed, so that a use costs one member."""
+    return isinstance(type_, ty.UnionType) and len(type_.options) > _MAX_UNPACKED_MEMBERS
+
+
+class _LazyParts(Sequence[Any]):
+    """The tag and members of a packed union.  Each access emits code, which dominates its use."""
+
+    def __init__(self, emitter: FunctionEmitter, packed: Value, type_: ty.UnionType) -> None:
+        self._emitter, self._packed = emitter, packed
+        self._types = (None, *packing.union_members_in_order(type_))
+        self._tag_width = (len(type_.options) - 1).bit_length()
+
+    def __len__(self) -> int:
+        return len(self._types)
+
+    def __getitem__(self, index: int | slice) -> Any:  # noqa: ANN401  # as `TypedValue.parts`
+        if isinstance(index, slice):
+            return tuple(self[n] for n in range(len(self))[index])
+        emitter, packed, tag_width = self._emitter, self._packed, self._tag_width
+        if (member := self._types[index]) is None:
+            return emitter.resize(_extract_bits(emitter, packed, 0, tag_width), I64.width)
+        return unpack(emitter, _extract_bits(emitter, packed, tag_width, bit_width(member)), member)
+
+
+class PackedVariable(TypedValue):
+    """A variable whose only part is the address of its encoding."""
+
+    def load(self, emitter: FunctionEmitter) -> TypedValue:
+        return unpack(emitter, emitter.builder.load(self.only), self.type)
+
+    def store(self, emitter: FunctionEmitter, value: TypedValue) -> None:
+        emitter.builder.store(pack(emitter, value), self.only)
 
 
 def _unpack_parts(emitter: FunctionEmitter, packed: Value, type_: Type) -> TypedValue:
@@ -95,14 +138,7 @@ def _unpack_parts(emitter: FunctionEmitter, packed: Value, type_: Type) -> Typed
                 offset += bit_width(part)
             return TypedValue(type_, tuple(parts))
         case ty.UnionType():
-            members = packing.union_members_in_order(type_)
-            tag_width = (len(members) - 1).bit_length()
-            tag = emitter.resize(_extract_bits(emitter, packed, 0, tag_width), I64.width)
-            inner = (
-                unpack(emitter, _extract_bits(emitter, packed, tag_width, bit_width(o)), o)
-                for o in members
-            )
-            return TypedValue(type_, (tag, *inner))
+            return TypedValue(type_, (*_LazyParts(emitter, packed, type_),))
         case ty.MapType(key=key):
             count = ssa_values.checked_cardinality(key)
             rest = ssa_values.checked_width(type_) - count
