@@ -43,5 +43,7 @@ class LoadedSpec:
         default_factory=dict["Site", tuple[str, Span]], repr=False
     )
     """The loops that the class runs to their end, each with its function and location."""
+    omitted_handlers: Mapping[Site, Span] = field(default_factory=dict["Site", Span], repr=False)
+    """Each `try` that is presumed to catch nothing: the IR has an evaluation error instead."""
     is_speculative: bool = False
     """Whether its types hold only if the presumptions of `runner.speculation` do."""

@@ -225,6 +225,7 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
         {refinement.name: abstract for refinement, abstract in refined},
         folded=context.inference.folded,
         searches=searches,
+        omitted_handlers=context.omitted_handlers,
         is_speculative=is_speculative,
     )
 

@@ -143,6 +143,8 @@ class LoadedFile:
     """Whether a log supplies the arguments of actions, so that their parameters need no domain."""
     drops_guard_members: bool = False
     """Whether to lower guards as an earlier release did, only to recognise what it stored."""
+    omits_handlers: bool = False
+    """Whether to presume that no implicit exception is caught, even without speculation."""
     presumed_integers: frozenset[int] | None = None
     """What an f-string is presumed to format; `None` for a command that does not speculate.
 

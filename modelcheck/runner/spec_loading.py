@@ -96,6 +96,7 @@ def build_program(loaded: LoadedSpec) -> Program:
         runtime,
         guards=partial(_action_guards, loaded),
         searches={site: partial(_order_error, *search) for site, search in loaded.searches.items()},
+        omitted_handlers=loaded.omitted_handlers,
         parse=running_tree,
         is_speculative=loaded.is_speculative,
         outdated_module=lambda: outdated_form(loaded).module,
@@ -238,6 +239,7 @@ def prepare_spec(
             is_grown=file.is_grown,
             has_logged_arguments=file.has_logged_arguments,
             drops_guard_members=file.drops_guard_members,
+            omits_handlers=file.omits_handlers,
             presumed_integers=file.presumed_integers,
         )
     try:

@@ -10,7 +10,7 @@ import sys
 from contextlib import suppress
 from typing import Any, Final, TypeAlias
 
-from modelcheck.lang.intrinsics import Disabled
+from modelcheck.lang.intrinsics import Disabled, current_run
 from modelcheck.lang.processes import Cancelled
 
 _Any: TypeAlias = Any  # an object of the user's program, known only at run time
@@ -28,6 +28,12 @@ def caught(classes: _Any = BaseException, *, is_named: bool = False) -> object:
             return ()
         setattr(error, _NAMED, True)
     return classes
+
+
+def enter_handler(module: str, line: int, column: int) -> None:
+    """Tell the engine that the generated `try` at this position has caught an exception."""
+    if observer := getattr(current_run.get(), "enter_handler", None):
+        observer((module, line, column), sys.exception())
 
 
 def _lists_disabled(classes: _Any) -> bool:

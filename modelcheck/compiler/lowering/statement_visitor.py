@@ -31,7 +31,7 @@ from modelcheck.compiler.lowering.statements.mutating_calls import (
 )
 from modelcheck.compiler.lowering.statements.pattern_matching import lower_match
 from modelcheck.compiler.lowering.statements.side_effect_hoisting import assignment, hoist
-from modelcheck.compiler.lowering.statements.try_statements import lower_try
+from modelcheck.compiler.lowering.statements.try_statements import fuse_handlers, lower_try
 from modelcheck.compiler.lowering.statements.while_loops import lower_while
 from modelcheck.compiler.lowering.variable_inference import observe_skipped_blocks, observe_stores
 from modelcheck.ir.expr import Call, Expr
@@ -61,7 +61,7 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
     statements: list[Stmt] = []
     is_reachable = True
     exits_iteration = False
-    for node in nodes:
+    for node in fuse_handlers(nodes):
         if not is_reachable:
             construct = "the iteration" if exits_iteration else "the body"
             message = f"the previous statement exits {construct}"
@@ -82,6 +82,8 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
             continue
         statements += lowered
         is_reachable = falls_through
+        if not is_reachable and isinstance(node, ast.Try) and is_generated(node):
+            break  # an omitted handler may reach the rest
         is_final_if = not is_reachable and isinstance(node, ast.If)
         if is_final_if and control_flow.fold_condition(node.test, scope) is not node.test:
             break  # with other constructor arguments, the rest is reachable

@@ -6,7 +6,7 @@ instance's `__dict__` therefore holds everything that it may have changed.
 
 from __future__ import annotations
 
-from collections.abc import Generator, Mapping, Sequence
+from collections.abc import Collection, Generator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import cache
 from operator import attrgetter
@@ -30,7 +30,7 @@ from modelcheck.passes.parameter_tracking import IS_FIXED, TRACKED_VALUE
 from modelcheck.passes.shift_normalisation import shift_fields
 from modelcheck.runtime.searches import Rejection, Site
 from modelcheck.runtime.structure import PyObject
-from modelcheck.semantics.interpreter.environment import Misspeculation
+from modelcheck.semantics.interpreter.environment import IS_SPECULATING, Misspeculation
 from modelcheck.semantics.shifts import counters_in, shift_value
 from modelcheck.semantics.trace import State
 from modelcheck.source.diagnostic import InternalError
@@ -208,6 +208,7 @@ class ChoiceEnumerator:
         self._predicates = predicates
         self.searches: Mapping[Site, Rejection] = {}
         """Those of the program; the rewritten spec looks its loops up here."""
+        self.omitted_handlers: Collection[Site] = ()
         self._script: list[tuple[list[PyObject], int]] = []
         self._forced_values: tuple[Value, ...] = ()
         self._forced_indexes: tuple[int, ...] = ()
@@ -218,6 +219,11 @@ class ChoiceEnumerator:
         """Whether the position has a previous state but no step: it is initial or stuttering."""
         self.has_read_step = False
         """Set by `old` and `happened`.  Whoever reads it clears it."""
+
+    def enter_handler(self, site: Site, error: BaseException) -> None:
+        """Raise `Misspeculation`, or `error` as the IR does, if the IR lacks this handler."""
+        if site in self.omitted_handlers:
+            raise Misspeculation(site=site) if IS_SPECULATING.get() else error
 
     def reset(self) -> None:
         """Clear the script, before running another method."""

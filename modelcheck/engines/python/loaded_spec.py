@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import wraps
 from operator import attrgetter
@@ -110,6 +110,8 @@ class Program:
     """The loops that run to their end, each with the error for an order that matters."""
     parse: Callable[[str], ast.Module] | None = None
     """Returns the syntax tree that runs for a path, if that is not the one that is written."""
+    omitted_handlers: Collection[Site] = ()
+    """Each `try` whose handlers the IR lacks, and which must therefore not run them."""
     is_speculative: bool = False
     """Whether a value that the types cannot hold raises `Misspeculation`."""
     outdated_module: Callable[[], Typed] | None = None

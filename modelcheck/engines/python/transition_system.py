@@ -76,6 +76,7 @@ class TransitionSystem:
         self.predicates = ActionPredicates(program, self.instances)
         self.context = ChoiceEnumerator(self.predicates)
         self.context.searches = program.searches
+        self.context.omitted_handlers = program.omitted_handlers
         self._init: PyObject = program.method(module.init.name)
         self._actions: list[tuple[int, PyObject, BindingEnumerator]] = [
             (

@@ -15,6 +15,8 @@ from __future__ import annotations
 import ast
 from typing import Final, TypeVar
 
+from modelcheck.source.span import is_generated
+
 _N = TypeVar("_N", bound=ast.AST)
 
 _HOOKS: Final = "__guards__"
@@ -54,6 +56,11 @@ def _rewrite(node: ast.AST, block: list[ast.AST]) -> bool:
             if node.name and "Disabled" in names:  # as in `isinstance(error, Disabled)`
                 hook.keywords = [ast.keyword("is_named", ast.Constant(True))]
             node.type = _at(hook, node.type or node)
+        case ast.Try(finalbody=[]) if is_generated(node):
+            for handler in node.handlers:
+                position = map(ast.Constant, (node.lineno, node.col_offset))
+                hook = _hook("enter_handler", ast.Name("__name__", ast.Load()), *position)
+                handler.body = [_at(ast.Expr(hook), handler), *handler.body]
         case ast.With():
             for item in node.items:
                 item.context_expr = _at(_hook("managed", item.context_expr), item.context_expr)

@@ -43,8 +43,10 @@ IS_SPECULATING: Final = ContextVar("IS_SPECULATING", default=False)
 class Misspeculation(BaseException):  # a spec's `except Exception` must not catch it
     """The compiler has presumed wrongly.  `text` shows the integers that a table lacks, if any."""
 
-    def __init__(self, text: str = "") -> None:
+    def __init__(self, text: str = "", site: tuple[str, int, int] | None = None) -> None:
         super().__init__(text)
+        self.site = site
+        """The `try` that has caught an exception, if that is the cause."""
         self.text = text
 
 

@@ -19,6 +19,7 @@ from modelcheck.lang import Spec
 from modelcheck.lang.components import Wiring
 from modelcheck.loader.declarations.classes import Method
 from modelcheck.loader.spec_file import LoadedFile
+from modelcheck.runtime.searches import Site
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
 
@@ -139,6 +140,7 @@ class LoweringContext:
     has_monotonic_sorts: bool = False
     monotonic_calls: dict[str, Span] = field(default_factory=dict[str, Span])
     """The first call such as `Round(0)` of each monotonic sort, by its name."""
+    omitted_handlers: dict[Site, Span] = field(default_factory=dict[Site, Span])
 
     def instance_of(self, method: Method) -> Instance:
         """Return the spec or component that a method belongs to."""

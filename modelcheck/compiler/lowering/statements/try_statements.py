@@ -7,13 +7,15 @@
     else:                              x = 0
         use(x)
 
-The body may contain only constructs whose exceptions are known, so no calls of helpers.
+The body may contain only constructs whose exceptions are known, so no calls of helpers.  Any
+other `try` that a process generates is presumed to catch nothing; see `runner.speculation`.
 """
 
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from itertools import zip_longest
 from typing import Final, NamedTuple, NoReturn
 
 from modelcheck.compiler.lowering.core import dispatch
@@ -23,6 +25,7 @@ from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.core.unions import Builtin, operand_class
 from modelcheck.compiler.lowering.resolution.name_resolution import MISSING, lookup_qualified
 from modelcheck.ir.expr import Call, Domain, Expr, Index, ListLiteral, Lookup
+from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.traversal import walk
 from modelcheck.ir.type_relations import union_members
 from modelcheck.ir.types import BagType, ListType, MapType, SetType, Type
@@ -30,6 +33,8 @@ from modelcheck.lang import require
 from modelcheck.loader.errors.expressions import TryStatement
 from modelcheck.loader.syntax.traversal import located
 from modelcheck.passes.expr_properties import is_total
+from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.span import is_generated, origin_of
 
 _CATCHABLE: Final = (KeyError, IndexError, LookupError)
 _SAFE_FUNCTIONS: Final = (abs, bool, frozenset, int, len, list, max, min, require, set, sorted, sum)
@@ -45,12 +50,83 @@ def lower_try(node: ast.Try, scope: Scope) -> Block:
 
     Raises: `LoweringError` (MC124) if the exceptions that it catches cannot be tested for.
     """
+    if is_generated(node):
+        return _lower_generated_try(node, scope)
     statements, falls_through = dispatch.lower_block(_desugar(node, scope), scope)
     lines = range(node.lineno, node.handlers[0].lineno)
     calls = (child for child in walk(*statements) if isinstance(child, Call))
     if any(call.span.line in lines for call in calls):  # a property or a special method
         raise LoweringError(TryStatement(span=scope.span(node)))
     return statements, falls_through
+
+
+class _Remainder(ast.Try):
+    """What is left of a `try` that is being desugared."""
+
+
+def fuse_handlers(block: list[ast.stmt]) -> Iterator[ast.stmt]:
+    """Yield the statements, with the tests of a generated `try`'s flags moved into its clauses."""
+    fused = None
+    for node, following in zip_longest(block, block[1:]):
+        if fused:
+            fused = None
+            continue
+        if type(node) is ast.Try and is_generated(node) and following:
+            fused = _fuse(node, following)
+        yield fused or node
+
+
+def _fuse(node: ast.Try, tests: ast.stmt) -> ast.Try | None:
+    handlers, rest = list[ast.ExceptHandler](), [tests]
+    for handler in node.handlers:
+        match handler.body[0], rest:
+            case ast.Assign([ast.Name(flag)], ast.Constant(True)) as store, [
+                ast.If(ast.Name(tested), then, otherwise)
+            ] if flag == tested and not origin_of(store) and is_generated(store):
+                clause = ast.ExceptHandler(handler.type, handler.name, [*handler.body, *then])
+                handlers.append(ast.copy_location(clause, handler))
+                rest = otherwise
+            case _:
+                return None
+    is_plain = not (node.orelse or node.finalbody)
+    return ast.copy_location(ast.Try(node.body, handlers, rest, []), node) if is_plain else None
+
+
+def _lower_generated_try(node: ast.Try, scope: Scope) -> Block:
+    if isinstance(node, _Remainder) or _can_desugar(node, scope):
+        return dispatch.lower_block(_desugar(node, scope), scope)
+    context, span = scope.context, scope.span(node)
+    if node.finalbody or not (context.loaded.presumed_integers or context.loaded.omits_handlers):
+        raise LoweringError(TryStatement(span=span))
+    context.omitted_handlers[scope.unit.name, node.lineno, node.col_offset] = span
+    for handler in node.handlers:  # The frames that they build need types.
+        _lower_on_trial(handler.body, scope)
+    body, falls_through = dispatch.lower_block(node.body, scope)
+    rest, falls_through = dispatch.lower_block(node.orelse, scope) if falls_through else ((), False)
+    return (*body, *rest), falls_through
+
+
+def _can_desugar(node: ast.Try, scope: Scope) -> bool:
+    """Return whether the body has only lookups that can be tested for, and calls nothing."""
+    handlers = [ast.ExceptHandler(x.type, x.name, [ast.Pass()]) for x in node.handlers]
+    bare = located(_Remainder(node.body, handlers, [], node.finalbody), node)
+    statements, diagnostics = _lower_on_trial([bare], scope)
+    return not any(isinstance(x, Call | TryStatement) for x in (*walk(*statements), *diagnostics))
+
+
+def _lower_on_trial(block: list[ast.stmt], scope: Scope) -> tuple[Sequence[Stmt], list[Diagnostic]]:
+    """Return the lowered block and its diagnostics, leaving behind only inferred types."""
+    context = scope.context
+    outer = context.diagnostics, context.functions, scope.breaks
+    # A helper with errors must not be cached, or they would never be reported.
+    context.diagnostics, context.functions, scope.breaks = [], {**context.functions}, []
+    try:
+        with scope.nested_bindings({}):
+            return dispatch.lower_block(block, scope)[0], context.diagnostics
+    finally:
+        context.diagnostics, context.functions, scope.breaks = outer
+        if context.inference.unsettled:  # the static checks must not see this round's types
+            context.report(context.inference.unsettled)
 
 
 def _desugar(node: ast.Try, scope: Scope) -> list[ast.stmt]:
@@ -68,7 +144,7 @@ def _desugar(node: ast.Try, scope: Scope) -> list[ast.stmt]:
     }
 
     def protected(body: list[ast.stmt]) -> list[ast.stmt]:
-        remainder = ast.Try(body, node.handlers, node.orelse, [])
+        remainder = _Remainder(body, node.handlers, node.orelse, [])
         return [ast.copy_location(remainder, node)] if body else node.orelse
 
     first, *rest = node.body
