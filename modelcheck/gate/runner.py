@@ -52,7 +52,10 @@ from modelcheck.runner.progress_log import ProgressLog
 from modelcheck.runner.request import SpecRequest
 from modelcheck.runner.spec_loading import PreparedSpec, RejectedSpec, resolve_single_target
 from modelcheck.runner.spec_runner import SpecContext, SpecRun, run_on_target
-from modelcheck.runner.speculation import Speculation
+from modelcheck.runner.speculation import (
+    Speculation,
+    check_omitted_handlers,
+)
 from modelcheck.semantics.results.verdict import Limits, Reason, Result, relative_to_constraints
 from modelcheck.source.decoding import TomlValue
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
@@ -220,6 +223,8 @@ def _search_speculatively(
 ) -> Iterator[tuple[PreparedSpec, Outcome, Result | None]]:
     # A store has one fixed IR, and a proof must use the IR of `mc prove`.
     speculation = Speculation(is_enabled=not (job.resources.is_sharded or job.expected.proved))
+    if job.expected.proved:
+        context = replace(context, file=replace(context.file, omits_handlers=True))
     while True:
         with speculation.attempt(context) as presumed:
             searched = _search_with_and_without_symmetry(job, workers, presumed)
@@ -237,6 +242,8 @@ def _search_with_and_without_symmetry(
     run, log = SpecRun(context), ProgressLog(sys.stderr.write)
     spec, module, orbits = run.spec, run.spec.loaded.module, None
     limits = context.remaining(context.limits)
+    if context.file.omits_handlers and run.should_search:
+        check_omitted_handlers(spec, limits.seconds)
     options = Options(limits, keep_going=True, picks_best_traces=False, finds_lassos_early=False)
     engine_options = EngineOptions(workers=workers, liveness_memo={}, cross_check=job.cross_check)
     with run.searching():

@@ -5,6 +5,9 @@ not `None` where a type excludes it.  Compiled code leaves any other step to CPy
 may then not fit the types; the interpreter gives up at once.  Either way the tables grow, and when
 they cannot, the spec runs on the Python tier.
 
+It also presumes that no handler of a process catches an implicit exception.  The IR then has an
+evaluation error instead, so a proof of `evaluation` justifies the presumption.
+
 The Python tier presumes that no shared object is mutated, so that sharing adds no states.  If one
 is, and the spec has processes, the next attempt records sharing, as other commands always do.
 """
@@ -18,8 +21,13 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
+from modelcheck.engines.options import EngineOptions, Options
 from modelcheck.limits import Progress, ProgressObserver
+from modelcheck.loader.errors.expressions import TryStatement
+from modelcheck.proofs.induction.k_induction import EVALUATION
+from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.progress_log import PythonTierStart
+from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.spec_runner import SpecContext
 from modelcheck.semantics.interpreter.environment import (
     IS_SPECULATING,
@@ -27,8 +35,11 @@ from modelcheck.semantics.interpreter.environment import (
     HeldReference,
     Misspeculation,
 )
+from modelcheck.semantics.results.verdict import Limits, Reason
+from modelcheck.source.diagnostic import SpecError
 
 _FIRST_INTEGERS: Final = frozenset(range(8))
+_MAX_SEARCHED_STATES: Final = 200_000
 _GROWTH: Final = 3
 """A table gains this many times its size on each side of a number that it lacks."""
 
@@ -65,6 +76,31 @@ class Speculation:
 def _unless_announced(observer: ProgressObserver, progress: Progress) -> None:
     if not isinstance(progress, PythonTierStart):
         observer(progress)
+
+
+@contextmanager
+def refusing_omitted_handlers(spec: PreparedSpec) -> Generator[None]:
+    """Raise `SpecError` (MC124) if the block, which visits reachable states, needs a handler."""
+    token = IS_SPECULATING.set(IS_SPECULATING.get() or bool(spec.loaded.omitted_handlers))
+    try:
+        yield
+    except Misspeculation as error:
+        if not (error.site and (span := spec.loaded.omitted_handlers.get(error.site))):
+            raise
+        raise SpecError(TryStatement(span=span)) from None
+    finally:
+        IS_SPECULATING.reset(token)
+
+
+def check_omitted_handlers(spec: PreparedSpec, timeout_s: float | None = None) -> None:
+    """Raise `SpecError` (MC124) if a short search reaches a handler that the IR lacks."""
+    if spec.loaded.omitted_handlers:
+        limits = Limits(states=_MAX_SEARCHED_STATES, seconds=timeout_s)
+        options = Options(limits, keep_going=True, properties=frozenset({EVALUATION}))
+        with refusing_omitted_handlers(spec):
+            result = search_and_cross_check(spec, options, EngineOptions(cross_check=0))
+        if result.stopped is Reason.INTERRUPTED:
+            raise KeyboardInterrupt
 
 
 def _grown(integers: frozenset[int], text: str) -> frozenset[int]:

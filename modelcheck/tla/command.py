@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
+from typing import Final
 
 from modelcheck.compiler.tiers import require_compiled
 from modelcheck.engines.python.claims import check_assumptions
@@ -16,8 +17,14 @@ from modelcheck.manifests.parameters import RawParameters
 from modelcheck.runner import spec_loading
 from modelcheck.runner.isolation import stream_isolated
 from modelcheck.runner.request import NoteCallback
+from modelcheck.runner.speculation import check_omitted_handlers
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.tla.module import TlaModule, export_module, variant_module
+
+_OMITTED_HANDLERS: Final = (
+    "The handlers of implicit exceptions are omitted. This module means the same as the spec\n"
+    "for the constants with which `mc check --engine native` searches every state."
+)
 
 
 @dataclass(frozen=True)
@@ -71,6 +78,7 @@ def _export_class(
     spec: SpecClass,
     request: ExportRequest,
 ) -> TlaModule:
+    file = replace(file, omits_handlers=True)
     prepared = spec_loading.prepare_spec(
         target, spec_loading.applicable_parameters(parameters, spec, request.parameters), file, spec
     )
@@ -78,6 +86,9 @@ def _export_class(
     about = ast.get_docstring(spec.node) or ""
     if spec.variant is None:
         about = "\n\n".join(filter(None, (ast.get_docstring(file.tree), about)))
+    if prepared.loaded.omitted_handlers:
+        check_omitted_handlers(prepared)
+        about = f"{about}\n\n{_OMITTED_HANDLERS}".lstrip()
     assumptions = check_assumptions(prepared.program)
     return export_module(
         prepared.loaded.module,

@@ -11,7 +11,7 @@ import builtins
 from collections.abc import Iterable, Sequence
 from collections.abc import Set as AbstractSet
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from textwrap import indent, shorten
 from typing import Final
@@ -64,6 +64,7 @@ def add_lemmas(spec: PreparedSpec, methods: Sequence[str]) -> PreparedSpec:
     try:
         target = Target(Path(path), name, text=_paste(spec, methods))
         file, (spec_class,) = load_target(target, spec.parameters)
+        file = replace(file, omits_handlers=True)
         extended = prepare_spec(target, spec.parameters, file, spec_class)
     except (SpecError, ConfigError) as error:
         raise InvalidLemmaError(error.diagnostics[0].message) from error

@@ -24,6 +24,7 @@ from modelcheck.proofs.prove import errors
 from modelcheck.proofs.prove.added_lemmas import InvalidLemmaError, add_lemmas
 from modelcheck.proofs.prove.all_sizes import prove_for_all_sizes
 from modelcheck.proofs.prove.attempt import Attempt, ProofTask
+from modelcheck.proofs.prove.counterexamples import assumptions_hold
 from modelcheck.proofs.prove.cross_check import cross_check_result
 from modelcheck.proofs.prove.fixed_size import prove_at_fixed_size
 from modelcheck.proofs.prove.inference import (
@@ -42,6 +43,7 @@ from modelcheck.proofs.strengthening.lemma_printer import print_conjuncts
 from modelcheck.runner import spec_runner
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.spec_runner import for_each_spec
+from modelcheck.runner.speculation import check_omitted_handlers
 from modelcheck.semantics.results.verdict import Reason, Result
 from modelcheck.source.diagnostic import ConfigError
 
@@ -60,7 +62,7 @@ def prove_all(
 def _prove_if_assumed(
     request: ProveRequest, context: spec_runner.SpecContext
 ) -> Iterator[spec_runner.SpecResult]:
-    run = spec_runner.SpecRun(context)
+    run = spec_runner.SpecRun(replace(context, file=replace(context.file, omits_handlers=True)))
     # With symbolic parameters, the assumptions need not hold for the default values.
     if request.for_all or run.should_search:
         ordinary, run.spec = run.spec, form_for_proof(run.spec, request.for_all, find=request.find)
@@ -82,6 +84,8 @@ def _prove_spec(
     keep(request.method)
     _check_selected_claims(spec.loaded.module, request)
     _check_symbolic_parameters(spec, request)
+    if spec.loaded.omitted_handlers and assumptions_hold(spec):
+        check_omitted_handlers(spec, request.limits.seconds)
     with (
         enforced(request.limits.seconds, request.limits.memory_bytes),
         latch_interrupts() as interrupts,

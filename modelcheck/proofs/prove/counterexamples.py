@@ -22,6 +22,7 @@ from modelcheck.proofs.induction.k_induction import EVALUATION
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.iteration_limits import explain_iteration_limits, table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec, Target, load_target, prepare_spec
+from modelcheck.runner.speculation import refusing_omitted_handlers
 from modelcheck.semantics.results.verdict import Limits, PropertyResult, Reason, Violated
 from modelcheck.semantics.trace import State, Trace
 from modelcheck.source.diagnostic import ConfigError, InternalError, SpecError
@@ -37,7 +38,9 @@ def instantiate_spec(spec: PreparedSpec, values: Mapping[str, int]) -> PreparedS
     parameters = {**dict(spec.parameters), **{key: str(value) for key, value in values.items()}}
     target = Target(Path(path), name, text=spec.loaded.file.source.text)
     file, (cls,) = load_target(target, tuple(parameters.items()))
-    file = replace(file, drops_guard_members=spec.loaded.file.drops_guard_members)
+    file = replace(
+        file, drops_guard_members=spec.loaded.file.drops_guard_members, omits_handlers=True
+    )
     return prepare_spec(target, tuple(parameters.items()), file, cls)
 
 
@@ -73,7 +76,10 @@ def confirm_violation(spec: PreparedSpec, name: str, trace: Trace) -> Violated |
     """
     module = spec.loaded.module
     try:
-        with explain_iteration_limits(module, is_evaluation_error=name == EVALUATION):
+        with (
+            refusing_omitted_handlers(spec),
+            explain_iteration_limits(module, is_evaluation_error=name == EVALUATION),
+        ):
             return _replay_violation(spec, name, trace)
     except InternalError:
         if not table_lookups(module):
@@ -162,7 +168,8 @@ def find_counterexamples(
             break
         limits = Limits(states=states, seconds=min(timeout_s, deadline.remaining_s))
         options = Options(limits, keep_going=True, properties=frozenset(pending))
-        result = search_and_cross_check(spec, options, engine_options)
+        with refusing_omitted_handlers(spec):
+            result = search_and_cross_check(spec, options, engine_options)
         if result.stopped is Reason.INTERRUPTED:
             raise KeyboardInterrupt
         violations |= {claim.name: claim for claim, _ in result.violations if claim.name in pending}

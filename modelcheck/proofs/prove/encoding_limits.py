@@ -74,8 +74,9 @@ class EncodingLimits:
     @property
     def may_be_reached(self) -> bool:
         """Whether no claim is proved unless `evaluation` is.  The first use may run a solver."""
-        has_limited_loops = bool(limited_loops(self.spec.loaded.module))
-        return has_limited_loops or self._table_miss is not None or self._search_may_lose_step
+        loaded = self.spec.loaded
+        lacks_steps = bool(limited_loops(loaded.module) or loaded.omitted_handlers)
+        return lacks_steps or self._table_miss is not None or self._search_may_lose_step
 
     def needing_evaluation(self, names: Collection[str]) -> set[str]:
         """Return those of the claims whose proofs are void unless `evaluation` is proved."""
@@ -112,6 +113,8 @@ class EncodingLimits:
         if loops := limited_loops(self.spec.loaded.module):
             line = loops[0].line
             why = f"the `while` in line {line} may run for more iterations than are unrolled"
+        if spans := self.spec.loaded.omitted_handlers.values():
+            why = f"line {min(spans).line} may raise an exception whose handler is not compiled"
         if not self.may_be_reached:
             why = f"a count of {quote_names(self._counters)} may leave the range that the proof "
             why += f"assumes (0 to {DEFAULT_MAX_COUNT}, unless declared): bound it in a lemma"

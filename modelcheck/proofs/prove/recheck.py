@@ -250,6 +250,7 @@ def _load_certified_spec(
     target = spec_loading.Target(target.path, name)
     parameters = tuple(pair for pair in certificate.parameters if pair[0] != ORDER_PARAMETER)
     file, (spec_class,) = spec_loading.load_target(target, parameters)
+    file = replace(file, omits_handlers=True)
     prepared = spec_loading.prepare_spec(target, parameters, file, spec_class)
     require_compiled(prepared.loaded, "`mc prove`")
     if parameters != certificate.parameters:  # the relational form is not valid for every spec

@@ -93,7 +93,7 @@ def _reload(spec: PreparedSpec, parameters: tuple[tuple[str, str], ...]) -> Prep
     target = Target(Path(path), name, text=spec.loaded.file.source.text)
     try:
         file, (cls,) = load_target(target, parameters)
-        other = prepare_spec(target, parameters, file, cls)
+        other = prepare_spec(target, parameters, replace(file, omits_handlers=True), cls)
     except SpecError as error:
         if any(isinstance(cause, ImportTimeout) for cause in error.diagnostics):
             raise
