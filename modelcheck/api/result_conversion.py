@@ -154,7 +154,7 @@ def to_public_value(ir_value: val.Value) -> public.Value:
         case val.Record(kind, _, values) if val.is_tuple(kind):
             return tuple(map(to_public_value, values))
         case val.Record(kind, names, values):
-            kind = val.frame_label(kind) or kind
+            kind = kind if (label := val.frame_label(kind)) is None else label
             return public.Record(kind, Map(zip(names, map(to_public_value, values), strict=True)))
         case frozenset():
             return frozenset(map(to_public_value, ir_value))

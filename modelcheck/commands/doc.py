@@ -20,7 +20,7 @@ from modelcheck.ir.stmt import CallStmt, Function
 from modelcheck.ir.temporal import FairKind, Temporal
 from modelcheck.ir.traversal import walk
 from modelcheck.ir.types import EnumType, RecordType, SortType, TypeDeclaration, show_type
-from modelcheck.ir.values import format_value, frame_label
+from modelcheck.ir.values import format_value, is_frame
 from modelcheck.loader.spec_file import LoadedFile, SpecClass
 from modelcheck.loader.syntax.outline import attribute_docstrings
 from modelcheck.manifests.parameters import RawParameters
@@ -122,7 +122,7 @@ def _variant_doc(
     base_actions, fair = _differing_actions(base, module), _action_fairness(base)
     inherited = {text for x in base.processes for text in _process_texts(x, loaded.sources)}
     texts = [text for x in module.processes for text in _process_texts(x, loaded.sources)]
-    spans = (x.function.span for x in module.actions if not module.resumed(x.name))
+    spans = (x.function.span for x in module.actions if not module.acting_instance(x.name))
     texts += (function_text(loaded.sources, x.path, x.line) for x in spans if module.processes)
     spans = (x.function.span for x in base.actions if module.processes)
     inherited |= {function_text(loaded.sources, span.path, span.line) for span in spans}
@@ -152,33 +152,37 @@ def _differing_actions(module: Typed, other: Typed) -> dict[str, GuardedCommand]
 
 def _written_normal_form(module: Typed) -> NormalModule:
     """Return the normal form without what the expansion of processes has generated."""
-    normal, names = normalise(module), {process.name for process in module.processes}
+    normal, names = normalise(module), {x for process in module.processes for x in process.fields}
     generated = {claim.name for claim in module.claims if claim.function.span.is_generated}
     updates = tuple(update for update in normal.init.updates if update[0] not in names)
     written = replace(
         module,
-        named=tuple(x for x in module.named if not frame_label(x.type.name)),
+        named=tuple(x for x in module.named if not is_frame(x.type.name)),
         fields=tuple(field for field in module.fields if field.name not in names),
-        actions=tuple(action for action in module.actions if not module.resumed(action.name)),
+        actions=tuple(
+            action for action in module.actions if not module.acting_instance(action.name)
+        ),
     )
     return NormalModule(
         Typed(written),
         replace(normal.init, updates=updates),
-        tuple(step for step in normal.actions if not module.resumed(step.name)),
+        tuple(step for step in normal.actions if not module.acting_instance(step.name)),
         tuple(claim for claim in normal.claims if claim.name not in generated),
     )
 
 
 def _process_texts(process: Process, sources: Mapping[str, SourceFile]) -> list[str]:
     """Return the source of a process, and of the helpers in which it can wait."""
-    lines = [process.line, *(line for place in process.places for line in place.lines)]
-    return [*dict.fromkeys(function_text(sources, process.path, line) for line in lines)]
+    sites = [(process.path, process.line), *(x for place in process.places for x in place.sites)]
+    return [*filter(None, dict.fromkeys(function_text(sources, *site) for site in sites))]
 
 
 def _action_fairness(module: Typed) -> dict[str, FairKind | None]:
     """Return the fairness of each action, or nothing if there are no temporal claims."""
     return {
-        x.name: x.fair for x in module.actions if module.temporal and not module.resumed(x.name)
+        x.name: x.fair
+        for x in module.actions
+        if module.temporal and not module.acting_instance(x.name)
     }
 
 

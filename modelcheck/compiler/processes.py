@@ -5,11 +5,12 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterator
 from dataclasses import replace
+from os.path import realpath
 from typing import TYPE_CHECKING, Any
 
 from modelcheck.ir.module import Typed
 from modelcheck.ir.processes import Process, WaitingPlace
-from modelcheck.lang.processes import ProcessLayout, identifiers_of, processes_of
+from modelcheck.lang.processes import FAULTS, ProcessLayout, Site, identifiers_of, processes_of
 from modelcheck.loader.syntax.parser import parse
 from modelcheck.source.span import is_generated
 
@@ -56,12 +57,20 @@ def _queries(tree: ast.Module, text: str) -> Iterator[tuple[str, str]]:
 
 
 def _describe(spec: LoadedSpec, layout: ProcessLayout) -> Process:
+    modules = spec.file.local_modules()
+    paths = {realpath(str(x.namespace.get("__file__"))): x.source.path for x in modules}
+    path = paths[""] = paths[realpath(layout.file)]
+
+    def sites(chain: tuple[Site, ...]) -> tuple[tuple[str, int], ...]:
+        every = ((paths.get(site.file, site.file), site.line) for site in chain)
+        return tuple(x for x in every if not x[0].startswith("modelcheck/components/"))
+
     places = tuple(
         WaitingPlace(
             location.frame.__name__,
             location.label,
             location.action,
-            tuple(site.line for site in location.chain) or (layout.line,) * bool(location.action),
+            sites(location.chain) or ((path, layout.line),) * bool(location.action),
         )
         for location in layout.locations
     )
@@ -72,7 +81,6 @@ def _describe(spec: LoadedSpec, layout: ProcessLayout) -> Process:
         if other is not layout
         for identifier in identifiers_of(spec.spec_class, other) or ()
     )
-    path = next(spec.module.action(x.action).function.span.path for x in places if x.action)
     identifiers = "".join(
         ast.unparse(argument)
         for node in ast.walk(parse(spec.sources[path]))
@@ -82,4 +90,7 @@ def _describe(spec: LoadedSpec, layout: ProcessLayout) -> Process:
         for argument in decorator.args
     )
     name, parameter = layout.name, layout.parameter
-    return Process(name, parameter, path, layout.line, places, identifiers, shares_identifiers)
+    faults = tuple((FAULTS[option], f"{name}_{option}") for option in layout.faults)
+    return Process(
+        name, parameter, path, layout.line, places, identifiers, shares_identifiers, faults
+    )

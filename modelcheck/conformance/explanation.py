@@ -113,7 +113,9 @@ def _waiting_text(case: Investigation, diagnosis: Diagnosis) -> str | None:
         if frame is None:
             return f"there is no {name}"
         is_there = frame_label(type(frame).__name__) == label
-        return None if is_there else f"{name} is at {case.show(frame)}, not at {label}"
+        return (
+            None if is_there else f"{name} is at {case.show(frame)}, not at {resumed.place.title}"
+        )
 
 
 def _wrong_arguments(case: Investigation) -> list[tuple[str, str, str]]:

@@ -25,6 +25,7 @@ from modelcheck.report.traces.choice_labels import ChoiceLabeler, choice_lines
 from modelcheck.semantics.results.state_analysis import ClaimValue, EnabledStep
 from modelcheck.semantics.results.verdict import PropertyResult, Violated
 from modelcheck.semantics.trace import State, format_binding
+from modelcheck.traces.disabled_actions import failed_assertion
 
 _PAGE_SIZE: Final = 50
 
@@ -114,7 +115,8 @@ class PageRenderer:
         )
 
     def _status(self, position: Position) -> views.StatusView:
-        claims = position.claims
+        claims, program = position.claims, self._stepper.spec.program
+        assertion = failed_assertion(program, position.trace) if position.error else None
         return views.StatusView(
             status=position.status,
             violations=tuple(
@@ -134,6 +136,7 @@ class PageRenderer:
                 if claim.kind is ClaimKind.CONSTRAINT and claim.value is False
             ),
             error=position.error,
+            assertion=tuple(violations.assertion_lines(assertion)),
         )
 
     def _because(self, position: Position, claim: ClaimValue) -> tuple[violations.Line, ...]:
@@ -182,16 +185,16 @@ class PageRenderer:
         function, by = (self._module.init, None) if action is None else (action.function, action.by)
         if action is not None and (thread := self._stepper.threads.parameter(action)) is not None:
             by = thread.name
-        resumed = self._module.resumed(step.action, step.arguments)
+        resumed = self._module.acting_instance(step.action, step.arguments, state)
         tags = {
-            **({f"line {resumed.place.lines[-1]}": True} if resumed else {}),
+            **({resumed.short_location: not resumed.place.is_fault} if resumed else {}),
             "fault": enabled.is_fault,
             "changes nothing": enabled.is_stuttering,
             "fails": step.error is not None,
         }
         return views.StepButton(
             key=enabled.key,
-            action=resumed.place.label if resumed else step.action or function.name,
+            action=resumed.place.title if resumed else step.action or function.name,
             arguments=", ".join(
                 format_value(value)
                 for name, value in step.arguments

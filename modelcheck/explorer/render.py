@@ -116,6 +116,7 @@ class StatusView:
     reached: tuple[str, ...]
     excluded_by: tuple[str, ...]
     error: str | None
+    assertion: tuple[Line, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal, NewType, NoReturn, TypeAl
 
 from modelcheck.ir.claims import ClaimKind, ClaimNames
 from modelcheck.ir.expr import Expr, Located
-from modelcheck.ir.processes import Instance, Process, resumed_instance
+from modelcheck.ir.processes import Instance, Process, interrupted_instance, resumed_instance
 from modelcheck.ir.types import DIGEST_IF_SET, NEVER, IterableType, added_field
 from modelcheck.ir.values import Record, Value
 from modelcheck.source.diagnostic import InternalError
@@ -277,10 +277,31 @@ class Module(Located):
         return {action.name: action for action in self.actions}[name]
 
     def resumed(
-        self, action: str | None, arguments: Iterable[tuple[str, Value]] = ()
+        self,
+        action: str | None,
+        arguments: Iterable[tuple[str, Value]] = (),
+        before: Iterable[Value] | None = None,
     ) -> Instance | None:
-        """Return the instance that takes a step, or `None` if it is not the step of a process."""
-        return resumed_instance(self.processes, action, arguments)
+        """Return the instance that takes a step, or `None` if it is not the step of a process.
+
+        A label may have several places. Without the state `before` the step, it is the first.
+        """
+        first = resumed_instance(self.processes, action, arguments)
+        if first is not None and before is not None:
+            for each in self.instances(before):
+                if (each.place.action, each.identifier) == (action, first.identifier):
+                    return Instance(each.process, each.identifier, each.place)
+        return first
+
+    def acting_instance(
+        self,
+        action: str | None,
+        arguments: Iterable[tuple[str, Value]] = (),
+        before: Iterable[Value] | None = None,
+    ) -> Instance | None:
+        """Like `resumed`, but a generated fault counts as a step of its victim."""
+        resumed = self.resumed(action, arguments, before)
+        return resumed or interrupted_instance(self.processes, action, arguments)
 
     def instances(self, state: Iterable[Value] | None) -> list[Instance]:
         """Return the instances of all processes in a state."""
@@ -289,8 +310,9 @@ class Module(Located):
 
     def action_title(self, name: str) -> str:
         """Return what reports call an action: its name, or `increment at swap`."""
-        instance = self.resumed(name)
-        return name if instance is None else f"{instance.process.name} at {instance.place.label}"
+        if (instance := self.acting_instance(name)) is None:
+            return name
+        return f"{instance.process.name} {instance.place.phrase}"
 
     def transition_functions(self) -> tuple[Function, ...]:
         """Return the functions that produce states: `@init` and the actions."""

@@ -7,33 +7,63 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from pathlib import PurePath
+from typing import Final
+from unicodedata import normalize
 
 from modelcheck.ir import types as ty
-from modelcheck.ir.values import MapValue, Record, Value, format_value, is_tuple
+from modelcheck.ir.values import (
+    MapValue,
+    Record,
+    Value,
+    format_label,
+    format_value,
+    is_tuple,
+    mangle_label,
+)
+
+DISABLED_FAULT: Final = "the instance has ended, or the budget for this fault is used up"
 
 
 def label_identifier(label: str) -> str:
-    """Return a label as the name of its action has it."""
-    return "".join(char if f"_{char}".isidentifier() else "_" for char in label)
+    """Return a label as the name of its action has it, normalised as Python's parser does."""
+    return "".join(char if f"_{char}".isidentifier() else "_" for char in normalize("NFKC", label))
 
 
 def frame_name(process: str, label: str) -> str:
     """Return the name of the class of a frame; further ones for this label end in `__2`, `__3`."""
-    return f"{process}__at__{label_identifier(label)}"
+    is_plain = label.isidentifier() and label == label_identifier(label)
+    return f"{process}__at__{label if is_plain else mangle_label(label)}"
 
 
 @dataclass(frozen=True, slots=True)
 class WaitingPlace:
     """Where an instance waits if its frame is a record named `frame`, and the `action` from there.
 
-    `lines` are those of the `yield from`s, outermost first, and then of the `yield`.  At "start"
-    it is the line of the `def`.  "done" and "stopped" have no line and no action.
+    `sites` has the path and line of each `yield from`, outermost first, and then of the `yield`,
+    except those in bundled components.  At "start" it has the `def`.  An instance that has ended
+    has no site and no action.
     """
 
     frame: str
     label: str
     action: str | None
-    lines: tuple[int, ...]
+    sites: tuple[tuple[str, int], ...]
+
+    @property
+    def title(self) -> str:
+        """The label on one line."""
+        return format_label(self.label)
+
+    @property
+    def is_fault(self) -> bool:
+        """Whether it stands for a generated fault, which can occur at any place."""
+        return not self.frame
+
+    @property
+    def phrase(self) -> str:
+        """`at swap`, or for a fault `cancel`."""
+        return self.label if self.is_fault else f"at {self.title}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,6 +81,13 @@ class Process:
     places: tuple[WaitingPlace, ...]
     identifiers: str
     shares_identifiers: bool
+    faults: tuple[tuple[str, str], ...] = ()
+    """Each generated fault, such as "cancel", with the field that counts it."""
+
+    @property
+    def fields(self) -> tuple[str, ...]:
+        """The generated fields."""
+        return self.name, *(counter for _, counter in self.faults)
 
     def instance_name(self, identifier: Value) -> str:
         """Return `handler` or `increment[Thread1]`."""
@@ -81,11 +118,19 @@ class Instance:
     @property
     def location(self) -> str:
         """The `path:line` of its `yield`, or "" if it has ended."""
-        return "".join(f"{self.process.path}:{line}" for line in self.place.lines[-1:])
+        return "".join(f"{path}:{line}" for path, line in self.place.sites[-1:])
+
+    @property
+    def short_location(self) -> str:
+        """`line 12` in the file of its process, and otherwise `helpers.py:12`."""
+        return "".join(
+            f"line {line}" if path == self.process.path else f"{PurePath(path).name}:{line}"
+            for path, line in self.place.sites[-1:]
+        )
 
     def __str__(self) -> str:
-        place = self.place.label if self.frame is None else format_value(self.frame)
-        return f"{self.name} at {place}"
+        place = self.place.phrase if self.frame is None else f"at {format_value(self.frame)}"
+        return f"{self.name} {place}"
 
 
 def resumed_instance(
@@ -97,6 +142,18 @@ def resumed_instance(
             for place in process.places:
                 if place.action == action:
                     return Instance(process, dict(arguments).get(process.parameter or ""), place)
+    return None
+
+
+def interrupted_instance(
+    processes: Iterable[Process], action: str | None, arguments: Iterable[tuple[str, Value]] = ()
+) -> Instance | None:
+    """Return the victim of a generated fault, with the fault as its label; otherwise `None`."""
+    for process in processes:
+        for fault, _ in process.faults:
+            if action == f"{process.name}_{fault}":
+                place = WaitingPlace("", fault, action, ())
+                return Instance(process, dict(arguments).get(process.parameter or ""), place)
     return None
 
 

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Final, TypeAlias
 
-from modelcheck.source.quoting import string_literal
+from modelcheck.source.quoting import escape_controls, string_literal
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,33 +56,50 @@ def is_dict_name(type_name: str) -> bool:
     return type_name.startswith("dict__")
 
 
-_FRAME_NAME: Final = re.compile(r"__at__(\w+?)(?:__\d+)?$")
-_FRAME_ATTRIBUTE: Final = re.compile(r"(call|next|index|rest)\d+__(\w+)")
-_SLOT_PREFIXES: Final = {"next": "next {}=", "index": "iteration=", "rest": "remaining="}
+_FRAME_NAME: Final = re.compile(r"__at__(.+?)(?:__\d+)?$")
+_FRAME_ATTRIBUTE: Final = re.compile(r"(call|temp|next|index|rest)\d+__(\w+)")
+
+
+def mangle_label(label: str) -> str:
+    """Return any label as part of an identifier, from which `frame_label` recovers it.
+
+    `read row?` becomes `0read_rowX3fX`. Unlike a label that is kept, it starts with a digit.
+    """
+    escaped = re.sub(r"[^a-zA-WYZ0-9 ]| (?= )", lambda match: f"X{ord(match[0]):x}X", label)
+    return f"0{escaped.replace(' ', '_')}"
+
+
+def is_frame(type_name: str) -> bool:
+    """Return whether a record's type name is that of a process's frame."""
+    return _FRAME_NAME.search(type_name) is not None
 
 
 def frame_label(type_name: str) -> str | None:
     """Return the label in the class name of a process's frame, or `None` for another class."""
-    match = _FRAME_NAME.search(type_name)
-    return match[1] if match else None
+    if (match := _FRAME_NAME.search(type_name)) is None:
+        return None
+    if not match[1].startswith("0"):
+        return match[1]
+    return re.sub(r"X([0-9a-f]+)X", lambda x: chr(int(x[1], 16)), match[1][1:].replace("_", " "))
 
 
-def frame_slots(frame: Record) -> Iterator[tuple[str, str, Value]]:
-    """Yield the kind, variable and value of each attribute; "call" is the kind of any local."""
+def format_label(label: str) -> str:
+    """Return a label on one line; a blank one is quoted."""
+    return escape_controls(label) if label.strip() else string_literal(label)
+
+
+def frame_locals(frame: Record) -> dict[str, Value]:
+    """Return the user's assigned locals in a frame; a helper's hide those of its callers."""
+    locals_: dict[str, Value] = {}
     for attribute, value in zip(frame.names, frame.values, strict=True):
         match = _FRAME_ATTRIBUTE.fullmatch(attribute)
-        yield (match[1], match[2], value) if match else ("call", attribute, value)
+        if (match is None or match[1] == "call") and not _is_unassigned(value):
+            locals_[written_name(attribute)] = value
+    return locals_
 
 
-def _slot_texts(frame: Record) -> Iterator[str]:
-    """Yield the locals, and the progress of each loop unless its variable shows that."""
-    slots = [*frame_slots(frame)]
-    innermost = {name: index for index, (kind, name, _) in enumerate(slots) if kind == "call"}
-    for index, (kind, name, value) in enumerate(slots):
-        if kind == "call":
-            yield f"{'outer ' * (index < innermost[name])}{name}={format_value(value)}"
-        elif kind == "rest" or name not in innermost:
-            yield _SLOT_PREFIXES[kind].format(name) + format_value(value)
+def _is_unassigned(value: Value) -> bool:
+    return isinstance(value, Record | Atom) and value.type_name.startswith("_Unassigned")
 
 
 def written_name(attribute: str) -> str:
@@ -249,9 +266,9 @@ def format_value(value: Value) -> str:
             return name
         case Record(type_name, names, values) if is_dict_name(type_name):
             return format_value(MapValue(zip(names, values, strict=True)))
-        case Record(type_name) if label := frame_label(type_name):
-            slots = ", ".join(_slot_texts(value))
-            return f"{label}({slots})" if slots else label
+        case Record(type_name) if (label := frame_label(type_name)) is not None:
+            slots = ", ".join(f"{x}={format_value(y)}" for x, y in frame_locals(value).items())
+            return format_label(label) + (slots and f"({slots})")
         case Record(type_name, _, values):
             name = "" if is_tuple(type_name) else type_name
             return f"{name}({', '.join(map(format_value, values))})"

@@ -45,11 +45,11 @@ def dead_stores(outcome: Outcome) -> tuple[DeadStore, ...]:
     ]
     used = _used_functions(outcome.module) if candidates else set[tuple[str, int]]()
     # The actions of a process stand on the lines of its `yield`s, and its helpers are inlined.
-    yields = {(x.path, n) for x in outcome.module.processes for y in x.places for n in y.lines}
+    yields = {site for x in outcome.module.processes for y in x.places for site in y.sites}
     used |= {
         (path, node.lineno)
         for path, line in yields
-        if (node := enclosing_definition(outcome.sources[path], line))
+        if path in outcome.sources and (node := enclosing_definition(outcome.sources[path], line))
     }
     return tuple(
         DeadStore(target.id, span=source.span(target))

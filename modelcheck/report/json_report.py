@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, assert_never
 
-from modelcheck.ir.values import frame_slots
+from modelcheck.ir.values import frame_locals
 from modelcheck.report import notes
 from modelcheck.report.explanations.vacuity import vacuity_json, vacuity_trace
 from modelcheck.report.json_diagnostics import diagnostic_json, json_line
@@ -360,8 +360,8 @@ def trace_json(trace: Trace, module: Typed) -> list[Json]:
     fields = [field.name for field in module.fields]
     steps = [_step_json(number, step, fields) for number, step in enumerate(trace.steps)]
     if module.processes:
-        for entry, step in zip(steps, trace.steps, strict=True):
-            if resumed := module.resumed(step.action, step.arguments):
+        for entry, state, step in zip(steps, (None, *trace.states), trace.steps, strict=False):
+            if resumed := module.resumed(step.action, step.arguments, state):
                 entry["resumes"] = _instance_json(resumed)
             entry["instances"] = [*map(_instance_json, module.instances(step.state))]
     if any(step.choices for step in trace.steps):
@@ -381,8 +381,9 @@ def _instance_json(instance: Instance) -> Json:
         "place": instance.location or None,
     }
     if instance.frame is not None:
-        slots = frame_slots(instance.frame)
-        entry["locals"] = {name: encode(value) for kind, name, value in slots if kind == "call"}
+        entry["locals"] = {
+            name: encode(value) for name, value in frame_locals(instance.frame).items()
+        }
     return entry
 
 

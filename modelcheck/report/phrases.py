@@ -71,7 +71,7 @@ def location_text(span: Span) -> str:
 def located_action(module: Module, name: str) -> str:
     """Return an action's name; for the step of a process, its label and line."""
     instance = module.resumed(name)
-    return module.action_title(name) + (f" (line {instance.place.lines[-1]})" if instance else "")
+    return module.action_title(name) + (f" ({instance.short_location})" if instance else "")
 
 
 def failed_step_span(module: Module, error: Violated) -> Span:

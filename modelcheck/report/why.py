@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import pairwise
 from textwrap import wrap
 from typing import TYPE_CHECKING, Final
 
@@ -15,6 +16,7 @@ from modelcheck.report.json_diagnostics import json_line
 from modelcheck.report.json_report import SCHEMA, binding_json, call_json, explanation_json
 from modelcheck.report.terminal import LabeledRows, RenderOptions, Style, table_lines
 from modelcheck.report.text.counterexamples import add_blocked_rows, add_deadlock_rows
+from modelcheck.report.traces.choice_labels import ChoiceLabeler, choice_lines
 from modelcheck.report.traces.events import event_lines
 from modelcheck.report.traces.step_table import format_step
 from modelcheck.semantics import truth_explanation
@@ -133,8 +135,8 @@ def _required_steps_table(module: Typed, analysis: TraceAnalysis, options: Rende
     is_cover = analysis.minimised.kind is ClaimKind.COVER
     otherwise = "not reached" if is_cover else "no violation"
     rows = [("step", "action", "if removed")]
-    steps = analysis.minimised.verdict.trace.steps[1:]
-    for necessary, step in zip(analysis.necessary_steps, steps, strict=True):
+    steps, labeler = pairwise(analysis.minimised.verdict.trace.steps), ChoiceLabeler(module)
+    for necessary, (before, step) in zip(analysis.necessary_steps, steps, strict=True):
         missed = (
             otherwise
             if necessary.first_disabled is None
@@ -142,7 +144,8 @@ def _required_steps_table(module: Typed, analysis: TraceAnalysis, options: Rende
         )
         width = options.width - len("step    step 1000 is disabled")
         lines = wrap(format_step(module, step), width, subsequent_indent="  ")
-        for event in event_lines(module, step):
+        chosen = choice_lines(labeler.label_choices(before.state, step))
+        for event in (*chosen, *event_lines(module, step)):
             lines += wrap(event, width, initial_indent="  ", subsequent_indent="    ")
         rows.append((str(necessary.number), "\n".join(lines), missed))
     return "\n".join(table_lines(rows, ("right", "left", "left")))
@@ -203,8 +206,13 @@ def _add_point_of_no_return(rows: LabeledRows, module: Typed, analysis: TraceAna
 def _alternative_text(module: Typed, fatal: Step, steps: Sequence[Step]) -> str:
     """Describe the preceding steps, or the other choices, that make the `fatal` step safe."""
     if len(steps) == 1 and (steps[0].action, steps[0].arguments) == (fatal.action, fatal.arguments):
-        return f"if it chooses {truncate(_format_values(steps[0].choices), _MAX_CHOICES_WIDTH)}"
-    return f"after {', then '.join(format_step(module, step) for step in steps)}"
+        return _choices_text(steps[0])
+    texts = (format_step(module, x) + (f", {_choices_text(x)}" if x.choices else "") for x in steps)
+    return f"after {', then '.join(texts)}"
+
+
+def _choices_text(step: Step) -> str:
+    return f"if it chooses {truncate(_format_values(step.choices), _MAX_CHOICES_WIDTH)}"
 
 
 def why_json(spec: str, analysis: TraceAnalysis, exit_code: int) -> str:

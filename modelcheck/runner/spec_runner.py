@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Collection, Generator, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final, TypeAlias, TypeVar
@@ -303,10 +303,17 @@ def _skipped_result(module: Module, assumptions: tuple[verdicts.AssumptionResult
 def with_blocked_actions(
     spec: PreparedSpec, result: verdicts.PropertyResult
 ) -> verdicts.PropertyResult:
-    """Return a deadlock or a lasso that stutters with its false guards; others are unchanged."""
+    """Add the false guards of a deadlock or a lasso that stutters, or a step's false `assert`."""
     verdict, module = result.verdict, spec.loaded.module
     if not isinstance(verdict, verdicts.Violated):
         return result
+    if verdict.trace.steps[-1].error is not None:
+        from modelcheck.traces.disabled_actions import failed_assertion  # seldom needed
+
+        with suppress(SpecError, *STOP_EXCEPTIONS):
+            explain = partial(failed_assertion, spec.program, verdict.trace)
+            assertion = Deadline.start(_EXPLANATION_LIMITS).run_with_limits(explain)
+            return replace(result, verdict=replace(verdict, assertion=assertion))
     names = {action.name for action in module.actions if result.kind is ClaimKind.DEADLOCK}
     if verdict.loop_start == verdict.trace.depth:
         # Only fair steps would prevent stuttering; a `@fair` method may select any action's.

@@ -30,6 +30,7 @@ from modelcheck.ir.values import (
     is_tuple,
     written_name,
 )
+from modelcheck.source.quoting import string_literal
 
 
 class Part(Enum):
@@ -272,12 +273,12 @@ def _condition(measure: Measure, limit: int, type_: Type, classes: Classes, ids:
     subject, guards, loops = f"self.{field}", list[str](), list[str]()
     for depth, step in enumerate((*path, None)):
         declared = list(_types_at(type_, path[:depth]))
-        if isinstance(step, Attribute) and (label := frame_label(step.record)):
+        if isinstance(step, Attribute) and (label := frame_label(step.record)) is not None:
             local = next(_types_at(type_, path[: depth + 1]), None)
             is_number = depth + 1 == len(path) and quantity is not Quantity.SIZE
             is_int = is_number and classes[field, path] == {"int"}
             cls = "int" if is_int else local_class_name(local)
-            guards.append(f'not {subject}.at("{label}")')
+            guards.append(f"not {subject}.at({string_literal(label)})")
             subject += f'.local("{step.name}", {cls})'
             continue
         if guard := _guard(subject, step, quantity, declared, classes[field, path[:depth]]):

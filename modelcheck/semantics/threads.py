@@ -91,7 +91,7 @@ class Threads:
 
     def thread(self, action: Action, arguments: Iterable[tuple[str, Value]]) -> Thread | None:
         """Return the thread that takes a step, or `None` if it has no plain thread."""
-        instance = self._module.resumed(action.name, arguments)
+        instance = self._module.acting_instance(action.name, arguments)
         if instance is not None:
             return Thread(instance.process.name, instance.identifier)
         parameter = self.parameter(action)

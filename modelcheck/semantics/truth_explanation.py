@@ -11,15 +11,15 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import TypeAlias, TypeVar, assert_never
+from typing import TypeAlias, TypeVar, assert_never, cast
 
 from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.module import Claim, Module
 from modelcheck.ir.stmt import For, Function, If, Return, Stmt
 from modelcheck.ir.traversal import children, free_variables, is_expr
-from modelcheck.ir.types import BOOL, ListType
-from modelcheck.ir.values import MapValue, Value, canonical_key, format_value
+from modelcheck.ir.types import BOOL, ListType, is_text
+from modelcheck.ir.values import MapValue, Text, Value, canonical_key, format_value
 from modelcheck.semantics.interpreter.environment import Env, EvaluationError
 from modelcheck.semantics.interpreter.evaluation import (
     Completion,
@@ -146,7 +146,7 @@ def explain_expr(expr: Expr, env: Env) -> Explanation:
     Requires: `expr` evaluates without error and does not depend on a choice.
     """
     if (tested := _truth_tested(expr)) is not expr:
-        return Fact(tested, evaluate_bool(expr, env), ((tested, evaluate(tested, env)),))
+        return Fact(tested, evaluate_bool(expr, env), ((tested, _shown_value(tested, env)),))
     if (query := _process_query(expr)) is not None:
         inner = walk_explanation(_explain_call(query, env))
         values = next((part.values for part in inner if isinstance(part, Fact)), ())
@@ -209,6 +209,8 @@ def _explain_leaf(expr: Expr, env: Env) -> Fact:
             span.line and span == other == expr.span
         ):  # a comparison of a quotient, multiplied out
             operands = ()
+        case ex.Compare(_, ex.Slice(text, span=span), affix) if span.line and span == expr.span:
+            operands = (text, affix)  # `text.startswith(affix)`
         case ex.Compare(_, left, right):
             operands = (left, right)
         case ex.Membership(element, container):
@@ -217,7 +219,13 @@ def _explain_leaf(expr: Expr, env: Env) -> Fact:
             operands = (operand,)
         case _:
             operands = (expr,)
-    return Fact(expr, truth, tuple((operand, evaluate(operand, env)) for operand in operands))
+    return Fact(expr, truth, tuple((operand, _shown_value(operand, env)) for operand in operands))
+
+
+def _shown_value(expr: Expr, env: Env) -> Value:
+    """Evaluate `expr`; the interpreter itself computes a string as a tuple of characters."""
+    value = evaluate(expr, env)
+    return Text(cast("tuple[str, ...]", value)) if is_text(expr.type) else value
 
 
 def _explain_connective(expr: ex.And | ex.Or, operands: tuple[Expr, ...], env: Env) -> Explanation:
@@ -347,14 +355,14 @@ def _explain_failed_operation(expr: Expr, env: Env) -> ErrorExplanation:
     for operand in filter(is_expr, children(expr)):
         try:
             if not is_long_range(operand, env):
-                values.append((operand, evaluate(operand, env)))
+                values.append((operand, _shown_value(operand, env)))
         except EvaluationError:  # it uses a comprehension variable
             continue
     return ErrorExplanation(expr, names, tuple(values))
 
 
 def _explain_call(call: ex.Call, env: Env) -> Explanation:
-    arguments = tuple(evaluate(argument, env) for argument in call.arguments)
+    arguments = tuple(_shown_value(argument, env) for argument in call.arguments)
     names = tuple(parameter.name for parameter in call.function.parameters)
     body = _explain_function_result(call.function, callee_env(call, arguments, env))
     return CallExplanation(call, body.truth, tuple(zip(names, arguments, strict=True)), body)
@@ -512,6 +520,8 @@ class _Explainer:
         expr = next((part for part in parts if _stays(part, envs, truth=truth)), None)
         if expr is None:
             return None
+        if _process_query(expr) is not None:
+            return explain_expr(expr, envs[0])
         why = self._by_parts(expr, envs, truth=truth)
         if why is None:
             why = explain_expr(expr, envs[0])

@@ -20,15 +20,15 @@ from modelcheck.engines.python.parameter_domains import Arguments
 from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.ir.module import Action, Module
-from modelcheck.ir.processes import Instance
+from modelcheck.ir.processes import DISABLED_FAULT, Instance, interrupted_instance
 from modelcheck.ir.values import Value, format_value
 from modelcheck.lang import Disabled
 from modelcheck.lang.intrinsics import current_run
 from modelcheck.logs.events import ANY
 from modelcheck.runtime.structure import PyObject
-from modelcheck.semantics.results.state_analysis import DisabledAction
+from modelcheck.semantics.results.state_analysis import DisabledAction, FalseGuard
 from modelcheck.semantics.threads import Threads
-from modelcheck.semantics.trace import Binding, State
+from modelcheck.semantics.trace import Binding, State, Step, Trace
 from modelcheck.traces import false_guards
 from modelcheck.traces.formatter import ObjectFormatter
 
@@ -90,6 +90,18 @@ def explain_missing_step(
     return _without_choices(lambda: _ActionProber(system, index, state).matching(matches))
 
 
+def failed_assertion(program: Program, trace: Trace) -> FalseGuard | None:
+    """Return the `assert` that fails in the last step of `trace`, if that is an action's error."""
+    step, module = trace.steps[-1], program.module
+    if step.action is None or not (step.error or "").startswith("AssertionError"):
+        return None
+    system = TransitionSystem(program)
+    with use_context(system.context):
+        state = system.instances.intern_values(trace.states[trace.depth - 1])
+    index = module.actions.index(module.action(step.action))
+    return _without_choices(lambda: _ActionProber(system, index, state).assertion(step))
+
+
 def _without_choices(work: Callable[[], _T]) -> _T:
     """Run `work` in a context in which `oneof` takes its first option and `print` is silent."""
     context = copy_context()
@@ -135,6 +147,20 @@ class _Odometer(false_guards.LoggedChoices):
         return bool(taken)
 
 
+class _TracedChoices(false_guards.LoggedChoices):
+    """An execution context that repeats the choices of a step."""
+
+    def __init__(self, program: Program, step: Step) -> None:
+        super().__init__(step.choices)
+        self._runtime = program.runtime
+
+    def choose(self, options: Sequence[object]) -> object:
+        value = next(self._choices)
+        if self._runtime is not None:
+            return self._runtime.chosen(options, value)
+        return next(option for option in options if to_value(option) == value)
+
+
 class _ActionProber:
     """Runs one action on copies of one state, to see which guard stops it."""
 
@@ -152,6 +178,7 @@ class _ActionProber:
         )
         self._show = _Formatter({})
         self._parse = program.parse or false_guards.parse_file
+        self._is_generated_fault = bool(interrupted_instance(program.module.processes, action.name))
         self._instances: dict[Value, Instance] = {}
         if resumed := program.module.resumed(action.name):
             frames = getattr(system.instances.instance_over(state), resumed.process.name)
@@ -162,7 +189,7 @@ class _ActionProber:
         """Yield an explanation for each process that has none of the `enabled` arguments."""
         position = self._grouping_position(threads)
         taken = {self._group(arguments, position, to_value) for arguments in enabled}
-        if taken and position is None:
+        if self._is_generated_fault or (taken and position is None):
             return
         groups: defaultdict[Value, list[Arguments]] = defaultdict(list)
         for arguments in self._bindings():
@@ -181,9 +208,24 @@ class _ActionProber:
 
     def matching(self, matches: ArgumentTest) -> DisabledAction | None:
         """Explain the calls that `matches` accepts, if there are any."""
-        complete = (binding for binding in self._bindings() if _Unbound not in map(type, binding))
-        bindings = [binding for binding in complete if matches(tuple(map(self._to_value, binding)))]
+        bindings = [*self._matching_bindings(matches)]
         return self._explain(bindings, None) if bindings else None
+
+    def assertion(self, step: Step) -> FalseGuard | None:
+        """Take a step of this action again, and explain the `assert` that fails in it."""
+        wanted = tuple(value for _, value in step.arguments)
+        with suppress(Exception, Disabled):  # The error may be in the domain of a parameter.
+            arguments = next(self._matching_bindings(lambda values: values == wanted))
+            current_run.set(_TracedChoices(self._system.program, step))
+            try:
+                self._run(self._system.instances.instance_over(self._state), *arguments)
+            except AssertionError as error:
+                return false_guards.explain_assertion(error, self._show, self._parse)
+        return None
+
+    def _matching_bindings(self, matches: ArgumentTest) -> Iterator[Arguments]:
+        complete = (binding for binding in self._bindings() if _Unbound not in map(type, binding))
+        return (binding for binding in complete if matches(tuple(map(self._to_value, binding))))
 
     def _instance(self, arguments: Arguments) -> Instance | None:
         """Return the instance that these arguments identify, if the action is a process's."""
@@ -253,6 +295,8 @@ class _ActionProber:
         if instance is not None and instance.place.action != self._action.name:
             note = f"{instance.name} is at {format_value(instance.frame)}"
             return DisabledAction(self._action.name, process, shown, None, note)
+        if self._is_generated_fault:
+            return DisabledAction(self._action.name, process, shown, None, DISABLED_FAULT)
         guard = (
             None if error is None else false_guards.explain_disabled(error, self._show, self._parse)
         )

@@ -9,6 +9,7 @@ from __future__ import annotations
 import ast
 import inspect
 import linecache
+import re
 import warnings
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
@@ -37,6 +38,12 @@ _Scope: TypeAlias = dict[str, "PyObject"]
 
 _MAX_CLAUSES: Final = 6
 _MAX_CALL_DEPTH: Final = 3
+_PURE_CALL: Final = re.compile(
+    r"abs|all|any|bool|count|dict|divmod|endswith|enumerate|frozenset|get|getattr|index|int|items"
+    r"|is(disjoint|instance|subset|superset)|join|keys|len|list|max|min|range|reversed|set|sorted"
+    r"|startswith|str|sum|the|total|tuple|type|values|zip|[A-Z]\w*"
+)
+"""The builtins, methods of containers and constructors that change nothing."""
 _OPERATORS: Final[dict[type[ast.cmpop], str]] = {
     ast.Eq: "==",
     ast.NotEq: "!=",
@@ -68,6 +75,59 @@ def explain_disabled(error: Disabled, show: ObjectFormatter, parse: _Parser) -> 
     return FalseGuard(path, call.lineno, source_text(call, path), tuple(clauses))
 
 
+def explain_assertion(
+    error: AssertionError, show: ObjectFormatter, parse: _Parser
+) -> FalseGuard | None:
+    """Return the `assert` that raised `error`; it has no clauses if it may have had an effect."""
+    entry = _spec_entries(error)[-1]
+    frame, end = entry.tb_frame, _end_position(entry)
+    path, scope = frame.f_code.co_filename, {**frame.f_globals, **frame.f_locals}
+    functions = [x for x in ast.walk(parse(path)) if isinstance(x, ast.FunctionDef)]
+    copies = [
+        node
+        for function in functions
+        if function.name == frame.f_code.co_name
+        for node in ast.walk(function)
+        if isinstance(node, ast.Assert) and end in map(_node_end, ast.walk(node))
+    ]
+    if not copies:
+        return None
+    clauses: tuple[Clause, ...] = ()
+    for copy in copies:  # Each inlined copy of a helper has its own names for the locals.
+        with suppress(Exception):
+            if _is_pure(copy, functions) and not _evaluate(copy.test, scope):
+                found = _ClauseExplainer(show, parse, path).deciding_clauses(copy.test, scope)
+                clauses = tuple(islice(found, _MAX_CLAUSES))
+    return FalseGuard(path, entry.tb_lineno, source_text(copies[0].test, path), clauses)
+
+
+def _is_pure(statement: ast.Assert, functions: Sequence[ast.FunctionDef]) -> bool:
+    """Return whether a statement, and the `functions` that it names, are known to only read."""
+    pending: list[ast.AST] = [statement]
+    for node in (node for root in pending for node in ast.walk(root)):
+        if isinstance(node, ast.Call):
+            name = ast.unparse(node.func).rpartition(".")[2]
+            bodies = [part for x in functions if x.name == name for part in x.body]
+            if not (bodies or _PURE_CALL.fullmatch(name)):
+                return False
+            pending += [part for part in bodies if part not in pending]
+        elif isinstance(node, ast.NamedExpr | ast.AugAssign) or (
+            isinstance(node, ast.Attribute | ast.Subscript) and not isinstance(node.ctx, ast.Load)
+        ):
+            return False
+    return True
+
+
+def _node_end(node: ast.AST) -> tuple[int | None, int | None]:
+    return getattr(node, "end_lineno", 0), getattr(node, "end_col_offset", 0)
+
+
+def _end_position(entry: TracebackType) -> tuple[int | None, int | None]:
+    positions = entry.tb_frame.f_code.co_positions()
+    _, line, _, column = next(islice(positions, entry.tb_lasti // 2, None))
+    return line, column
+
+
 def guard_progress(error: Disabled, parse: _Parser) -> tuple[int, ...]:
     """Return a key that is greater for a run of the same action that passed more of its guards."""
     entries, passed = _spec_entries(error), 0
@@ -84,7 +144,7 @@ def guard_progress(error: Disabled, parse: _Parser) -> tuple[int, ...]:
     return *(entry.tb_lineno for entry in entries), passed
 
 
-def _spec_entries(error: Disabled) -> list[TracebackType]:
+def _spec_entries(error: BaseException) -> list[TracebackType]:
     """Return the traceback without the frames of `require` and `oneof`, outermost first."""
     entry, entries = error.__traceback__, list["TracebackType"]()
     while entry is not None:
@@ -96,7 +156,7 @@ def _spec_entries(error: Disabled) -> list[TracebackType]:
 
 def _running_call(entry: TracebackType, parse: _Parser) -> ast.Call | None:
     code = entry.tb_frame.f_code
-    _, line, _, column = next(islice(code.co_positions(), entry.tb_lasti // 2, None))
+    line, column = _end_position(entry)
     index = _index(parse(code.co_filename))
     # Each inlined copy of a helper has its own names for the locals.
     for copy in index.copies.get((code.co_name, line, column), ()):

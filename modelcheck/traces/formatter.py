@@ -104,7 +104,8 @@ class ObjectFormatter:
     def _format_container(self, obj: PyObject, depth: int) -> str:
         cls = class_of(obj)
         if (fields := getattr(cls, "_fields", None) or field_names(cls)) is not None:
-            texts = (Atom("", self(getattr(obj, name), depth), 0) for name in fields)
+            parts = (getattr(obj, name) for name in fields)
+            texts = (Atom(type(part).__name__, self(part, depth), 0) for part in parts)
             return format_value(Record(cls.__name__, tuple(fields), tuple(texts)))
         if is_a(obj, (list, deque, tuple)):
             last = [self(item, depth) for item in islice(reversed(obj), _MAX_ITEMS)]

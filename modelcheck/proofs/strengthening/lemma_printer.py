@@ -26,6 +26,7 @@ from modelcheck.ir.expr import Expr
 from modelcheck.ir.module import Claim, Module
 from modelcheck.ir.printer.document import render
 from modelcheck.ir.printer.expressions import expr_doc, show_expr
+from modelcheck.ir.processes import label_identifier
 from modelcheck.ir.stmt import Function, Parameter, Return
 from modelcheck.ir.traversal import rewrite, walk
 from modelcheck.ir.values import Atom, is_tuple, sorted_canonically
@@ -391,7 +392,7 @@ def _name_keyword(condition: Expr) -> str:
     values = [node.value for node in nodes if isinstance(node, ex.Literal)]
     records = [node.type.name for node in nodes if isinstance(node, ex.MakeRecord)]
     named = [
-        *(word for node in reversed(nodes) for word in query_subject(node)),
+        *(label_identifier(word) for node in reversed(nodes) for word in query_subject(node)),
         *(value.name for value in values if isinstance(value, Atom)),
         *(name for name in records if not is_tuple(name)),
         *(node.name.rpartition(".")[2] for node in nodes if isinstance(node, ex.FieldRead)),

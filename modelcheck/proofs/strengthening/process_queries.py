@@ -19,13 +19,14 @@ from modelcheck.ir.module import Field, Module
 from modelcheck.ir.processes import local_class_name
 from modelcheck.ir.traversal import Node, children, rewrite
 from modelcheck.ir.values import frame_label, written_name
+from modelcheck.source.quoting import string_literal
 
 
 def frames_by_label(type_: ty.Type) -> dict[str, list[ty.RecordType]]:
     """Return the frames among the alternatives of `type_`; none unless it holds a process."""
     frames: dict[str, list[ty.RecordType]] = {}
     for option in type_.options if isinstance(type_, ty.UnionType) else (type_,):
-        if isinstance(option, ty.RecordType) and (label := frame_label(option.name)):
+        if isinstance(option, ty.RecordType) and (label := frame_label(option.name)) is not None:
             frames.setdefault(label, []).append(option)
     return frames
 
@@ -90,7 +91,7 @@ def _to_query(identifiers: Mapping[str, str], expr: Expr) -> Expr:
         case ex.Membership(key, ex.FieldRead(name, _, type_)) if name in identifiers:
             return ex.Membership(key, ex.Local(identifiers[name], type_))
         case ex.IsInstance(instance) if words := query_subject(expr):
-            arguments = ", ".join(f'"{word.removeprefix("at_")}"' for word in words)
+            arguments = ", ".join(string_literal(word.removeprefix("at_")) for word in words)
             return ex.Attribute(instance, f"at({arguments})", ty.BOOL)
         case ex.Attribute(instance, name, type_) | ex.Narrow(
             ex.Attribute(instance, name), type_

@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from modelcheck.ir.module import Module
+from modelcheck.ir.processes import DISABLED_FAULT
 from modelcheck.ir.values import Value, format_value
 from modelcheck.report.explanations.source_text import source_text, truncate
 from modelcheck.report.explanations.violations import ExplanationFormatter, Line
@@ -49,6 +50,8 @@ def explain_false_guard(
             return [f"there is no instance {resumed.name}"]
         if instance.place.action != step.action:
             return [f"{resumed.name} is at {format_value(instance.frame)}"]
+    elif module.acting_instance(step.action):
+        return [DISABLED_FAULT]
     if not module.has_bodies:
         return []
     fields = named_fields(module, state)

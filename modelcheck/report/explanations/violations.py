@@ -33,6 +33,7 @@ from modelcheck.report.traces.state_diff import diff_states
 from modelcheck.semantics import state_measures, truth_explanation
 from modelcheck.semantics.interpreter.environment import Env, EvaluationError
 from modelcheck.semantics.interpreter.transition_system import claim_holds, enumerate_bindings
+from modelcheck.semantics.results.state_analysis import FalseGuard
 from modelcheck.semantics.results.verdict import PropertyResult, RefinementViolation, Violated
 from modelcheck.semantics.trace import Binding, State, Trace, format_binding
 from modelcheck.source.quoting import escape_controls
@@ -83,7 +84,9 @@ def explain_violation(
             message = verdict.message or ""
             if exceeded_bound_advice(module, trace) is not None:
                 message = f"bound exceeded: {message}"
-            return wrap_words(message, width) + _explain_claim_error(module, formatter, verdict)
+            details = formatter.align_values(assertion_lines(verdict.assertion))
+            details = details or _explain_claim_error(module, formatter, verdict)
+            return wrap_words(message, width) + details
         case _:
             return []
 
@@ -111,6 +114,8 @@ def explain_violation_unwrapped(
         if claim.kind is ClaimKind.RECOVERABLE:
             return _explain_dead_end(module, formatter, claim, verdict)
         return _explain_invariant(module, formatter, claim, verdict.binding, verdict.trace)
+    if verdict.assertion is not None:
+        return [Line(0, verdict.message or ""), *assertion_lines(verdict.assertion)]
     lines = explain_violation(module, sources, claim_result, _UNLIMITED_WIDTH)
     if advice := exceeded_bound_advice(module, verdict.trace):
         lines += [
@@ -215,6 +220,18 @@ def _quoted_source(function: Function, sources: Mapping[str, SourceFile], lead: 
         lines = [lines[0].removeprefix("return ")]
     quoted = (Line(2 + len(x) - len(x.lstrip()), escape_controls(x.strip())) for x in lines)
     return [Line(0, lead), *quoted]
+
+
+def assertion_lines(assertion: FalseGuard | None) -> list[Line]:
+    """Return the condition of a failed `assert`, and the values of the clauses that decide it."""
+    if assertion is None:
+        return []
+    clauses = [
+        Line(2, truncate(x.text) + " is true" * x.is_true, x.values) for x in assertion.clauses
+    ]
+    if clauses and clauses[0].text == assertion.text:
+        return clauses
+    return [Line(2, assertion.text), *(replace(line, indent=4) for line in clauses)]
 
 
 def _explain_claim_error(
@@ -404,6 +421,8 @@ class ExplanationFormatter:
         operator, negated = _source_operator(fact.expr, written)
         values = [format_value(value) for _, value in fact.values]
         values_text = f" {operator} ".join(values) if operator else ", ".join(values)
+        if operator.startswith("."):
+            values_text = f"{values[0]}{operator}({values[1]})"
         line = Line(
             indent,
             truncate(written, self.max_clause_width) + fact.selector,
@@ -444,6 +463,8 @@ def _source_operator(expr: Expr, written: str) -> tuple[str, bool]:
             return "is not", own == "=="
         case ast.Compare(ops=[ast.Is()]):
             return "is", False
+        case ast.Call(ast.Attribute(attr="startswith" | "endswith" as method)):
+            return f".{method}", False
         case _:
             return own, False
 

@@ -69,7 +69,7 @@ def difference_phrases(
         case val.Record(name, fields), val.Record() if (name, fields) == (
             second.type_name,
             second.names,
-        ) and not (val.is_tuple(name) or val.frame_label(name)):
+        ) and not (val.is_tuple(name) or val.is_frame(name)):
             part = next(
                 attribute for attribute in fields if first.get(attribute) != second.get(attribute)
             )
@@ -192,7 +192,7 @@ def explain_blocked_processes(
         for process in names
         for action in module.actions
         if action.fair and not _has_had_effect(module, action, process, first, last)
-        if not module.resumed(action.name)
+        if not module.acting_instance(action.name)
     )
     explanations = (
         _explain_blocking_guard(module, sources, action, process, last)

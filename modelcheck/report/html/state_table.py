@@ -94,7 +94,7 @@ def _split_records(cells: Sequence[CellPath], values: Collection[Value]) -> Iter
 def _record_keys(value: Value | locations.Absent) -> _Path:
     """Return the fields of a record, or the keys of a small map or list of records."""
     match value:
-        case val.Record(name, names) if not val.is_tuple(name) and not val.frame_label(name):
+        case val.Record(name, names) if not val.is_tuple(name) and not val.is_frame(name):
             return tuple(map(locations.Selector, names))
         case val.MapValue() | tuple() if len(value) <= MAX_THREADS:
             items = dict(value.items if isinstance(value, val.MapValue) else enumerate(value))

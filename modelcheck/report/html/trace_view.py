@@ -24,7 +24,7 @@ from modelcheck.report.html.sequence_diagram import drop_idle_lanes
 from modelcheck.report.html.state_table import CellPath, cell_paths, cell_values
 from modelcheck.report.phrases import cycle_shift_text, first_paragraph
 from modelcheck.report.processes import lanes
-from modelcheck.report.processes.data_flow import trace_reads
+from modelcheck.report.processes.data_flow import contended_fields, trace_reads
 from modelcheck.report.processes.locations import Location, Selector
 from modelcheck.report.processes.messages import infer_messages
 from modelcheck.report.processes.python_tier import source_reads, with_observed_types
@@ -147,6 +147,7 @@ def build_trace_view(
     owners = [actor or step.action for step, actor in zip(trace.steps, actors, strict=True)]
     is_safety_violation = context.violating_steps and context.loop is None
     reads = trace_reads(module, trace, locations, owners, read if is_safety_violation else ())
+    contended = contended_fields(module, trace, locations, owners) if module.processes else []
     for number, (step, actor) in enumerate(zip(trace.steps, actors, strict=True)):
         action = None if step.action is None else module.action(step.action)
         function, by = (module.init, None) if action is None else (action.function, action.by)
@@ -155,11 +156,14 @@ def build_trace_view(
         old_cells, new_cells = cells[number - 1] if number else (), cells[number]
         lane = participants.index(actor) if actor is not None else len(participants)
         labelled = [  # A reset to the initial value says little about a cycle.
-            path.place.is_read or (path.place.field in context.cycling and cell != initial)
+            path.place.is_read
+            or bool(module.processes)
+            or (path.place.field in context.cycling and cell != initial)
             for path, cell, initial in zip(paths, new_cells, cells[0], strict=False)
         ]
         changes = list(_describe_cell_changes(paths, labelled, old_cells, new_cells, actor))
-        resumed = module.resumed(step.action, step.arguments)
+        changes.sort(key=lambda change: change[0] not in read and bool(module.processes))
+        resumed = module.acting_instance(step.action, step.arguments, trace.steps[number - 1].state)
         if resumed is not None:
             own = resumed.process.name
             changes = [(field, text) for field, text in changes if field != own]
@@ -173,12 +177,14 @@ def build_trace_view(
         cited = [text for event, text in events.items() if event in context.events]
         others = [text for event, text in events.items() if event not in context.events]
         keys = (*cited, *(text for field, text in changes if field in key_fields))
+        raced = [text for name in contended for field, text in changes if field == name]
+        keys = (*keys, *(text for text in raced[:1] if text not in keys))
         if step.action is None:  # It has no dot to label.
             keys, others = (), [*cited, *others]
         step_views.append(
             view_model.StepView(
                 lane=None if step.action is None else lane,
-                action=resumed.place.label if resumed else step.action or format_step(module, step),
+                action=resumed.place.title if resumed else step.action or format_step(module, step),
                 arguments=", ".join(
                     format_value(value)
                     for name, value in step.arguments
@@ -189,7 +195,11 @@ def build_trace_view(
                 other_changes=(
                     *others,
                     *choice_lines(choice for choice in facts[number].choices if choice.is_whole),
-                    *(text for field, text in changes if field not in key_fields),
+                    *(
+                        text
+                        for field, text in changes
+                        if field not in key_fields and text not in keys
+                    ),
                 ),
                 cells=new_cells,
                 executed=snippets.executed(facts[number].execution, shown_files),
@@ -198,12 +208,12 @@ def build_trace_view(
                 events=tuple(event_lines(module, step)),
                 cited=len(cited),
                 reads=reads[number],
-                line=resumed.place.lines[-1] if resumed else None,
+                line=resumed.short_location if resumed else "",
                 waiting=tuple(
                     (snippet, line, lanes.instance_lane(threads, instance).name)
                     for instance in module.instances(step.state)
-                    for line in instance.place.lines
-                    for snippet in snippets.intern_around(instance.process.path, line)
+                    for path, line in instance.place.sites
+                    for snippet in snippets.intern_around(path, line)
                 ),
             )
         )
@@ -291,15 +301,13 @@ class SnippetTable:
     ) -> tuple[tuple[int, tuple[int, ...]], ...]:
         """Return the executed lines in `files` by snippet index."""
         lit: dict[int, list[int]] = {}
+        for path, line in execution.inlined:
+            for index in self.intern_around(path, line) if path in files else ():
+                lit.setdefault(index, []).append(line)
         for each in execution.functions:
-            span = each.function.span
-            if span.path in files and not each.is_process:
+            if each.function.span.path in files:
                 lit.setdefault(self.intern(each.function), []).extend(each.lines)
-            elif span.path in files:  # It spans the process and the helpers that were inlined.
-                for line in each.lines:
-                    for index in self.intern_around(span.path, line):
-                        lit.setdefault(index, []).append(line)
-        return tuple((index, tuple(lines)) for index, lines in lit.items())
+        return tuple((index, tuple(sorted(lines))) for index, lines in lit.items())
 
 
 def _extract_snippet(function: Function, source: SourceFile) -> view_model.Snippet:

@@ -65,7 +65,7 @@ class StepView:
     events: tuple[str, ...] = ()
     cited: int = 0
     reads: tuple[Read, ...] = ()
-    line: int | None = None
+    line: str = ""
     waiting: tuple[tuple[int, int, str], ...] = ()
 
 

@@ -7,6 +7,7 @@ program slicing", 1988), with whole steps as statements.
 from __future__ import annotations
 
 from bisect import bisect_left
+from collections import defaultdict
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -58,7 +59,7 @@ def trace_reads(
     for number in reversed(range(len(trace.steps))):
         step, reads = trace.steps[number], list[Read]()
         is_fault = step.action is not None and module.action(step.action).fault
-        resumed = module.resumed(step.action)
+        resumed = module.acting_instance(step.action)
         for location in locations[number]:
             value, changes = history.value(location, number - 1), history.changes(location)
             if isinstance(value, Absent) and not module.has_bodies:
@@ -76,10 +77,35 @@ def trace_reads(
                 is_race = (location, written) in contested and not _is_message(location, value)
                 is_key = step.error is not None or is_input or (is_race and not is_fault)
             # Its own frame links a step to the earlier ones, but the user wrote no such read.
-            if resumed is None or location.field != resumed.process.name:
+            if resumed is None or location.field not in resumed.process.fields:
                 reads.append(Read(location.describe(value), written, overwritten, is_key))
         result.append(tuple(reads))
     return result[::-1]
+
+
+def contended_fields(
+    module: Module,
+    trace: Trace,
+    locations: Sequence[Collection[Location]],
+    owners: Sequence[Hashable],
+) -> list[str]:
+    """Return the user's fields that one process writes and another accesses, the most read first.
+
+    The arguments are as for `trace_reads`.
+    """
+    readers: defaultdict[str, list[int]] = defaultdict(list)
+    for number, read in enumerate(locations):
+        for location in read:
+            readers[location.field].append(number)
+    generated = {name for process in module.processes for name in process.fields}
+    contended = (
+        name
+        for name, writers in _History(module, trace).field_changes.items()
+        if writers
+        and name not in generated
+        and len({owners[n] for n in writers + readers[name]}) > 1
+    )
+    return sorted(contended, key=lambda name: -len(readers[name]))
 
 
 def _is_datum(value: Value | Absent) -> bool:

@@ -93,7 +93,11 @@ def _thread_lanes(
             acting.setdefault(parameter.name, set()).add(dict(step.arguments)[parameter.name])
     for action in module.actions:
         parameter = threads.parameter(action)
-        if parameter is not None and parameter.name in acting and not module.resumed(action.name):
+        if (
+            parameter is not None
+            and parameter.name in acting
+            and not module.acting_instance(action.name)
+        ):
             values = acting[parameter.name].union(plain_values(parameter, MAX_THREADS))
             for value in sorted_canonically(values):
                 yield thread_lane(threads, action, ((parameter.name, value),))
@@ -186,7 +190,7 @@ def infer_actors(
     declared = cache(partial(fixed_actor, module))
     for step, fact in zip(trace.steps, facts, strict=True):
         actor = None
-        if instance := module.resumed(step.action, step.arguments):
+        if instance := module.acting_instance(step.action, step.arguments) or fact.victim:
             actor = instance_lane(threads, instance)
         elif step.action is not None:
             action = module.action(step.action)

@@ -147,7 +147,7 @@ def _count_items(
         case val.MapValue(pairs):
             for key, inner in pairs:
                 _count_items(counts, name, (*path, key), inner)
-        case val.Record(kind) if val.frame_label(kind):  # Locals are private, so never messages.
+        case val.Record(kind) if val.is_frame(kind):  # Locals are private, so never messages.
             pass
         case val.Record(_, names, values):
             for attribute, inner in zip(names, values, strict=True):

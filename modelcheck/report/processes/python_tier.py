@@ -27,7 +27,12 @@ def source_reads(module: Module, sources: Mapping[str, SourceFile], step: Step) 
     if step.action is None or step.state is None:
         return []
     method = method_definition(module.action(step.action).function, sources)
-    if method is None or not method.args.args or "." in step.action or module.resumed(step.action):
+    if (
+        method is None
+        or not method.args.args
+        or "." in step.action
+        or module.acting_instance(step.action)
+    ):
         return []
     fields = {field.name for field in module.fields}
     reader = _Reader(method.args.args[0].arg, fields, dict(step.arguments))

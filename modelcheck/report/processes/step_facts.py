@@ -13,6 +13,7 @@ from typing import Final, TypeVar, cast
 from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.module import Module, Typed
+from modelcheck.ir.processes import Instance
 from modelcheck.ir.stmt import Assign, FieldPlace, For, Function, If, KeyPlace, Require, Stmt
 from modelcheck.ir.traversal import Node, is_expr, replace_children, walk
 from modelcheck.ir.types import BOOL
@@ -76,6 +77,17 @@ class StepFacts:
         return thread.value if thread else None
 
     @cached_property
+    def victim(self) -> Instance | None:
+        """The only instance that a fault without a declared actor moves, as with `throw`."""
+        module, name = self._module, self._step.action
+        action = module.action(name) if name and module.processes else None
+        if action is None or not action.fault or action.by or action.actor:
+            return None
+        before = module.instances(self._before)
+        moved = [x for x in module.instances(self._step.state) if x not in before]
+        return moved[0] if len(moved) == 1 else None
+
+    @cached_property
     def read_set(self) -> tuple[locations.StateItem, ...]:
         """The items that the step depends on: see `step_read_set`."""
         return () if self._before is None else step_read_set(self._module, self._before, self._step)
@@ -115,8 +127,6 @@ class ExecutedLines:
 
     function: Function
     lines: tuple[int, ...]
-    is_process: bool = False
-    """Whether it is the action that was generated for a label."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -129,6 +139,8 @@ class Execution:
 
     functions: tuple[ExecutedLines, ...]
     reads: tuple[locations.Location, ...]
+    inlined: tuple[tuple[str, int], ...] = ()
+    """The paths and lines that ran in generated functions, which span several of the user's."""
 
 
 def _statement_lines(statement: Stmt) -> range:
@@ -140,13 +152,13 @@ def _statement_lines(statement: Stmt) -> range:
     return range(span.line, end + 1)
 
 
-def _written_lines(statement: Stmt) -> Iterator[int]:
+def _written_lines(statement: Stmt) -> Iterator[tuple[str, int]]:
     """Yield the user's lines in a statement of a process, whose blocks may be anywhere."""
     head = statement.test if isinstance(statement, If) else statement
     head = statement.iterable if isinstance(statement, For) else head
     for span in (node.span for node in walk(head) if node.span.line):
-        if not span.is_generated and span.path == statement.span.path:
-            yield from range(span.line, span.end_line + 1)
+        if not span.is_generated:
+            yield from ((span.path, line) for line in range(span.line, span.end_line + 1))
 
 
 class Instrumenter:
@@ -164,10 +176,10 @@ class Instrumenter:
         """Replay `step` from the state `before`.  It may be a step that failed."""
         module = self._module
         function = module.init if step.action is None else module.action(step.action).function
-        resumed = module.resumed(step.action)
+        resumed = module.acting_instance(step.action, step.arguments, before)
+        inlined = [*resumed.place.sites[-1:]] if resumed else []
         if not module.has_bodies:
-            first = resumed.place.lines[-1:] if resumed else ()
-            return Execution((ExecutedLines(function, first, resumed is not None),), ())
+            return Execution(() if resumed else (ExecutedLines(function, ()),), (), (*inlined,))
         fields = {} if before is None else named_fields(module, before)
         hits: list[tuple[int, environment.Env]] = []
         choices = environment.RecordedChoices(step.choices)
@@ -178,20 +190,15 @@ class Instrumenter:
         functions: dict[int, Function] = {}
         for number in dict.fromkeys(number for number, _ in hits if number in self._statements):
             owner, statement = self._statements[number]
-            if resumed and owner is function:
-                numbers = [resumed.place.lines[-1], *_written_lines(statement)]
+            if owner.span.is_generated or (resumed and owner is function):
+                inlined += _written_lines(statement)
             elif owner.span.line and not statement.span.is_generated:
-                numbers = _statement_lines(statement)
-            else:
-                continue
-            functions[id(owner)] = owner
-            lines.setdefault(id(owner), set()).update(numbers)
+                functions[id(owner)] = owner
+                lines.setdefault(id(owner), set()).update(_statement_lines(statement))
         return Execution(
-            tuple(
-                ExecutedLines(owner, tuple(sorted(lines[key])), bool(resumed) and owner is function)
-                for key, owner in functions.items()
-            ),
+            tuple(ExecutedLines(owner, (*sorted(lines[key]),)) for key, owner in functions.items()),
             () if before is None else tuple(dict.fromkeys(self._locations_read(fields, hits))),
+            tuple(dict.fromkeys(inlined)),
         )
 
     def _locations_read(

@@ -61,7 +61,8 @@ def rejected_step_text(
     head = options.paint("not allowed", Style.BAD)
     mismatch = "the resulting state differs (saved -> actual):"
     reason = why if isinstance(why, str) else mismatch
-    if guard and module.resumed(trace.steps[number].action):  # `why` has the generated name.
+    # For a process, `why` has the generated name.
+    if guard and module.acting_instance(trace.steps[number].action):
         reason, *guard = guard
     lines = [
         f"{head}  step {number}, {format_step(module, trace.steps[number])}",

@@ -77,7 +77,7 @@ def select_trace(outcome: Outcome) -> SelectedTrace | None:
 
 def step_text(module: Module, number: int, step: Step) -> str:
     """Format a step as `3. deliver(Receiver1, Message2)` or `3. handler at poll`."""
-    if instance := module.resumed(step.action, step.arguments):
+    if instance := module.acting_instance(step.action, step.arguments):
         return f"{number}. {instance}"
     return (
         f"{number}. {step.action}({', '.join(format_value(value) for _, value in step.arguments)})"

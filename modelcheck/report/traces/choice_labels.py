@@ -173,4 +173,9 @@ class _TargetVisitor:
 def _assignment_target(place: Place) -> ChoiceTarget:
     if isinstance(place, KeyPlace):
         return _assignment_target(place.base)[0], False
-    return place.name, True
+    if place.span.is_generated:
+        return _NO_TARGET
+    # A local of an inlined helper may be renamed to `key_2`, but its span covers only `key`.
+    stem, _, number = place.name.rpartition("_")
+    is_renamed = number.isdecimal() and len(stem) == place.span.end_column - place.span.column
+    return stem if is_renamed else place.name, True

@@ -13,9 +13,10 @@ if TYPE_CHECKING:
 
 
 def hidden_fields(module: Module, step: Step) -> frozenset[str]:
-    """Return the fields that the events replace: none, unless the step's were recorded."""
+    """Return the counters of generated faults, and the fields that recorded events replace."""
     histories = () if step.events is None else module.histories
-    return frozenset(name for history in histories for name in history.fields)
+    counters = frozenset(name for process in module.processes for _, name in process.faults)
+    return counters.union(*(history.fields for history in histories))
 
 
 def visible_changes(module: Module, before: Step, step: Step) -> tuple[StateChange, ...]:

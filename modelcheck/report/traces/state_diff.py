@@ -57,7 +57,7 @@ def _diff_values(path: str, old: Value, new: Value) -> Iterator[StateChange]:
         case val.Record(kind, names, values), val.Record(other, keys, others) if (kind, names) == (
             other,
             keys,
-        ) and not val.frame_label(kind):
+        ) and not val.is_frame(kind):
             for name, old_part, new_part in zip(names, values, others, strict=True):
                 yield from _diff_values(f"{path}{val.format_selector(name)}", old_part, new_part)
         case _:

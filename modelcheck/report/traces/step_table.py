@@ -58,7 +58,7 @@ def step_table(
         module, steps, width - number_width - _TOTAL_GAP_WIDTH - _MIN_CHANGES_WIDTH
     )
     room = width - number_width - _TOTAL_GAP_WIDTH - _MIN_PROCESS_CHANGES_WIDTH
-    heads = _with_lines(module, steps, heads, room)
+    heads = _with_lines(module, trace, shown, heads, room)
     has_actors = any(actor for actor, _ in heads)
     # Without actors, the column is dropped, and -2 gives back its gap.
     actor_width = max(3, *(_max_line_width(actor) for actor, _ in heads)) if has_actors else -2
@@ -129,17 +129,27 @@ def _actor_and_action_cells(
 
 
 def _with_lines(
-    module: Module, steps: Sequence[Step], heads: list[tuple[str, str]], width: int
+    module: Module,
+    trace: Trace,
+    shown: Sequence[TraceRow],
+    heads: list[tuple[str, str]],
+    width: int,
 ) -> list[tuple[str, str]]:
     """Add the `file:line` of each resumed `yield`: after the label, or else below the actor."""
-    resumed = (module.resumed(step.action) for step in steps)
+    pairs = ((trace.steps[row - 1], trace.steps[row]) for row in shown if isinstance(row, int))
+    resumed = (module.resumed(step.action, step.arguments, before.state) for before, step in pairs)
     places = [escape_controls(PurePath(x.location).name) if x else "" for x in resumed]
     rows = [*zip(heads, places, strict=True)]
-    label_width = max((len(label) for (_, label), place in rows if place), default=0)
+    label_width = max((_max_line_width(label) for (_, label), place in rows if place), default=0)
     actor_width = max(_max_line_width(actor) for actor, _ in heads)
     if actor_width + label_width + 2 + max(map(len, places)) <= width:
-        return [(who, f"{x:<{label_width}}  {place}" if place else x) for (who, x), place in rows]
+        return [(who, _beside(x, label_width, place) if place else x) for (who, x), place in rows]
     return [(f"{who}\n  {place}" if place else who, action) for (who, action), place in rows]
+
+
+def _beside(label: str, width: int, place: str) -> str:
+    first, *others = label.split("\n")
+    return "\n".join([f"{first:<{width}}  {place}", *others])
 
 
 def _wrap_call(text: str, width: int) -> str:
@@ -169,8 +179,8 @@ def _actor_and_action(module: Module, step: Step) -> tuple[str, str]:
     if step.action is None:
         # The initialiser of a spec without `@init` has a private name.
         return "", "start" if module.init.name.startswith("_") else module.init.name
-    if instance := module.resumed(step.action, step.arguments):
-        return instance.name, instance.place.label
+    if instance := module.acting_instance(step.action, step.arguments):
+        return instance.name, instance.place.title
     action = next((action for action in module.actions if action.name == step.action), None)
     if action is None:  # The step is from the trace of another class.
         return "", step.action
@@ -194,7 +204,7 @@ def _changes_cell(
     events = [_wrap_hanging(line, width) for line in event_lines(module, step)]
     lines += events
     if before is not None and before.state is not None and step.state is not None:
-        actor = module.resumed(step.action, step.arguments)
+        actor = module.acting_instance(step.action, step.arguments)
         visible = visible_changes(module, before, step)
         changes = [change_text(x, width) for x in visible if not actor or x.place != actor.name]
         if len(changes) < len(visible):
@@ -208,7 +218,7 @@ def _changes_cell(
 
 def arrival_text(module: Module, step: Step) -> str:
     """Return where a step leaves the process that takes it, as `at swap(seen=0)`; else ""."""
-    actor = module.resumed(step.action, step.arguments)
+    actor = module.acting_instance(step.action, step.arguments)
     after = (x for x in module.instances(step.state) if actor and x.name == actor.name)
     return "".join(f"at {format_value(instance.frame)}" for instance in after)
 

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.values import Value
     from modelcheck.semantics.results.proof import Certificate, ClaimProof, InferredLemma
     from modelcheck.semantics.results.slowdown import Slowdown
-    from modelcheck.semantics.results.state_analysis import DisabledAction
+    from modelcheck.semantics.results.state_analysis import DisabledAction, FalseGuard
     from modelcheck.semantics.results.vacuity import VacuousPass
     from modelcheck.semantics.state_measures import ConstraintSuggestion
     from modelcheck.semantics.trace import Binding, GuaranteeViolation, State, Trace
@@ -220,6 +220,8 @@ class Violated:
     explanation: GuaranteeViolation | None = None
     blocked: tuple[DisabledAction, ...] = field(default=(), compare=False)
     future: Future | None = field(default=None, compare=False, repr=False)
+    assertion: FalseGuard | None = field(default=None, compare=False, repr=False)
+    """The condition of the `assert` that fails in the last step."""
 
     @property
     def loop_start(self) -> int | None:

@@ -199,23 +199,24 @@ def test_a_deadlock_has_only_the_current_label_of_each_instance(mc: Mc, path: st
     waits, guard = place_of('yield "take"'), place_of("require(fork not")
     for own, other in ((0, 1), (1, 0)):
         assert (
-            f"diner[{own}] at take(outer fork={own}, fork={other}) {waits} "
+            f"diner[{own}] at take(fork={other}) {waits} "
             f"require(fork not in self.held) {guard} "
             f"fork not in self.held is false: {other} not in {{0, 1}}"
         ) in text
     assert len(re.findall(r"diner\[\d\] at", text)) == 2
-    assert 'self.diner[i].at("eat", "think") is false: take(outer fork=0, fork=1)' in text
+    assert 'self.diner[i].at("eat", "think") is false: take(fork=1)' in text
 
 
 def test_a_deadlock_does_not_quote_the_generated_final(mc: Mc) -> None:
     text = mc("check s.py::Crossed")
     assert "and not every process has ended" in text
-    assert "receiver[Thread1] at receive(item=7, remaining=[])" in text
+    assert "receiver[Thread1] at receive(item=7)" in text
 
 
 def test_a_lasso_explains_the_fairness_of_the_labels_that_it_visits(mc: Mc) -> None:
     text = mc("check s.py::Spin --needs-fairness")
-    assert "at work(next k=1)" in text
+    assert "at work" in text
+    assert "k=" not in text
     assert 'fair worker["a"] at acquire: disabled in the state after step 1' in text
     assert 'worker["a"] at work' not in text
     assert "it would hold if worker at acquire were strongly fair" in text
@@ -290,9 +291,7 @@ def test_the_explorer_offers_labels_and_explains_only_the_current_ones() -> None
     position = stepper.follow(keys).position
     page = " ".join(PageRenderer(stepper).render(position).values())
     assert not GENERATED.search(re.sub(r'data-key="[^"]*"', "", page))
-    assert [x.call for x in position.disabled if x.instance] == [
-        "diner[1] at take(outer fork=1, fork=1)"
-    ]
+    assert [x.call for x in position.disabled if x.instance] == ["diner[1] at take(fork=1)"]
 
 
 @pytest.mark.usefixtures("mc")

@@ -1,0 +1,133 @@
+"""Explanations have the user's conditions, labels, choices and values."""
+
+from __future__ import annotations
+
+import ast
+import shutil
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from modelcheck.cli.main import run
+from modelcheck.explorer.page_view import PageRenderer
+from modelcheck.explorer.stepper import load_stepper
+from modelcheck.ir.processes import frame_name, label_identifier
+from modelcheck.ir.values import frame_label
+from modelcheck.report.html.trace_view import plain_trace_view
+
+pytestmark = pytest.mark.thorough
+
+Mc = Callable[[str], str]
+
+BOTH_TIERS = pytest.mark.parametrize("field", ["", "    ratio: float = 0.5\n"], ids=["ir", "tier"])
+
+
+@pytest.fixture
+def mc(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Mc:
+    """Run a command in a copy of `specs/`, and return its output with single spaces."""
+    monkeypatch.chdir(shutil.copytree(Path(__file__).with_name("specs"), tmp_path / "specs"))
+
+    def output(command: str) -> str:
+        words = command.split()
+        run([*words, "--engine=python", "--cross-check=off"] if words[0] == "check" else words)
+        return " ".join("".join(capsys.readouterr()).split())
+
+    return output
+
+
+def edit(name: str, old: str, new: str) -> None:
+    assert old in (text := Path(name).read_text())
+    Path(name).write_text(text.replace(old, new))
+
+
+def add_field(name: str, field: str) -> None:
+    edit(name, "(Spec):\n", f"(Spec):\n{field}")
+
+
+@BOTH_TIERS
+@pytest.mark.parametrize(
+    ("statement", "expected"),
+    [
+        ("assert reply == key * 100", "reply == key * 100 700 == 800"),
+        ("assert reply == self.lookup(key), 'stale'", "reply == self.lookup(key) 700 == 800"),
+        ("assert key and reply < key", "key and reply < key reply < key 700 < 8"),
+        ("assert not self.pending", "not self.pending self.pending is true [8]"),
+        ("n = oneof([1, 2, 3]); assert n != 2", "n != 2 2 != 2"),
+        ("self.pending.append(9); assert self.pending.pop() == 0", "self.pending.pop() == 0"),
+    ],
+)
+def test_a_failed_assert_has_its_condition_and_only_the_values_that_it_saw(
+    mc: Mc, field: str, statement: str, expected: str
+) -> None:
+    add_field("assert_values.py", field)
+    edit("assert_values.py", "import Spec", "import oneof, Spec")
+    edit("assert_values.py", "assert reply == key * 100", statement)
+    assert f") {expected} model" in (text := mc("check assert_values.py"))
+    assert ("float" in text) == bool(field)
+
+
+@BOTH_TIERS
+def test_why_and_the_explorer_explain_a_failed_assert(mc: Mc, field: str) -> None:
+    add_field("assert_values.py", field)
+    assert "700 == 800" in mc("why assert_values.py")
+    stepper = load_stepper("assert_values.py")
+    position = stepper.follow(["init", "client_send()", "client_read()"]).position
+    assert "700 == 800" in "".join(PageRenderer(stepper).render(position).values())
+
+
+@BOTH_TIERS
+@pytest.mark.usefixtures("mc")
+def test_the_diagram_labels_the_writes_on_which_processes_race(field: str) -> None:
+    add_field("diagram_omits_the_race.py", field)
+    stepper = load_stepper("diagram_omits_the_race.py")
+    keys = ["inspect(1)", "inspect(2)", "unlink(1)", "create(1)", "unlink(2)", "create(2)"]
+    trace = stepper.follow(["init", *(f"run_{key}" for key in keys)]).position.trace
+    view = plain_trace_view(stepper.module, stepper.spec.loaded.sources, trace)
+    assert [step.key_changes for step in view.steps[3:]] == [
+        (f"lock = {value}",) for value in (None, 1, None, 2)
+    ]
+
+
+def test_a_trace_has_no_loop_slot_or_hidden_local(mc: Mc) -> None:
+    text = mc("check trace_shows_bookkeeping.py")
+    assert 'at db_read(key="k")' in text
+    assert "pick(" not in text
+
+
+def test_a_choice_in_a_helper_has_the_written_name(mc: Mc) -> None:
+    edit("trace_shows_bookkeeping.py", 'yield "db_read"', 'key = oneof(["k"]); yield "db_read"')
+    assert "key_" not in mc("check trace_shows_bookkeeping.py")
+
+
+def test_why_names_the_choices_of_its_advice_and_of_its_steps(mc: Mc) -> None:
+    assert 'safe after holder work, if it chooses "crash"' in mc("why why_omits_choices.py")
+    assert 'key="k"' in mc("why trace_shows_bookkeeping.py")
+
+
+@pytest.mark.parametrize(
+    ("condition", "values"),
+    [
+        ("DATA.startswith(self.got)", '"ab".startswith("b")'),
+        ("DATA.endswith(self.got)", '"ab".endswith("a")'),
+        ("DATA[: len(self.got)] == self.got", '"a" == "b"'),
+        ('self.got + "x" != "bx"', '"bx" != "bx"'),
+    ],
+)
+def test_a_computed_string_is_shown_as_a_string(mc: Mc, condition: str, values: str) -> None:
+    edit("startswith_in_report.py", "DATA.startswith(self.got)", condition)
+    assert f"{condition} {values}" in mc("check startswith_in_report.py")
+
+
+def test_a_recoverable_claim_quotes_its_test_of_a_label(mc: Mc) -> None:
+    assert 'on, this is false: self.worker[0].at("idle") wait' in mc("check recoverable_at.py")
+
+
+@pytest.mark.parametrize(
+    "label", ["read", "read row", "", " ", "a  2", "0", "X20X _", "é", "µs", "a·b", '"<\n|{x}\\']
+)
+def test_any_label_gives_identifiers_from_which_it_is_recovered(label: str) -> None:
+    name = frame_name("p", label)
+    assert frame_label(name) == frame_label(f"{name}__2") == label
+    for identifier in (name, f"p_{label_identifier(label)}"):
+        assert ast.unparse(ast.parse(identifier)) == identifier
