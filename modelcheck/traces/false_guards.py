@@ -15,6 +15,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import lru_cache
 from itertools import islice
+from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 from modelcheck.engines.python.choice_enumeration import ActionContext
@@ -23,7 +24,7 @@ from modelcheck.lang.order import in_order, place_of
 from modelcheck.logs.events import ANY, matches
 from modelcheck.semantics.results.state_analysis import Clause, FalseGuard
 from modelcheck.source.quoting import escape_controls
-from modelcheck.source.span import is_generated
+from modelcheck.source.span import SourceFile, is_generated, origin_of, text_at
 
 if TYPE_CHECKING:
     from types import CodeType, TracebackType
@@ -201,9 +202,9 @@ class _ClauseExplainer:
         """Yield the atomic clauses that decide the truth of `node`."""
         is_true = bool(_evaluate(node, scope))
         match node:
-            case ast.BoolOp(values=[ast.Call() as call, *_]) if is_generated(call):
+            case ast.BoolOp(values=[ast.Call() as call, *_]) if _is_query(call):
                 yield self._query_clause(node, call, scope)
-            case ast.Call(function) if is_generated(function):
+            case ast.Call(function) if _is_query(function):
                 yield self._query_clause(node, node, scope)
             case ast.BoolOp(op, operands):
                 if is_true == isinstance(op, ast.Or):  # short circuit
@@ -320,6 +321,10 @@ class _ClauseExplainer:
         return tuple(dict.fromkeys(names))
 
 
+def _is_query(node: ast.expr) -> bool:
+    return is_generated(node) and origin_of(node) is None
+
+
 def _definitions(module: ast.Module) -> Iterator[tuple[str, ast.expr]]:
     for statement in module.body:
         match statement:
@@ -400,6 +405,11 @@ def _parse(text: str) -> ast.Module:
 
 def source_text(node: ast.expr, path: str) -> str:
     """Return an expression of a file on one line, as it is written if it has only one."""
+    if origin := origin_of(node):  # A bundled file's path starts at the package.
+        lines = linecache.getlines(str(Path(__file__).parents[2] / origin.path))
+        if len(lines) >= origin.end_line:
+            text = text_at(SourceFile(origin.path, "".join(lines)), origin)
+            return escape_controls(ast.unparse(ast.parse(f"({text})")) if "\n" in text else text)
     if node.lineno != node.end_lineno:  # The node itself may have generated parts.
         text = ast.get_source_segment("".join(linecache.getlines(path)), node)
         return escape_controls(ast.unparse(ast.parse(f"({text})")))
