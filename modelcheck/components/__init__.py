@@ -1,4 +1,4 @@
-"""Components that any spec can use: links, a failure detector, a clock, faults.
+"""Components that any spec can use: links, a failure detector, a clock, faults, locks and queues.
 
     from modelcheck.components import PerfectLinks
 
@@ -13,15 +13,27 @@ the spec.
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from modelcheck.components.clocks import Clock
 from modelcheck.components.detectors import FailureDetector
 from modelcheck.components.faults import ByzantineFaults, CrashFaults
 from modelcheck.components.links import FairLossLinks, FifoLinks, PeerLinks, PerfectLinks
-from modelcheck.components.sync import Condition as Condition
-from modelcheck.components.sync import Event as Event
-from modelcheck.components.sync import Lock as Lock
-from modelcheck.components.sync import Queue as Queue
-from modelcheck.components.sync import Semaphore as Semaphore
+from modelcheck.lang.deferred_exports import deferred_exports
+
+if TYPE_CHECKING:
+    from modelcheck.components.sync import Condition as Condition
+    from modelcheck.components.sync import Event as Event
+    from modelcheck.components.sync import Lock as Lock
+    from modelcheck.components.sync import Queue as Queue
+    from modelcheck.components.sync import QueueEmpty as QueueEmpty
+    from modelcheck.components.sync import QueueFull as QueueFull
+    from modelcheck.components.sync import Semaphore as Semaphore
+else:
+    __getattr__ = deferred_exports(
+        __name__,
+        {"sync": ("Condition", "Event", "Lock", "Queue", "QueueEmpty", "QueueFull", "Semaphore")},
+    )
 
 __all__ = [
     "ByzantineFaults",
