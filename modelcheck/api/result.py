@@ -184,7 +184,7 @@ class CheckResult:
     explains an inconclusive verdict, or a `holds` that still fails.  For a variant, `breaks` lists
     the claims that it is declared to violate.  `complete` means that every reachable state was
     explored.  `untested` describes the claims that hold vacuously, and `vacuous` is the part of it
-    that concerns fairness: no fair behaviour exercises the claim, or fairness forces a fault.
+    that concerns liveness: no fair behaviour, a forced fault, or a stuck instance of a process.
     `not_compiled` lists the lines that are outside the compiled subset; if there are any, `note`
     says what that means for the check.  `slowdowns` lists whatever else left compiled code or
     turned symmetry reduction off, and `slow_path_share` is the fraction of the generated steps that

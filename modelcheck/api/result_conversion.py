@@ -29,6 +29,7 @@ def to_check_result(outcome: Outcome, variants: Iterable[Outcome] = ()) -> publi
     remarks = [] if note is None else [note.text]
     remarks += [*notes.result_notes(outcome), *notes.cross_check_notes(result)]
     remarks += [caveat.text for caveat in outcome.history_notes]
+    remarks += [f"not run: {notes.stuck_skipped_text(result)}"] if result.stuck_skipped else []
     names = module.claim_names()
     vacuous = (entry for entry in result.untested if entry.is_vacuous_liveness)
     return public.CheckResult(

@@ -71,6 +71,7 @@ def _describe(spec: LoadedSpec, layout: ProcessLayout) -> Process:
             location.label,
             location.action,
             sites(location.chain) or ((path, layout.line),) * bool(location.action),
+            location.action is None or location.is_unfair or location.is_idle,
         )
         for location in layout.locations
     )
@@ -92,5 +93,13 @@ def _describe(spec: LoadedSpec, layout: ProcessLayout) -> Process:
     name, parameter = layout.name, layout.parameter
     faults = tuple((FAULTS[option], f"{name}_{option}") for option in layout.faults)
     return Process(
-        name, parameter, path, layout.line, places, identifiers, shares_identifiers, faults
+        name,
+        parameter,
+        path,
+        layout.line,
+        places,
+        identifiers,
+        shares_identifiers,
+        faults,
+        layout.is_server,
     )

@@ -21,6 +21,8 @@ from modelcheck.components.faults import ByzantineFaults, CrashFaults
 from modelcheck.components.links import FairLossLinks, FifoLinks, PeerLinks, PerfectLinks
 from modelcheck.lang.deferred_exports import deferred_exports
 
+_SYNC = ("Condition", "Event", "Lock", "Queue", "QueueEmpty", "QueueFull", "Semaphore")
+
 if TYPE_CHECKING:
     from modelcheck.components.sync import Condition as Condition
     from modelcheck.components.sync import Event as Event
@@ -30,10 +32,7 @@ if TYPE_CHECKING:
     from modelcheck.components.sync import QueueFull as QueueFull
     from modelcheck.components.sync import Semaphore as Semaphore
 else:
-    __getattr__ = deferred_exports(
-        __name__,
-        {"sync": ("Condition", "Event", "Lock", "Queue", "QueueEmpty", "QueueFull", "Semaphore")},
-    )
+    __getattr__ = deferred_exports(__name__, {"sync": _SYNC})
 
 __all__ = [
     "ByzantineFaults",
@@ -45,3 +44,6 @@ __all__ = [
     "PeerLinks",
     "PerfectLinks",
 ]
+
+PUBLIC_NAMES = (*__all__, *_SYNC)
+"""What can be imported by name.  A new name goes here, since `__all__` is frozen."""

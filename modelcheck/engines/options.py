@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from modelcheck.host.cache import Cache
+    from modelcheck.ir.module import Module
 
 
 MAX_WORKERS: Final = 8
@@ -59,6 +60,8 @@ class Options(SearchFlags):
     """Whether to check liveness also during the search, and when time, memory or Ctrl-C ends it."""
     reduces_liveness: bool = True
     """Whether safety checks may replace the liveness search."""
+    warns_of_stuck: bool = False
+    """Whether to look for stuck instances even if `properties` is `None`."""
     goal: str | None = None
     """A cover or safety claim.  A search in memory stops after the level in which it has a hit."""
     on_searched: Callable[[Any], None] | None = field(default=None, compare=False)
@@ -66,6 +69,11 @@ class Options(SearchFlags):
     on_violation: Callable[[Result], None] | None = field(default=None, compare=False)
     """Receives the result so far, whenever a search in memory goes on after it has found a
     violation of a safety claim."""
+
+    def checks_stuck(self, module: Module) -> bool:
+        """Return whether the implicit check `stuck` follows the search."""
+        is_wanted = self.warns_of_stuck or self.properties is not None
+        return is_wanted and module.has_stuck_check(self.properties)
 
 
 class Engine(Enum):

@@ -260,7 +260,7 @@ class _Analysis:
         for recoverable in module.recoverable_claims(None):
             for arguments in claim_bindings(recoverable.function, program):
                 binding = system.to_binding(recoverable.function.parameters, arguments)
-                oracle = RecoveryOracle(system, recoverable, binding, max_states)
+                oracle = RecoveryOracle(system, recoverable.name, binding, max_states)
                 tests.append((recoverable.name, oracle))
         for claim in module.temporal:
             if monotonic_positions(claim):

@@ -180,6 +180,7 @@ class ClaimKind(RoleTraits):
     COVER = "cover", Subject.STATE_OR_STEP, Purpose.SEEK, "Covers"
     REFINEMENT = "refinement", Subject.STEP, Purpose.ASSERT, None, ExitCode.SAFETY
     DEADLOCK = "deadlock", Subject.STATE, Purpose.ASSERT, None, ExitCode.DEADLOCK
+    STUCK = "stuck", Subject.GRAPH, Purpose.ASSERT, None, ExitCode.LIVENESS
     EVALUATION = "evaluation", Subject.STEP, Purpose.ASSERT, None, ExitCode.EVALUATION
 
 
@@ -193,6 +194,9 @@ class StepRole(RoleTraits):
 
 IMPLICIT_CLAIMS: Final = {kind.value: kind for kind in (ClaimKind.DEADLOCK, ClaimKind.EVALUATION)}
 """The claims that every spec has without declaring them, by their names in results."""
+
+STUCK: Final = ClaimKind.STUCK.value
+"""A claim of a spec with processes, which has a verdict only if it is selected."""
 
 
 class ClaimNames(NamedTuple):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final, Literal, NewType, NoReturn, TypeAlias
 
-from modelcheck.ir.claims import ClaimKind, ClaimNames
+from modelcheck.ir.claims import STUCK, ClaimKind, ClaimNames
 from modelcheck.ir.expr import Expr, Located
 from modelcheck.ir.processes import Instance, Process, interrupted_instance, resumed_instance
 from modelcheck.ir.types import DIGEST_IF_SET, NEVER, IterableType, added_field
@@ -222,6 +222,11 @@ class Module(Located):
         """Return the `@recoverable` claims in `names` (`None`: all)."""
         claims = self.claims_of_kind(ClaimKind.RECOVERABLE)
         return tuple(claim for claim in claims if names is None or claim.name in names)
+
+    def has_stuck_check(self, names: AbstractSet[str] | None) -> bool:
+        """Return whether `names` (`None`: all) has `stuck`, and that is the implicit check."""
+        is_named = names is None or STUCK in names
+        return is_named and bool(self.processes) and STUCK not in self.claim_kinds()
 
     def evaluated_claims(self) -> dict[str, Function]:
         """Return the functions of all claims, fairness constraints and refinements, by name.

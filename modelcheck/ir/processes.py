@@ -49,6 +49,8 @@ class WaitingPlace:
     label: str
     action: str | None
     sites: tuple[tuple[str, int], ...]
+    may_wait_forever: bool = False
+    """Whether it is exempt from `stuck`: ended, at an `unfair` label, or an idle server."""
 
     @property
     def title(self) -> str:
@@ -83,6 +85,8 @@ class Process:
     shares_identifiers: bool
     faults: tuple[tuple[str, str], ...] = ()
     """Each generated fault, such as "cancel", with the field that counts it."""
+    is_server: bool = False
+    """Whether its body has a top-level `while True:`."""
 
     @property
     def fields(self) -> tuple[str, ...]:

@@ -13,7 +13,7 @@ from math import inf
 from typing import Final, Generic, TypeAlias, TypeVar
 
 from modelcheck.engines.options import Options
-from modelcheck.ir.claims import IMPLICIT_CLAIMS
+from modelcheck.ir.claims import IMPLICIT_CLAIMS, STUCK
 from modelcheck.ir.module import Module
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline, Prefix, Progress, stop_reason
 from modelcheck.liveness.result import LivenessResult
@@ -263,4 +263,5 @@ def _asks_only_liveness(module: Module, options: Options) -> bool:
     others |= {refinement.name for refinement in module.refinements}
     if options.properties is None:
         return not others and is_trivially_safe(module)
+    others |= {STUCK} if options.checks_stuck(module) else set()
     return options.properties.isdisjoint({*others, *IMPLICIT_CLAIMS})

@@ -20,9 +20,10 @@ from modelcheck.engines.python.claim_evaluator import ClaimEvaluator
 from modelcheck.engines.python.parameter_domains import Arguments
 from modelcheck.engines.python.temporal_claims import PropositionError
 from modelcheck.engines.python.transition_system import TransitionSystem
-from modelcheck.engines.python.value_conversion import describe_exception
+from modelcheck.engines.python.value_conversion import describe_exception, to_value
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim
+from modelcheck.ir.values import Value
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline, stop_reason
 from modelcheck.liveness.checker import PARTIAL_GRAPH_REASONS
 from modelcheck.liveness.early_detection import RESOURCE_LIMITS, overtime_deadline
@@ -62,6 +63,21 @@ class BackwardSearch:
     """The actions that lead from such a state to one that can recover without a fault."""
 
 
+class Condition(Protocol):
+    """A state predicate.  In compiled code it is the claim `name`, applied to `values`."""
+
+    system: TransitionSystem
+    name: str
+    can_raise: bool
+
+    @property
+    def values(self) -> tuple[Value, ...]: ...
+
+    def is_true_in(self, state: InternedState, /) -> bool:
+        """Evaluate the condition.  Raises: `PropositionError`, only if it `can_raise`."""
+        ...
+
+
 class RecoveryGraph(Protocol):
     """The explored states, with ids in BFS order."""
 
@@ -72,7 +88,7 @@ class RecoveryGraph(Protocol):
         """Why some states have unknown successors, if any do."""
         ...
 
-    def search_backward(self, condition: RecoveryCondition, /) -> BackwardSearch:
+    def search_backward(self, condition: Condition, /) -> BackwardSearch:
         """Search backward from the condition and from the states with unknown successors."""
         ...
 
@@ -216,10 +232,17 @@ class RecoveryCondition:
     Requires: the transition system's context is active.
     """
 
+    can_raise = True
+
     def __init__(self, system: TransitionSystem, claim: Claim, arguments: Arguments) -> None:
         self.system, self.claim, self.arguments = system, claim, arguments
         self.binding = system.to_binding(claim.function.parameters, arguments)
         self._method = system.program.method(claim.name)
+        self.name = claim.name
+
+    @property
+    def values(self) -> tuple[Value, ...]:
+        return tuple(map(to_value, self.arguments))
 
     def is_true_in(self, state: InternedState) -> bool:
         """Evaluate the condition.  Raises: `PropositionError`."""
@@ -236,7 +259,7 @@ class RecoveryCondition:
 class ForwardSearch:
     """Decides for single states whether a condition is reachable, by BFS with memoisation."""
 
-    def __init__(self, condition: RecoveryCondition, max_states: int) -> None:
+    def __init__(self, condition: Condition, max_states: int) -> None:
         """Allow each query to visit `max_states` states."""
         self._condition, self._max_states = condition, max_states
         self._claims = ClaimEvaluator(condition.system, frozenset())
@@ -290,7 +313,7 @@ class ForwardSearch:
             state = parents[state]
 
 
-def future_of(condition: RecoveryCondition, start: InternedState) -> Future | None:
+def future_of(condition: Condition, start: InternedState) -> Future | None:
     """Return the states that follow `start`, or `None` if the condition is true in one."""
     states: dict[InternedState, InternedState | None] = {start: None}
     can_recover = ForwardSearch(condition, _FUTURE_STATES).search(states)

@@ -159,15 +159,16 @@ def run_with_modules(
 def _import_deferred_histories(
     module: ModuleType, folder: Path, instrumentation: canonical_iteration.Instrumentation
 ) -> None:
-    """Import the histories that the spec has not named, if they may matter."""
-    if (package := sys.modules.get("modelcheck.guarantees")) is None:
-        return
-    modules = (module, *user_modules.reimported_modules(folder).values())
-    # An annotation `guarantees.CallHistory` is evaluated when the hooks are gone.
-    is_held = any(value is package for holder in modules for value in vars(holder).values())
-    # The Python tier identifies attributes by name, so every module affects its state counts.
-    if is_held or instrumentation.external is not None:
-        vars(package).update({name: getattr(package, name) for name in package.PUBLIC_NAMES})
+    """Import the histories and components that the spec has not named, if they may matter."""
+    for name in user_modules.COMPONENT_PACKAGES:
+        if (package := sys.modules.get(f"modelcheck.{name}")) is None:
+            continue
+        modules = (module, *user_modules.reimported_modules(folder).values())
+        # An annotation `guarantees.CallHistory` is evaluated when the hooks are gone.
+        is_held = any(value is package for holder in modules for value in vars(holder).values())
+        # The Python tier identifies attributes by name, so every history affects its state counts.
+        if is_held or (name == "guarantees" and instrumentation.external is not None):
+            vars(package).update({x: getattr(package, x) for x in package.PUBLIC_NAMES})
 
 
 def _bounded(limit_s: float) -> AbstractContextManager[None]:

@@ -123,6 +123,20 @@ def result_notes(outcome: Outcome) -> list[str]:
     return [*slowdown_notes(outcome), *filter(None, notes)]
 
 
+def stuck_skipped_text(result: Result) -> str:
+    """Return why the check for stuck instances was not run, or "" if there is nothing to say."""
+    if result.stuck_skipped is None:
+        return ""
+    if result.stuck_skipped is Reason.NOT_SHARDED:
+        return "stuck: --store and --cluster keep no state graph"
+    why = {
+        Reason.STATES: "too many states",
+        Reason.TIME: "too little time",
+        Reason.MEMORY: "too little memory",
+    }.get(result.stuck_skipped, "it needs a slower search")
+    return f"stuck: {why} (use --property stuck to check it)"
+
+
 def _quiescence_note(outcome: Outcome) -> str | None:
     proved = {proof.name for proof in outcome.result.proofs} - {*outcome.result.violated}
     if any(name.endswith("_when_quiet") for name in proved & outcome.module.promises().keys()):

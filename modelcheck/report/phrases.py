@@ -228,6 +228,8 @@ def claim_description(outcome: Outcome, claim_result: PropertyResult) -> str:
     match claim_result.kind:
         case ClaimKind.DEADLOCK:
             return "Deadlock: no action is enabled."
+        case ClaimKind.STUCK:
+            return "No instance of a process is blocked forever."
         case ClaimKind.EVALUATION:
             return "Evaluation error: an action or a claim fails to evaluate."
         case ClaimKind.REFINEMENT:

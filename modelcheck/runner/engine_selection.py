@@ -11,12 +11,13 @@ from typing import TYPE_CHECKING, Final
 from modelcheck.engines.native.search.memory import Region
 from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.host.build_id import build_id
+from modelcheck.ir.claims import STUCK, ClaimKind
 from modelcheck.ir.monotonic import monotonic_sorts, sorts_in
 from modelcheck.limits import STOP_EXCEPTIONS, Progress, ProgressObserver, stop_reason
 from modelcheck.runner.errors import NoNativeEngine
 from modelcheck.runner.progress_log import announce_python_tier
 from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
-from modelcheck.semantics.results.verdict import Reason, Result
+from modelcheck.semantics.results.verdict import Inconclusive, PropertyResult, Reason, Result
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:
@@ -61,6 +62,8 @@ def search_and_cross_check(
             from modelcheck.runner.drivers.python import empty_result  # slow to load
 
             result = empty_result(spec.program, options, stop_reason(error))
+        if options.checks_stuck(spec.loaded.module):
+            result = _with_unchecked_stuck(result, options)
         if budget == 0:
             return result
         from modelcheck.runner.cross_check import cross_check  # not needed before
@@ -71,6 +74,18 @@ def search_and_cross_check(
     finally:
         for search in searches:
             search.close()
+
+
+def _with_unchecked_stuck(result: Result, options: Options) -> Result:
+    """Account for `stuck` after a search that was sharded, or that never started."""
+    if options.properties is None:
+        is_skipped = result.sharding and result.is_search_finished and not result.violations
+        return replace(result, stuck_skipped=Reason.NOT_SHARDED) if is_skipped else result
+    if any(claim.kind is ClaimKind.STUCK for claim in result.properties):
+        return result
+    stopped = None if result.is_search_finished else result.stopped
+    claim = PropertyResult(STUCK, ClaimKind.STUCK, Inconclusive(stopped or Reason.NOT_SHARDED))
+    return replace(result, properties=(*result.properties, claim))
 
 
 def _has_monotonic_values(module: Module) -> bool:

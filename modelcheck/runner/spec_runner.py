@@ -12,7 +12,7 @@ from typing import Final, TypeAlias, TypeVar
 from modelcheck.engines.python.claims import check_assumptions
 from modelcheck.host.overrun import SUPERVISION, enforced
 from modelcheck.host.supervisor import ProgressCallback, keep
-from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
+from modelcheck.ir.claims import IMPLICIT_CLAIMS, STUCK, ClaimKind
 from modelcheck.ir.module import Module
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline, TimeLimitExceeded
 from modelcheck.loader.spec_file import LoadedFile, SpecClass
@@ -127,7 +127,9 @@ def _load_within_time_limit(limits: verdicts.Limits, spec: str, work: Callable[[
         raise InconclusiveError(TimeoutBeforeLoad(spec)) from None
 
 
-def resolve_claim_names(spec: PreparedSpec, names: tuple[str, ...]) -> tuple[str, ...]:
+def resolve_claim_names(
+    spec: PreparedSpec, names: tuple[str, ...], *, allows_stuck: bool = False
+) -> tuple[str, ...]:
     """Return the full names of the claims and covers that `names` select, without duplicates.
 
     Raises: `ConfigError` (MC301) for a name that is unknown or ambiguous.
@@ -135,6 +137,7 @@ def resolve_claim_names(spec: PreparedSpec, names: tuple[str, ...]) -> tuple[str
     module = spec.loaded.module
     kinds = module.claim_kinds() | IMPLICIT_CLAIMS
     known = [name for name, kind in kinds.items() if kind.is_selectable]
+    known += [STUCK] if allows_stuck and module.has_stuck_check(None) else []
     names = module.claim_names().resolve_all(names)
     _validate_names(UnknownProperty, module, names, known)
     return names
@@ -154,6 +157,8 @@ def _validate_names(
     error: Callable[..., Diagnostic], module: Module, names: tuple[str, ...], known: list[str]
 ) -> None:
     def hint(name: str) -> str:
+        if error is UnknownProperty and module.has_stuck_check({name}):
+            return "use `mc check --property stuck`, which has the state graph"
         promise = promise_hint(module, name) if error is UnknownProperty else None
         # The implicit claims always exist, so only the list of constraints can be empty.
         advice = "name one of these" if known else "remove `--within`: the spec has no constraint"
@@ -315,6 +320,8 @@ def with_blocked_actions(
             assertion = Deadline.start(_EXPLANATION_LIMITS).run_with_limits(explain)
             return replace(result, verdict=replace(verdict, assertion=assertion))
     names = {action.name for action in module.actions if result.kind is ClaimKind.DEADLOCK}
+    if result.kind is ClaimKind.STUCK:
+        names = {action.name for action in module.actions if module.resumed(action.name)}
     if verdict.loop_start == verdict.trace.depth:
         # Only fair steps would prevent stuttering; a `@fair` method may select any action's.
         names = {

@@ -114,9 +114,14 @@ def _check_spec(request: CheckRequest, context: SpecContext) -> Outcome:
     if not (request.regardless or run.should_search):
         return run.skipped_outcome()
     spec, graph, second = run.spec, None, None
-    request = replace(request, properties=spec_runner.resolve_claim_names(spec, request.properties))
+    names = spec_runner.resolve_claim_names(
+        spec, request.properties, allows_stuck=not request.is_bounded
+    )
+    request = replace(request, properties=names)
     shown = ShownCovers.ALL if request.presentation.has_diagrams else ShownCovers.SELECTED
-    options = replace(request.search_options(), shown_covers=shown)
+    options = replace(
+        request.search_options(), shown_covers=shown, warns_of_stuck=not request.is_bounded
+    )
     with run.searching():
         spec_runner.validate_constraint_names(spec, request.within)
         if request.presentation.has_graph or request.presentation.has_dot_report:

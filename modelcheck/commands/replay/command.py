@@ -206,7 +206,7 @@ def find_trace(
     prepared, spec_class = spec_loading.prepare_with_model(spec, parameters, model)
     lemmas = spec_loading.relevant_lemmas(spec_class)
     if name is not None:
-        (name,) = resolve_claim_names(prepared, (name,))
+        (name,) = resolve_claim_names(prepared, (name,), allows_stuck=True)
     elif lemmas is not None:
         prepared = prepared.with_lemmas(lemmas)
     # Any claim may raise, so `evaluation` selects them all.

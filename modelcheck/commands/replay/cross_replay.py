@@ -13,7 +13,7 @@ from modelcheck.engines.python.transition_system import StepTarget, TransitionSy
 from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.engines.replay import RejectedStep
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
-from modelcheck.ir.module import Claim, Refinement
+from modelcheck.ir.module import Refinement
 from modelcheck.liveness.lasso_validation import LassoEvaluator
 from modelcheck.loader.parameter_overrides import format_override
 from modelcheck.report.errors import ReportSpecMismatch
@@ -28,7 +28,7 @@ from modelcheck.source.diagnostic import ConfigError
 from modelcheck.traces.safety_monitor import SafetyMonitor
 from modelcheck.traces.shifted_traces import normalise_counterexample
 from modelcheck.traces.why.explainer import DEFAULT_STATE_LIMIT
-from modelcheck.traces.why.oracles import RecoveryOracle
+from modelcheck.traces.why.oracles import RecoveryOracle, StuckOracle
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -113,7 +113,8 @@ def claim_status(
 ) -> ClaimStatus:
     """Evaluate a claim or cover on a replayed trace; only a temporal claim needs the binding."""
     module = spec.loaded.module
-    if name not in module.evaluated_claims() and name not in IMPLICIT_CLAIMS:
+    is_stuck = module.has_stuck_check({name})
+    if not (name in module.evaluated_claims() or name in IMPLICIT_CLAIMS or is_stuck):
         return ClaimStatus.UNKNOWN
     program = spec.program
     if loop is not None and cycle_shift(module, trace, loop):
@@ -123,8 +124,10 @@ def claim_status(
             module, get_binding = program.module, lambda: lasso.binding
     system = TransitionSystem(program)
     with use_context(system.context):
-        for recoverable in module.recoverable_claims({name}):
-            return _recovery_status(system, recoverable, get_binding(), trace)
+        if is_stuck or module.recoverable_claims({name}):
+            oracle_class = StuckOracle if is_stuck else RecoveryOracle
+            oracle = oracle_class(system, name, get_binding(), DEFAULT_STATE_LIMIT)
+            return _recovery_status(system, oracle, trace)
         liveness_claims = (*module.temporal, *(() if loop is None else module.refinements))
         claim = next((found for found in liveness_claims if found.name == name), None)
         if claim is None:
@@ -150,13 +153,10 @@ def claim_status(
         return ClaimStatus.HOLDS if found is None else ClaimStatus.VIOLATED
 
 
-def _recovery_status(
-    system: TransitionSystem, claim: Claim, binding: Binding, trace: Trace
-) -> ClaimStatus:
+def _recovery_status(system: TransitionSystem, oracle: RecoveryOracle, trace: Trace) -> ClaimStatus:
     last = trace.steps[-1]
     if last.state is None or last.error is not None:
         return ClaimStatus.HOLDS
-    oracle = RecoveryOracle(system, claim, binding, DEFAULT_STATE_LIMIT)
     can_recover = oracle.can_recover(system.instances.intern_values(last.state))
     if can_recover is None:
         return ClaimStatus.UNDECIDED

@@ -38,11 +38,11 @@ from modelcheck.engines.native.search.state_store import WORD_BYTES, U64Array
 from modelcheck.engines.options import OptLevel
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.temporal_claims import PropositionError
-from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.host.cache import Cache
+from modelcheck.ir.module import Claim
 from modelcheck.liveness.checker import PARTIAL_GRAPH_REASONS
 from modelcheck.liveness.native.kernel_struct import MAX_SUCCESSORS, OPTIMISE_THRESHOLD
-from modelcheck.liveness.recovery import BackwardSearch, RecoveryCondition
+from modelcheck.liveness.recovery import BackwardSearch, Condition
 from modelcheck.semantics.results.slowdown import Cause
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import InternalError
@@ -63,17 +63,17 @@ class NativeRecoveryGraph:
         result: SearchResult,
         code: CompiledSpec,
         fallback: PythonFallback,
-        names: frozenset[str] | None,
+        claims: tuple[Claim, ...],
         cache: Cache,
     ) -> None:
-        """Compile the conditions in `names`, and reverse the edges unless a limit forbids it.
+        """Compile the conditions `claims`, and reverse the edges unless a limit forbids it.
 
         Raises: `Unsupported` if a condition cannot be compiled.
         """
         self._result, self._code, self._fallback = result, code, fallback
         self._arrays = result.arrays
         self._is_symmetric = code.kernel.canonical is not None
-        self._claims = fallback.compiled.recoverable_claims(names)
+        self._claims = claims
         self._context = U64Array(len(RecoveryField))
         self._regions: dict[RecoveryField, Region] = {}
         self.size = self._arrays.stored_count
@@ -152,19 +152,19 @@ class NativeRecoveryGraph:
     def _state(self, state_id: int) -> InternedState:
         return self._fallback.to_interned(self._result.state(state_id))
 
-    def search_backward(self, condition: RecoveryCondition) -> BackwardSearch:
+    def search_backward(self, condition: Condition) -> BackwardSearch:
         """Search backward from the condition and from the states with unknown successors.
 
         Raises: `SymmetryUnsound` if the condition may raise in some member of an orbit.
         """
         context = self._context
-        self._install(condition)
+        claim = self._install(condition)
         self._allocate(RecoveryField.IS_MARKED, self.size, 1)
         context[RecoveryField.QUEUE_END] = context[RecoveryField.IS_SATISFIED] = 0
         for state_id in self._bailouts("seed"):
             if self._is_symmetric:
                 reason = "compiled code cannot evaluate this condition in every state"
-                raise SymmetryUnsound(Cause(reason, None, condition.claim.function.span))
+                raise SymmetryUnsound(Cause(reason, None, claim.function.span))
             try:
                 is_true = condition.is_true_in(self._state(state_id))
             except PropositionError:
@@ -195,14 +195,16 @@ class NativeRecoveryGraph:
         first = self._call("first_unmarked", context.address, self.size)
         return first if first < self.size else None
 
-    def _install(self, condition: RecoveryCondition) -> None:
+    def _install(self, condition: Condition) -> Claim:
         """Make the condition the only entry of the claim table.  Raises: `Unsupported`."""
-        index = [claim.name for claim in self._claims].index(condition.claim.name)
-        arguments = [to_value(argument) for argument in condition.arguments]
-        entry = encode_entry(index, self._claims[index], arguments, entry_words(self._claims))
+        index = [claim.name for claim in self._claims].index(condition.name)
+        entry = encode_entry(
+            index, self._claims[index], condition.values, entry_words(self._claims)
+        )
         self._table = (ctypes.c_uint64 * len(entry))(*entry)
         self._context[RecoveryField.CONDITION_TABLE] = ctypes.addressof(self._table)
         self._context[RecoveryField.CONDITION_COUNT] = 1
+        return self._claims[index]
 
     def path(self, state_id: int) -> list[InternedState]:
         """Return a path of real steps through the orbits on the way to the state."""

@@ -46,6 +46,7 @@ _RULES: Final[Mapping[str, str]] = {
     "recoverable": "A condition can no longer be reached from some state.",
     "refinement": "A step matches no abstract action, or an abstract action is never taken.",
     "deadlock": "Deadlock: no action is enabled in a non-final state.",
+    "stuck": "An instance of a process is blocked forever.",
     "evaluation": "An action or a claim raises an error.",
     "cover": "A cover is unreachable.",
     "variant": "A variant does not violate exactly the claims it declares.",

@@ -22,6 +22,7 @@ _VACUITY_KINDS: Final[Mapping[type, str]] = {
     vacuity.UnsatisfiedPremise: "unsatisfied premise",
     vacuity.ForcedFault: "forced fault",
     vacuity.RecoveryByFault: "recovery by fault",
+    vacuity.StuckInstance: "stuck instance",
 }
 
 
@@ -33,6 +34,7 @@ def vacuity_trace(untested: vacuity.VacuousPass) -> Trace | None:
         vacuity.MaskedDeadlock
         | vacuity.NoFairBehaviour
         | vacuity.RecoveryByFault
+        | vacuity.StuckInstance
         | vacuity.UnsatisfiedPremise,
     )
     return why.trace if has_trace else None
@@ -58,6 +60,8 @@ def untested_message(
     untested: vacuity.VacuousPass, module: Module, sources: Mapping[str, SourceFile]
 ) -> str:
     """Return `vacuity_line` with a lead-in, for reports that have no label column."""
+    if isinstance(untested.cause, vacuity.StuckInstance):
+        return vacuity_line(untested, module, sources)
     lead = "vacuous liveness" if untested.is_vacuous_liveness else "vacuous claim"
     return f"{lead}: {vacuity_line(untested, module, sources)}"
 
@@ -79,7 +83,9 @@ def vacuity_json(
     }
     if untested.is_vacuous_liveness:
         entry["vacuous"] = _VACUITY_KINDS[type(untested.cause)]
-    if isinstance(untested.cause, vacuity.ForcedFault | vacuity.RecoveryByFault):
+    if isinstance(
+        untested.cause, vacuity.ForcedFault | vacuity.RecoveryByFault | vacuity.StuckInstance
+    ):
         entry["faults"] = list(untested.cause.faults)
     return entry
 
@@ -97,6 +103,9 @@ def vacuity_span(untested: vacuity.VacuousPass, module: Module) -> Span:
         return untested.cause.condition.span
     if isinstance(untested.cause, vacuity.MaskedDeadlock):
         return module.action(untested.cause.actions[0]).function.span
+    if isinstance(untested.cause, vacuity.StuckInstance):
+        path, line = untested.cause.site
+        return Span(path, line, 1, line, 1)
     return module.claim_spans()[untested.name]
 
 
@@ -134,6 +143,8 @@ def _vacuity_message(
             lead = binding_lead(binding)
             needed = f"recovery needs the fault {_join_quoted(faults, 'or')}"
             return f"{lead}after {steps_text(trace.depth)}, {needed}, which may never happen"
+        case vacuity.StuckInstance(message):
+            return f"after this run {message}"
         case _:
             assert_never(untested.cause)
 

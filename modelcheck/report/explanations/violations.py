@@ -80,6 +80,8 @@ def explain_violation(
             return _explain_refinement_failure(abstract, verdict.unmatched, width)
         case ClaimKind.DEADLOCK:
             return _explain_deadlock(module, formatter, trace)
+        case ClaimKind.STUCK:
+            return wrap_words(verdict.message or "", width)
         case ClaimKind.EVALUATION:
             message = verdict.message or ""
             if exceeded_bound_advice(module, trace) is not None:

@@ -6,11 +6,17 @@ from collections.abc import Iterator
 from itertools import chain
 from typing import assert_never
 
+from modelcheck.ir.claims import STUCK
 from modelcheck.ir.stmt import Function
 from modelcheck.ir.values import MapValue, Value, format_value, sorted_canonically
 from modelcheck.report import phrases
 from modelcheck.report.explanations import liveness
-from modelcheck.report.explanations.vacuity import constraint_exit_text, vacuity_line, vacuity_trace
+from modelcheck.report.explanations.vacuity import (
+    constraint_exit_text,
+    vacuity_line,
+    vacuity_span,
+    vacuity_trace,
+)
 from modelcheck.report.explanations.violations import explain_violation_unwrapped
 from modelcheck.report.html import trace_view
 from modelcheck.report.html.headline import Headline, find_livelock, violation_headline
@@ -24,13 +30,14 @@ from modelcheck.report.html.view_model import (
     ValueChange,
     VerdictView,
 )
-from modelcheck.report.notes import python_tier_note
+from modelcheck.report.notes import python_tier_note, stuck_skipped_text
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.report.terminal import LabeledRows, RenderOptions
 from modelcheck.report.text.check import add_statistics, titled_report
 from modelcheck.report.text.prove import cti_text, model_scope_text, required_assumption_text
 from modelcheck.report.traces.step_table import format_step
 from modelcheck.semantics.results import verdict as verdicts
+from modelcheck.semantics.results.vacuity import StuckInstance
 from modelcheck.semantics.trace import Binding, Trace, format_binding
 
 _STATISTICS_WIDTH = 90
@@ -73,7 +80,7 @@ def build_spec_view(outcome: Outcome, text: str) -> SpecView:
         reason=outcome.reason or "",
         model=model_scope_text(outcome),
         verdicts=(*_verdict_views(outcome), *_vacuity_views(outcome), *_lemma_views(outcome)),
-        findings=(*(violations or reached), *_constraint_exit_views(outcome)),
+        findings=(*(violations or reached), *_vacuity_trace_views(outcome)),
         figures=statistics.text(),
         text=text,
         is_proof=result.method.is_proof,
@@ -133,25 +140,30 @@ def _vacuity_views(outcome: Outcome) -> Iterator[VerdictView]:
         yield VerdictView(
             "untested", vacuous_pass.name, "", line.removeprefix(f"{vacuous_pass.name}: ")
         )
+    if skipped := stuck_skipped_text(outcome.result):
+        yield VerdictView("note", STUCK, "", f"not run{skipped.removeprefix(STUCK)}")
     for note in outcome.history_notes:
         yield VerdictView("note", note.guarantees[0].rpartition(".")[0], "", note.text)
 
 
-def _constraint_exit_views(outcome: Outcome) -> Iterator[TraceResultView]:
-    """Yield each distinct trace to the cut that makes a liveness claim vacuous."""
+def _vacuity_trace_views(outcome: Outcome) -> Iterator[TraceResultView]:
+    """Yield each distinct trace to a stuck instance, or to a cut that makes a claim vacuous."""
     module, sources, shown = outcome.module, outcome.sources, set["Trace"]()
     for vacuous_pass in outcome.result.untested:
         trace = vacuity_trace(vacuous_pass)
-        if trace is None or trace in shown or not vacuous_pass.ends_at_cut:
+        is_stuck = isinstance(vacuous_pass.cause, StuckInstance)
+        if trace is None or trace in shown or not (vacuous_pass.ends_at_cut or is_stuck):
             continue
         shown.add(trace)
-        span = module.claim_spans()[vacuous_pass.name]
+        span = module.claim_spans().get(vacuous_pass.name) or vacuity_span(vacuous_pass, module)
         yield TraceResultView(
             is_violation=False,
-            name=f"the cut ({vacuous_pass.name})",
+            name=STUCK if is_stuck else f"the cut ({vacuous_pass.name})",
             sentence=vacuity_line(vacuous_pass, module, sources),
             place=f"{span.path}:{span.line}",
-            length=constraint_exit_text(trace),
+            length=phrases.trace_length_text(outcome, trace)
+            if is_stuck
+            else constraint_exit_text(trace),
             model=phrases.model_text(outcome),
             trace=_witness_view(outcome, vacuous_pass.name, (), trace),
         )

@@ -16,7 +16,12 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Module
 from modelcheck.report import phrases
 from modelcheck.report.explanations.vacuity import vacuity_line, vacuity_trace
-from modelcheck.report.notes import cross_check_rows, python_tier_note, sharding_rows
+from modelcheck.report.notes import (
+    cross_check_rows,
+    python_tier_note,
+    sharding_rows,
+    stuck_skipped_text,
+)
 from modelcheck.report.results.outcome import Outcome, OverallVerdict
 from modelcheck.report.terminal import LabeledRows, RenderOptions, Style, table_lines, wrap_words
 from modelcheck.semantics.results import verdict as verdicts
@@ -68,6 +73,7 @@ def text_report(outcome: Outcome, options: RenderOptions) -> str:
     for label, text in sharding_rows(result):
         footer.add_wrapped(label, text)
     _add_python_tier_note(footer, outcome, options)
+    footer.add_wrapped("not run", stuck_skipped_text(result))
     if not result.is_refuted:
         for name, depth in violated:
             footer.add_lines("look", phrases.debug_command_lines(outcome, name, depth))
@@ -253,7 +259,8 @@ def _add_coverage_warnings(rows: LabeledRows, outcome: Outcome) -> None:
             missed = ", ".join(coverage.missed)
             text = f"{missed} of {coverage.abstract}: {coverage.name} may be vacuous"
             rows.add_wrapped("not matched", text, Style.BAD)
-    if not any(kind.is_selectable for kind in outcome.module.claim_kinds().values()):
+    has_claims = any(kind.is_selectable for kind in outcome.module.claim_kinds().values())
+    if not (has_claims or any(claim.kind is ClaimKind.STUCK for claim in result.properties)):
         rows.add("no claims", "checked only for deadlocks and evaluation errors")
     raises = any(claim.kind is ClaimKind.EVALUATION for claim in result.properties)
     never = [phrases.located_action(outcome.module, x.name) for x in result.actions if not x.taken]

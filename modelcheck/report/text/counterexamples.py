@@ -164,9 +164,11 @@ def _fairness_block(
 def add_deadlock_rows(
     rows: LabeledRows, module: Module, result: PropertyResult, options: RenderOptions
 ) -> None:
-    """Add the rows `state` and `blocked`, if `result` is a deadlock."""
+    """Add the rows `state` and `blocked`, if `result` is a deadlock or a stuck instance."""
     verdict = result.verdict
-    if result.kind is not ClaimKind.DEADLOCK or not isinstance(verdict, Violated):
+    if result.kind not in {ClaimKind.DEADLOCK, ClaimKind.STUCK} or not isinstance(
+        verdict, Violated
+    ):
         return
     last = verdict.trace.steps[-1]
     hidden = hidden_fields(module, last)

@@ -184,6 +184,11 @@ class _NativeCheck:
         if (cause := safety.initial_states.fallback_reason) is not None:
             slowdowns.insert(0, Slowdown(cause, (Effect.INITIAL_STATES,)))
         result = replace(result, slowdowns=merge_slowdowns(slowdowns))
+        if self.options.checks_stuck(self.module):
+            from modelcheck.runner.drivers.native_recovery import check_stuck_natively  # slow
+
+            with use_context(system.context):
+                result = check_stuck_natively(search, capacities, safety, result)
         return result, safety.result.sets_shared_bit(code.bits)
 
     def _memo_key(self) -> tuple[str, Options]:

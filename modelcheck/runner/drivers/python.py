@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import cache, partial
+from itertools import filterfalse
 from typing import Final
 
 from modelcheck import limits
@@ -27,7 +28,7 @@ from modelcheck.liveness.acyclic.path_check import check_path
 from modelcheck.liveness.checker import check_liveness
 from modelcheck.liveness.early_detection import EarlyDetection
 from modelcheck.liveness.lasso_finder import PythonStateGraph
-from modelcheck.liveness.recovery import BackwardSearch, RecoveryCondition, check_recovery
+from modelcheck.liveness.recovery import BackwardSearch, Condition, check_recovery
 from modelcheck.liveness.result import LivenessResult, merge_results
 from modelcheck.liveness.safety_vacuity import (
     hidden_deadlock_diagnostic,
@@ -135,8 +136,20 @@ class _SpecSearch(SequentialBFS):
             stopped = self.run()
             liveness = self._check_liveness(self._counts, self._options, self._deadline, stopped)
             liveness = self._early.finish(liveness, stopped, self._counts, self._check_liveness)
-            recovery = self._check_recovery(stopped)
-            return merge_results(merge_results(self.build_result(stopped), recovery), liveness)
+            graph = cache(partial(self._recovery_graph, stopped))
+            recovery = self._check_recovery(graph, stopped)
+            result = merge_results(merge_results(self.build_result(stopped), recovery), liveness)
+            if not self._options.checks_stuck(self._module):
+                return result
+            from modelcheck.liveness.stuck_instances import check_stuck  # only for processes
+
+            return check_stuck(
+                result,
+                self.system,
+                self._options,
+                lambda conditions, _: ((graph(None), condition) for condition in conditions),
+                self._deadline,
+            )
 
     def checks_steps(self) -> bool:
         return self._evaluator.checks_steps or self._coverage.needs_steps
@@ -216,16 +229,18 @@ class _SpecSearch(SequentialBFS):
         unexpanded = [state for state in self._initial if state not in ids]
         return check_liveness(self.system, graph, lambda: unexpanded, options, stopped, deadline)
 
-    def _check_recovery(self, stopped: verdicts.Reason | None) -> LivenessResult:
+    def _recovery_graph(
+        self, stopped: verdicts.Reason | None, size: int | None
+    ) -> PythonRecoveryGraph:
+        expanded = self._states[: min(self._expanded, size or self._expanded)]
+        is_excluded = self._evaluator.excludes_step
+        cutoff = stopped if size is None else verdicts.Reason.STATES
+        return PythonRecoveryGraph(self.system, expanded, self._path_to, is_excluded, cutoff)
+
+    def _check_recovery(
+        self, graph: Callable[[int | None], PythonRecoveryGraph], stopped: verdicts.Reason | None
+    ) -> LivenessResult:
         system = self.system
-
-        @cache
-        def graph(size: int | None) -> PythonRecoveryGraph:
-            expanded = self._states[: min(self._expanded, size or self._expanded)]
-            is_excluded = self._evaluator.excludes_step
-            cutoff = stopped if size is None else verdicts.Reason.STATES
-            return PythonRecoveryGraph(system, expanded, self._path_to, is_excluded, cutoff)
-
         return check_recovery(
             system,
             self._options,
@@ -314,38 +329,46 @@ class PythonRecoveryGraph:
                 else:
                     self._predecessors[target].append(source)
 
-    def search_backward(self, condition: RecoveryCondition) -> BackwardSearch:
+    def search_backward(self, condition: Condition) -> BackwardSearch:
         """Search backward from the condition and from the unknown targets."""
-        goals: set[int] = set()
-        for state_id, state in enumerate(self._states):
+        reached: set[int] = set()
+        ids, is_satisfied = range(self.size), False
+        # Unless an error must be found, deep goals spare most evaluations.
+        for state_id in (
+            ids if condition.can_raise else filterfalse(reached.__contains__, ids[::-1])
+        ):
             try:
-                if condition.is_true_in(state):
-                    goals.add(state_id)
+                if condition.is_true_in(self._states[state_id]):
+                    is_satisfied = True
+                    self._propagate({state_id} - reached, reached, {})
             except PropositionError:
                 return BackwardSearch(first_error=state_id)
-        reached = {*goals, self.size}
-        first = self._propagate(reached, {})
+        self._propagate({self.size}, reached, {})
+        first = next(filterfalse(reached.__contains__, ids), None)
         if first is None or not self._fault_steps:
-            return BackwardSearch(first, bool(goals))
+            return BackwardSearch(first, is_satisfied)
         faults: set[int] = set()
         by_fault: dict[int, list[int]] = {}
         for source, action, target in self._fault_steps:
             by_fault.setdefault(target, []).append(source)
             if target in reached and source not in reached:
                 faults.add(action)
-        lost = self._propagate(reached, by_fault)
-        return BackwardSearch(lost, bool(goals), None, first, frozenset(faults))
+        self._propagate(reached, reached, by_fault)
+        lost = next(filterfalse(reached.__contains__, ids), None)
+        return BackwardSearch(lost, is_satisfied, None, first, frozenset(faults))
 
-    def _propagate(self, reached: set[int], more_predecessors: dict[int, list[int]]) -> int | None:
-        """Add the states that lead to one in `reached`; return the first that does not."""
-        worklist = list(reached)
+    def _propagate(
+        self, goals: set[int], reached: set[int], more_predecessors: dict[int, list[int]]
+    ) -> None:
+        """Add to `reached` the goals, and the states that lead to one."""
+        worklist = list(goals)
+        reached.update(worklist)
         while worklist:
             target = worklist.pop()
             for source in (*self._predecessors[target], *more_predecessors.get(target, ())):
                 if source not in reached:
                     reached.add(source)
                     worklist.append(source)
-        return next((state_id for state_id in range(self.size) if state_id not in reached), None)
 
     def path(self, state_id: int) -> list[InternedState]:
         """Return a shortest path to the state."""

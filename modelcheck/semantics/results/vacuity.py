@@ -122,8 +122,19 @@ class RecoveryByFault:
     trace: Trace
 
 
+@dataclass(frozen=True, slots=True)
+class StuckInstance:
+    """After `trace`, an instance waits at the path and line `site` until one of the `faults`."""
+
+    message: str
+    trace: Trace
+    site: tuple[str, int]
+    is_server: bool
+    faults: tuple[str, ...]
+
+
 LivenessVacuityCause: TypeAlias = (
-    NoFairBehaviour | UnsatisfiedPremise | ForcedFault | RecoveryByFault
+    NoFairBehaviour | UnsatisfiedPremise | ForcedFault | RecoveryByFault | StuckInstance
 )
 
 VacuityCause: TypeAlias = (

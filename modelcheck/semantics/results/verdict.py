@@ -417,6 +417,8 @@ class Result:
     """What was compared with a live instance of the class."""
     is_liveness_reduced: bool = field(default=False, compare=False)
     """Whether safety checks on an acyclic graph decided temporal claims."""
+    stuck_skipped: Reason | None = field(default=None, compare=False)
+    """Why a finished search was not followed by the check for stuck instances."""
 
     @property
     def violations(self) -> list[tuple[PropertyResult, Violated]]:

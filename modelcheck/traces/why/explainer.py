@@ -103,8 +103,10 @@ def _make_oracle(
     system: TransitionSystem, name: str, binding: Binding, max_states: int, *, is_lasso: bool
 ) -> oracles.Oracle:
     module = system.program.module
-    for recoverable in module.recoverable_claims({name}):
-        return oracles.RecoveryOracle(system, recoverable, binding, max_states)
+    if module.has_stuck_check({name}):
+        return oracles.StuckOracle(system, name, binding, max_states)
+    if module.recoverable_claims({name}):
+        return oracles.RecoveryOracle(system, name, binding, max_states)
     candidates = (*module.temporal, *(module.refinements if is_lasso else ()))
     claim = next((candidate for candidate in candidates if candidate.name == name), None)
     if claim is None:

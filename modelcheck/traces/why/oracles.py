@@ -12,10 +12,11 @@ from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.parameter_domains import claim_bindings
 from modelcheck.engines.python.transition_system import StepTarget, TransitionSystem
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.module import Claim, Refinement
+from modelcheck.ir.module import Refinement
 from modelcheck.ir.temporal import Temporal
 from modelcheck.liveness.lasso_validation import LassoEvaluator
-from modelcheck.liveness.recovery import ForwardSearch, RecoveryCondition, future_of
+from modelcheck.liveness.recovery import Condition, ForwardSearch, RecoveryCondition, future_of
+from modelcheck.liveness.stuck_instances import describe_stuck, progress_conditions
 from modelcheck.semantics.results.analyses import StarvedAction
 from modelcheck.semantics.results.verdict import PropertyResult, Violated
 from modelcheck.semantics.trace import Binding, Trace
@@ -178,23 +179,26 @@ class RecoveryOracle(Oracle):
     """
 
     def __init__(
-        self, system: TransitionSystem, claim: Claim, binding: Binding, max_states: int
+        self, system: TransitionSystem, name: str, binding: Binding, max_states: int
     ) -> None:
         """Allow each forward search up to `max_states` states."""
-        self._claim, self._binding = claim, binding
-        bindings = claim_bindings(claim.function, system.program)
-        conditions = (RecoveryCondition(system, claim, arguments) for arguments in bindings)
-        condition = next((bound for bound in conditions if bound.binding == binding), None)
-        self._condition = condition
-        self._search = None if condition is None else ForwardSearch(condition, max_states)
+        self._name, self._binding = name, binding
+        self._searches = {x: ForwardSearch(x, max_states) for x in self._conditions(system)}
         self._reported: StepTarget | None = None
         self.viability = self
 
+    def _conditions(self, system: TransitionSystem) -> Sequence[Condition]:
+        (claim,) = system.program.module.recoverable_claims({self._name})
+        bindings = claim_bindings(claim.function, system.program)
+        conditions = (RecoveryCondition(system, claim, arguments) for arguments in bindings)
+        return [bound for bound in conditions if bound.binding == self._binding]
+
     def can_recover(self, state: StepTarget) -> bool | None:
         """Return whether the condition is reachable from the state, or `None` if undecided."""
-        if self._search is None or isinstance(state, StepError):
+        if isinstance(state, StepError):
             return True
-        return self._search.can_recover(state)
+        answers = [search.can_recover(state) for search in self._searches.values()]
+        return False not in answers and (None if None in answers else True)
 
     def is_viable(self, states: Sequence[InternedState]) -> bool:
         """Return whether the last state can recover.  Raises: `ViabilityUnknown`."""
@@ -223,7 +227,22 @@ class RecoveryOracle(Oracle):
 
     def property_result(self, subtrace: delta_debugging.Subtrace, trace: Trace) -> PropertyResult:
         last, future = subtrace.transitions[-1].target, None
-        if self._condition is not None and not isinstance(last, StepError):
-            future = future_of(self._condition, last)
+        if not isinstance(last, StepError):
+            future = next((future_of(condition, last) for condition in self._searches), None)
         verdict = Violated(trace, self._binding, future=future)
-        return PropertyResult(self._claim.name, self._claim.kind, verdict)
+        return PropertyResult(self._name, ClaimKind.RECOVERABLE, verdict)
+
+
+class StuckOracle(RecoveryOracle):
+    """A `RecoveryOracle` for `stuck`, with a condition for each instance that is not a server."""
+
+    def _conditions(self, system: TransitionSystem) -> Sequence[Condition]:
+        self._instances = [x for x in progress_conditions(system) if not x.is_server]
+        return self._instances
+
+    def property_result(self, subtrace: delta_debugging.Subtrace, trace: Trace) -> PropertyResult:
+        last, message = subtrace.transitions[-1].target, "an instance is blocked forever"
+        if not isinstance(last, StepError):
+            stuck = (x for x in self._instances if self._searches[x].can_recover(last) is False)
+            message = next((describe_stuck(self._instances, last, x) for x in stuck), message)
+        return PropertyResult(self._name, ClaimKind.STUCK, Violated(trace, (), message))
