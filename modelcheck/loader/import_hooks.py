@@ -23,7 +23,6 @@ from contextlib import (
     suppress,
 )
 from contextvars import ContextVar
-from functools import lru_cache
 from importlib.abc import Loader, MetaPathFinder
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from importlib.util import decode_source
@@ -38,8 +37,7 @@ from modelcheck.loader import user_modules
 from modelcheck.loader.syntax import canonical_iteration
 from modelcheck.loader.syntax.exception_handlers import protect_guards
 from modelcheck.loader.syntax.parameters import LiteralValue, substitute_matching
-from modelcheck.loader.syntax.parsed_module import with_processes_expanded
-from modelcheck.loader.syntax.traversal import CACHED_MODULES
+from modelcheck.loader.syntax.parsed_module import cached_by_source, with_processes_expanded
 from modelcheck.source.span import SourceFile
 
 ParameterOverrides: TypeAlias = Mapping[str, Mapping[str, LiteralValue]]
@@ -371,11 +369,11 @@ class _RewritingLoader(_UserModuleLoader):
     def get_code(self, fullname: str) -> CodeType:
         """Compile the source, ignoring any cached bytecode."""
         filename = self.get_filename(fullname)
-        data = self.get_data(filename)
+        source = SourceFile(filename, decode_source(self.get_data(filename)))
         rewrite, expands = self._instrumentation.rewrite, self._instrumentation.expands
         if self._values:
-            return _compile_with_overrides(filename, data, self._values, rewrite, expands=expands)
-        return _compile_with_defaults(filename, data, rewrite, expands=expands)
+            return _compile_with_overrides(source, self._values, rewrite, expands=expands)
+        return _compile_with_defaults(source, rewrite, expands=expands)
 
     def exec_module(self, module: ModuleType) -> None:
         """Execute the module with the globals that the rewritten code needs."""
@@ -388,27 +386,27 @@ def precompile_components(rewrite: _Rewrite) -> None:
     """Compile the bundled modules for the cross-check once, so that forked children need not."""
     for package in user_modules.COMPONENT_PACKAGES:
         for file in (user_modules.PACKAGE_FOLDER / package).rglob("*.py"):
-            _compile_with_defaults(str(file), file.read_bytes(), rewrite, expands=False)
+            source = SourceFile(str(file), decode_source(file.read_bytes()))
+            _compile_with_defaults(source, rewrite, expands=False)
 
 
-@lru_cache(maxsize=3 * CACHED_MODULES)  # for each of the rewrites
-def _compile_with_defaults(
-    filename: str, data: bytes, rewrite: _Rewrite, *, expands: bool
-) -> CodeType:
-    return _compile_with_overrides(filename, data, {}, rewrite, expands=expands)
+@cached_by_source
+def _compile_with_defaults(source: SourceFile, rewrite: _Rewrite, *, expands: bool) -> CodeType:
+    return _compile_with_overrides(source, {}, rewrite, expands=expands)
 
 
 def _compile_with_overrides(
-    filename: str,
-    data: bytes,
+    source: SourceFile,
     values: Mapping[str, LiteralValue],
     rewrite: _Rewrite,
     *,
     expands: bool,
 ) -> CodeType:
-    tree, source = ast.parse(data, filename), SourceFile(filename, decode_source(data))
+    tree = ast.parse(source.text, source.path)
     if expands:
         tree = with_processes_expanded(tree, source)
     if values:
         tree = substitute_matching(tree, source, values)
-    return compile(protect_guards(rewrite(tree)), filename, "exec", dont_inherit=True, optimize=0)
+    return compile(
+        protect_guards(rewrite(tree)), source.path, "exec", dont_inherit=True, optimize=0
+    )

@@ -9,6 +9,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import takewhile
+from pathlib import Path
 from types import FunctionType
 
 from modelcheck.lang import Component, Spec
@@ -176,6 +177,36 @@ def _find_unexpanded_members(module: UserModule, classes: list[type]) -> Iterato
             )
         for problem, hint in problems:
             yield UnsupportedInProcess(problem, hint, span=_definition_span(cls.__name__, module))
+
+
+def check_replaced_helpers(
+    cls: type, namespaces: Sequence[Mapping[str, object]], span: Span
+) -> Iterator[Diagnostic]:
+    """Diagnose each inlined function that an assignment has replaced (MC380)."""
+    members: list[tuple[str, object, object]] = []
+    for layout in processes_of(cls):
+        members += (
+            (f"{base.__qualname__}.{name}", base.__module__, vars(base)[name])
+            for base in cls.__mro__
+            for name in layout.helpers
+            if hasattr(vars(base).get(name), "__get__") or callable(vars(base).get(name))
+        )
+        for site in layout.inlined:
+            owner, _, name = site.function.rpartition(".")
+            for scope in namespaces:
+                if Path(str(scope.get("__file__"))).resolve() == Path(site.file):
+                    member = getattr(scope.get(owner), name, None) if owner else scope.get(name)
+                    members.append((site.function, scope["__name__"], member))
+    replaced = {
+        name
+        for name, module, member in members
+        # `functools.wraps` copies the names of a function, but not those of its code.
+        if not isinstance(member, FunctionType)
+        or (member.__code__.co_qualname, member.__globals__["__name__"]) != (name, module)
+    }
+    for name in sorted(replaced):
+        problem = f"`{name}` is replaced after its definition, but a process has inlined it"
+        yield UnsupportedInProcess(problem, "override it with a `def` in a subclass", span=span)
 
 
 def _definition_span(name: str, module: UserModule) -> Span:

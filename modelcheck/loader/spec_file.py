@@ -19,7 +19,7 @@ from modelcheck.loader.errors.loading import NoSpec, SeveralSpecs, UnknownClass
 from modelcheck.loader.execution import ExecutedModule, ModuleRunner, UserModule
 from modelcheck.loader.import_hooks import ParameterOverrides
 from modelcheck.loader.parameter_overrides import evaluate_overrides, split_history_settings
-from modelcheck.loader.redefinitions import check_unreachable_definitions
+from modelcheck.loader.redefinitions import check_replaced_helpers, check_unreachable_definitions
 from modelcheck.loader.syntax.parameters import (
     Declarations,
     EnumLiteral,
@@ -264,6 +264,11 @@ def load_spec_file(
     ]:
         raise SpecError(*diagnostics)
     specs = find_spec_classes(tree, source, namespace, runner.name)
+    namespaces = [namespace, *(x.namespace for x in imported.values()), *executed.external.values()]
+    if diagnostics := [
+        x for it in specs for x in check_replaced_helpers(it.cls, namespaces, it.span)
+    ]:
+        raise SpecError(*diagnostics)
     if requires_spec and not specs:
         problem = "has no class that derives from `Spec`"
         raise SpecError(NoSpec(source.path, problem, span=file_span(source.path)))

@@ -7,11 +7,11 @@ import linecache
 import re
 import sys
 import warnings
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
-from functools import lru_cache
+from functools import lru_cache, wraps
 from types import CodeType
-from typing import Final, NamedTuple
+from typing import Concatenate, Final, NamedTuple, ParamSpec, TypeVar
 
 from modelcheck.ir.claims import ROLES
 from modelcheck.loader.errors.loading import InvalidDecoratorArguments, NoSpec, SortWithoutSize
@@ -22,6 +22,7 @@ from modelcheck.loader.syntax.parameters import Declarations, find_parameters
 from modelcheck.loader.syntax.parser import compile_tree, parse, reporting_deep_nesting
 from modelcheck.loader.syntax.traversal import (
     CACHED_MODULES,
+    all_names,
     module_classes,
     scope_statements,
     walk,
@@ -29,8 +30,12 @@ from modelcheck.loader.syntax.traversal import (
 from modelcheck.source.diagnostic import Diagnostic, SpecError
 from modelcheck.source.span import SourceFile, file_span
 
+_P = ParamSpec("_P")
+_R = TypeVar("_R")
+
 _DEFINES_PROCESS: Final = re.compile(r"""@[\w.]*process\b|->[ "'\w.]*Steps\b""")
-_USES_PROCESS: Final = re.compile(r"\.(?:at|local|restart|stop)\(")
+_USES_PROCESS: Final = re.compile(r"\.(?:at|local|restart|stop|throw)\(")
+_IMPORTS: Final = re.compile(r"(?m)(?:^|[;:])\s*(?:from\s+([\w.]+)\s+import|import\s+([\w., ]+))")
 _LIBRARIES: Final = sys.stdlib_module_names | {"modelcheck", "annotated_types"}
 
 _SORTS: Final = ("Symmetric", "Ordered")
@@ -76,7 +81,20 @@ class ParsedModule(NamedTuple):
     refined: tuple[str, ...]
 
 
-@lru_cache(maxsize=CACHED_MODULES)
+def cached_by_source(
+    function: Callable[Concatenate[SourceFile, _P], _R],
+) -> Callable[Concatenate[SourceFile, _P], _R]:
+    """Cache a function of a file, unless its expansion reads other files, which may be edited."""
+    cached: Callable[..., _R] = lru_cache(maxsize=3 * CACHED_MODULES)(function)  # three rewrites
+
+    @wraps(function)
+    def call(source: SourceFile, /, *arguments: _P.args, **keywords: _P.kwargs) -> _R:
+        return (function if _reads_user_modules(source) else cached)(source, *arguments, **keywords)
+
+    return call
+
+
+@cached_by_source
 def parse_module(source: SourceFile) -> ParsedModule:
     """Parse and validate a spec file.
 
@@ -96,7 +114,7 @@ def parse_module(source: SourceFile) -> ParsedModule:
     return ParsedModule(tree, declarations, tuple(refined))
 
 
-@lru_cache(maxsize=CACHED_MODULES)
+@cached_by_source
 def cached_ast(source: SourceFile) -> ast.Module:
     """Return the shared result of `parse_expanded`, which must not be modified."""
     return parse_expanded(source)
@@ -124,7 +142,7 @@ def _tree_or_empty(source: SourceFile) -> ast.Module:
 
 def with_processes_expanded(tree: ast.Module, source: SourceFile) -> ast.Module:
     """Expand the processes of `tree` in place; the pass is imported only if it may find any."""
-    if not (_DEFINES_PROCESS.search(source.text) or _may_inherit_processes(tree, source)):
+    if not (_DEFINES_PROCESS.search(source.text) or _reads_user_modules(source)):
         return tree
     from modelcheck.loader.syntax.processes.expansion import expand_processes
 
@@ -132,12 +150,21 @@ def with_processes_expanded(tree: ast.Module, source: SourceFile) -> ast.Module:
         return expand_processes(tree, source)
 
 
-def _may_inherit_processes(tree: ast.Module, source: SourceFile) -> bool:
-    """Return whether a module may use imported processes, or need a `@final` for two bases."""
-    if not (_USES_PROCESS.search(source.text) or any(x.bases[1:] for x in module_classes(tree))):
-        return False
+@lru_cache(maxsize=3 * CACHED_MODULES)
+def _reads_user_modules(source: SourceFile) -> bool:
+    """Return whether a module may inline imported code into a process, or inherit one."""
+    modules = (x for match in _IMPORTS.findall(source.text) for x in "".join(match).split(","))
+    if all(re.split(r"[. ]", name.strip())[0] in _LIBRARIES for name in modules):
+        return False  # without parsing
+    if _DEFINES_PROCESS.search(source.text) or _USES_PROCESS.search(source.text):
+        return True
+    with warnings.catch_warnings(action="ignore"):
+        tree = parse(source)
     imports = imported_names(scope_statements(tree.body))
-    return any(ref.label.partition(".")[0] not in _LIBRARIES for _, ref in imports)
+    known = {name for name, ref in imports if ref.label.partition(".")[0] in _LIBRARIES}
+    known.update(cls.name for cls in module_classes(tree))
+    bases = (getattr(x, "value", x) for cls in module_classes(tree) for x in cls.bases)
+    return not known.issuperset(all_names(*bases))
 
 
 @lru_cache(maxsize=CACHED_MODULES)
@@ -146,7 +173,7 @@ def declaration_errors(source: SourceFile) -> tuple[Diagnostic, ...]:
     return tuple(_check_declarations(cached_ast(source), source))
 
 
-@lru_cache(maxsize=CACHED_MODULES)
+@cached_by_source
 def cached_code(source: SourceFile, filename: str) -> CodeType:
     """Compile `source` with canonical iteration order; debuggers will show `filename`.
 

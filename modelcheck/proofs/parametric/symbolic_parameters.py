@@ -139,7 +139,10 @@ def _reject_saved_bounds(spec: LoadedSpec, dependencies: Dependencies) -> Iterat
     """Yield MC343 for each loop or annotation that gives a frame the bounds of the loaded model."""
     names = {name for x in processes_of(spec.spec_class) for name in (x.name, *x.helpers)}
     members = (member for cls in _own_classes(spec, dependencies) for member in cls.body)
-    methods = (x for x in members if isinstance(x, ast.FunctionDef) and x.name in names)
+    methods = [x for x in members if isinstance(x, ast.FunctionDef) and x.name in names]
+    lines = {site.line for x in processes_of(spec.spec_class) for site in x.inlined}
+    functions = (x for x in ast.walk(dependencies.tree) if isinstance(x, ast.FunctionDef))
+    methods += (x for x in functions if x.lineno in lines and x not in methods)
     for node in (node for method in methods for node in ast.walk(method)):
         match node:
             case ast.For(iter=part) if has_yield(node):

@@ -50,8 +50,9 @@ class CallResolver:
 
     def is_super(self, node: ast.expr) -> bool:
         program = self.objects.program
-        is_call = isinstance(node, ast.Call) and not node.args
-        return is_call and program.resolve(node.func, program.host) == "builtins.super"
+        if not isinstance(node, ast.Call) or node.args:
+            return False
+        return program.resolve(node.func, program.host) == "builtins.super"
 
     def generator(self, node: ast.YieldFrom, caller: Callee) -> tuple[Callee, ast.Call]:
         """Return what a `yield from` calls.

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import cached_property
 from pkgutil import resolve_name
+from types import new_class
 from typing import Final, NamedTuple, TypeAlias
 
 from modelcheck.lang.intrinsics import Failure
@@ -104,7 +105,8 @@ class Exceptions:
             with suppress(ImportError, AttributeError, ValueError):
                 cls = resolve_name(":".join(name.rsplit(".", 1)))
                 return cls if isinstance(cls, type) and issubclass(cls, BaseException) else None
-        return (definition := self.program.find_class(node, editor)) and self._stand_in(definition)
+        definition = self.program.find_class(node, editor)
+        return None if definition is None else self._stand_in(definition)
 
     def _stand_in(self, cls: Class) -> Error | None:
         if cls not in self._stand_ins:
@@ -112,7 +114,7 @@ class Exceptions:
             bases = [self.resolve(base, cls.editor) for base in cls.node.bases]
             if bases and all(bases):
                 with suppress(TypeError):  # executing the file reports it
-                    error = type(cls.node.name, tuple(filter(None, bases)), {})
+                    error = new_class(cls.node.name, tuple(bases))
                     self._stand_ins[cls], self._definitions[error] = error, cls
         return self._stand_ins[cls]
 

@@ -124,8 +124,8 @@ class FlatProcess:
     def _global_names(self) -> Iterator[str]:
         """Yield the globals that inlined code may read, which no local may hide."""
         has_raise = "raise" in self.editor.source.text
-        for function in (x for x in walk(self.editor.tree) if isinstance(x, ast.FunctionDef)):
-            if has_raise or has_yield(function):
+        for function, home, _ in (x for it in self.objects.functions.values() for x in it):
+            if home is self.editor and (has_raise or has_yield(function)):
                 used = {name.id for statement in function.body for name in free_names(statement)}
                 own = (*generators.assigned_names(function), *bound_names(walk(function.args)))
                 yield from used.difference(own)
@@ -175,7 +175,7 @@ class FlatProcess:
         for problem in generators.unsupported_forms(function, self.cls):
             with editor.recovering():
                 function.editor.reject(*problem)
-        code = self._without_annotations(function, line, annotations := {})
+        code, annotations = self._without_annotations(function, line)
         for node in walk(code):
             if isinstance(node, ast.Yield | ast.YieldFrom | ast.For):
                 file = "" if function.editor is self.function.editor else str(function.editor.path)
@@ -214,9 +214,10 @@ class FlatProcess:
         return [flat.Unbind(line, (*own.values(),)), *self._block(body, replace(scope, body=body))]
 
     def _without_annotations(
-        self, function: Function, line: int, annotations: dict[str, ast.expr]
-    ) -> ast.Module:
-        """Return a copy of a function's body, and move the types of its locals to `annotations`."""
+        self, function: Function, line: int
+    ) -> tuple[ast.Module, dict[str, ast.expr]]:
+        """Return a copy of a function's body without annotations, and the types of its locals."""
+        annotations: dict[str, ast.expr] = {}
         code, plain = ast.Module(clone(function.node.body), []), dict[ast.AST, ast.AST]()
         declarations = (x for x in walk(code) if isinstance(x, ast.AnnAssign))
         for node in sorted(declarations, key=lambda x: (x.lineno, x.col_offset)):
@@ -226,7 +227,7 @@ class FlatProcess:
             statement = ast.Assign([node.target], node.value) if node.value else ast.Pass()
             plain[node] = ast.copy_location(statement, node)
         substitute(code, plain)
-        return code
+        return code, annotations
 
     def _in_place_of(self, name: ast.Name, receiver: ast.expr) -> ast.expr:
         self.editor.place(copy := clone(receiver), name.lineno)
@@ -240,8 +241,8 @@ class FlatProcess:
                     ast.Assign([ast.Name() | ast.Tuple() as target, *_], value)
                     | ast.NamedExpr(target, value)
                     | ast.For(target, value)
-                    | ast.withitem(value, ast.expr() as target)
-                ):
+                    | ast.withitem(value, target)
+                ) if target:
                     for name in bound_names(walk(target)):
                         self._sources[name].append(value)
                 case _:
@@ -271,7 +272,7 @@ class FlatProcess:
                 editor.reject(node, problem, hint, InvalidProcessUse)
 
     def _raising_callee(self, call: ast.Call, scope: _Scope) -> Callee | None:
-        """Return the callee of a plain call that is inlined, since a handler may catch a `raise`."""
+        """Return the callee of a plain call that is inlined since a handler may catch a `raise`."""
         if scope.kept or not scope.blocks:
             return None
         callee = self._resolver.plain(call, scope.callers[-1])
@@ -690,8 +691,8 @@ def _template(label: ast.expr) -> str:
             return "".join(map(_template, parts))
         case ast.BinOp(left, ast.Add(), right) if is_text(label):
             return _template(left) + _template(right)
-        case _:
-            return f"{{{ast.unparse(label.value if isinstance(label, ast.FormattedValue) else label)}}}"
+        case ast.FormattedValue(value) | value:
+            return f"{{{ast.unparse(value)}}}"
 
 
 def _mark_servers(body: Sequence[ast.stmt]) -> None:

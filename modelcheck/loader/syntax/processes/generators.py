@@ -268,11 +268,9 @@ def unsupported_forms(function: Function, cls: Class) -> Iterator[Problem]:
                 yield Problem(
                     node, "a process cannot yield in a `try` with `except*`", "use `except`"
                 )
-            case (
-                ast.match_case(guard=ast.expr() as part)
-                | ast.ExceptHandler(ast.expr() as part)
-                | (ast.Lambda() as part)
-            ) if has_yield(part):
+            case ast.match_case(guard=part) | ast.ExceptHandler(part) | (ast.Lambda() as part) if (
+                isinstance(part, ast.expr) and has_yield(part)
+            ):
                 hint = "write `result = yield from ...` first, and use `result` here"
                 yield Problem(part, "a process cannot yield here", hint)
             case ast.Name(ctx=ast.Del()):

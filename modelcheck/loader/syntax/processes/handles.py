@@ -128,7 +128,7 @@ class HandleRewriter(ast.NodeTransformer):
         if not isinstance(node, ast.Call | ast.Attribute):
             return super().visit(node)
         with self.editor.recovering():
-            node = super().visit(node)
+            return super().visit(node)
         return node
 
     def visit_ClassDef(self, node: ast.ClassDef) -> ast.AST:

@@ -68,7 +68,7 @@ class Program:
             with suppress(ModelcheckError):  # executing the file reports it
                 source = read_source(path, shown)
                 self.editors[path] = ModuleEditor(parse(source), source)
-        return path and self.editors[path]
+        return None if path is None else self.editors[path]
 
     @cached_property
     def modules(self) -> list[ModuleEditor]:
@@ -161,7 +161,7 @@ class Program:
                 return None
 
     def _base(self, node: ast.expr, editor: ModuleEditor) -> Class | None:
-        """Return a base class; of alternatives the first, which is checked once the file has run."""
+        """Return a base class; of alternatives the first, which is checked after execution."""
         options: list[Binding] = [node]
         for option in options:  # grows during iteration
             match self._binding(option, editor):

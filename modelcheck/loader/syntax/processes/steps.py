@@ -96,7 +96,7 @@ class StepEmitter:
     def _try(
         self, node: flow.Protected, stop: flow.Node | None, loops: list[_OpenLoop]
     ) -> tuple[list[ast.stmt], bool]:
-        """Return a real `try`, and then the handlers and the code that follows, as `_block` does."""
+        """Return a real `try`, then the handlers and the code that follows, as `_block` does."""
         editor, line, exceptions = self.editor, node.line, self.graph.process.exceptions
         flags = {
             target: editor.fresh("_caught") for target in dict.fromkeys(node.handlers.values())

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Generator, Iterable, Iterator, Mapping
+from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from itertools import count
 from pathlib import Path
@@ -18,6 +18,7 @@ from modelcheck.loader.syntax.traversal import bound_names, walk
 from modelcheck.source.diagnostic import Diagnostic, SpecError
 from modelcheck.source.span import GENERATED_COLUMN, HasLocation, SourceFile
 
+_N = TypeVar("_N", bound=ast.AST)
 _T = TypeVar("_T")
 
 _LAYOUT_CLASSES: Final = ("Location", "ProcessLayout", "Site", "Slot")
@@ -43,14 +44,14 @@ def clone(value: _T) -> _T:
     return edited(value, **{name: clone(child) for name, child in vars(value).items()})
 
 
-def edited(node: _T, **fields: object) -> _T:
+def edited(node: _N, **fields: object) -> _N:
     """Return a shallow copy of a node, with other values in some fields."""
     copy = type(node).__new__(type(node))
     vars(copy).update(vars(node), **fields)
     return copy
 
 
-def substitute(root: ast.AST, replacements: Mapping[ast.AST, ast.AST | list[ast.stmt]]) -> None:
+def substitute(root: ast.AST, replacements: Mapping[Any, ast.AST | Sequence[ast.stmt]]) -> None:
     """Replace nodes below `root`, in place; a replacement may contain the node that it replaces."""
     for parent in walk(root) if replacements else ():
         for name, child in ast.iter_fields(parent):
