@@ -141,7 +141,7 @@ def _reject_saved_bounds(spec: LoadedSpec, dependencies: Dependencies) -> Iterat
     members = (member for cls in _own_classes(spec, dependencies) for member in cls.body)
     methods = [x for x in members if isinstance(x, ast.FunctionDef) and x.name in names]
     lines = {site.line for x in processes_of(spec.spec_class) for site in x.inlined}
-    functions = (x for x in ast.walk(dependencies.tree) if isinstance(x, ast.FunctionDef))
+    functions = (x for x in ast.walk(parse(spec.file.source)) if isinstance(x, ast.FunctionDef))
     methods += (x for x in functions if x.lineno in lines and x not in methods)
     for node in (node for method in methods for node in ast.walk(method)):
         match node:
