@@ -94,6 +94,8 @@ CPYTHON: Final = {
     "zero of a field": (COUNTER, "a = self.c;Y;a[1] -= 1;Y;assert not a and not self.c"),
     "lambda": (LIST, "n = 1;f = lambda n=n: self.xs[n];Y;assert f() == 2"),
     "exception": ("", "e = Busy(1, retries=2);Y;assert (str(e), e.retries) == ('1 is busy', 2)"),
+    "caught": (DICT, "try: self.d[2];except KeyError as e:; Y; assert e.args == (2,)"),
+    "raised": ("", "try: raise Busy(1, retries=2);except OSError as e:; Y; assert e.retries == 2"),
     "file name": ("", "e = OSError(2, 'no', 'f');Y;assert str(e) == str(OSError(2, 'no', 'f'))"),
     "value": ("", "e = StopIteration(1), SystemExit(2);Y;assert e[0].value + e[1].code == 3"),
     "group": ("", "e = ExceptionGroup('a', [KeyError(1)]);Y;assert e.exceptions[0].args == (1,)"),
@@ -121,6 +123,12 @@ def test_equal_members_of_a_set_differ_in_who_refers_to_them(check: Check) -> No
     )
     # Each waiter is at the start, waits, is woken or is done.
     assert check(members, waiter, waiter, waiter, waker)["distinct"] == 4**3
+
+
+@pytest.mark.parametrize("clause", ["except Exception: pass", "except: Y", "finally: return"])
+def test_a_process_cannot_catch_a_failed_guard(clause: str, check: Check) -> None:
+    report = check(f"{LIST};def wait(self): require(not self.xs)", f"try:; Y; self.wait();{clause}")
+    assert (report["exit_code"], report["distinct"]) == (11, 2)
 
 
 def test_sharing_adds_no_states_if_nothing_shared_is_mutated(check: Check) -> None:
