@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from enum import Enum
 from functools import cached_property
 from heapq import nsmallest
-from itertools import islice
+from itertools import chain, islice
 from typing import Final
 
 from modelcheck.engines.python.value_conversion import Labelled
@@ -117,7 +117,9 @@ class ObjectFormatter:
         if is_a(obj, (set, frozenset)):
             return f"{{{', '.join([*(self(key, depth) for key in _first(obj)), *_omitted(obj)])}}}"
         attributes = getattr(obj, "__dict__", {})
-        parts = (f"{name}={self(value, depth)}" for name, value in attributes.items())
+        named = (f"{name}={self(value, depth)}" for name, value in attributes.items())
+        args = obj.args if is_a(obj, BaseException) else ()
+        parts = chain((self(argument, depth) for argument in args), named)
         return f"{cls.__name__}({', '.join(islice(parts, _MAX_ITEMS))})"
 
 

@@ -84,6 +84,10 @@ CPYTHON: Final = {
     "moved": (JOBS, "a = self.jobs[0];Y;self.jobs.reverse();Y;self.jobs[1].runs = 1;assert a.runs"),
     "snapshot": (JOBS, "for a in tuple(self.jobs):; Y; a.runs = 1;assert self.jobs[1].runs"),
     "is": (JOBS, "a = self.jobs[1];Y;assert a is self.jobs[1] and a is not self.jobs[0]"),
+    "same list": (
+        LIST,
+        "a = self.xs;Y;assert a is self.xs;self.xs = a[:];Y;assert a is not self.xs",
+    ),
     "component": ("box: Box = Box()", "a = self.box;Y;a.items.append(1);Y;assert self.box.items"),
     "in a component": ("box: Box = Box()", "a = self.box.items;Y;a += [1];Y;assert self.box.items"),
     "dict order": (DICT, "a = {2: 0, 1: 0};self.d = a;Y;self.d[0] = 0;Y;assert [*a] == [2, 1, 0]"),
@@ -129,6 +133,18 @@ def test_equal_members_of_a_set_differ_in_who_refers_to_them(check: Check) -> No
 def test_a_process_cannot_catch_a_failed_guard(clause: str, check: Check) -> None:
     report = check(f"{LIST};def wait(self): require(not self.xs)", f"try:; Y; self.wait();{clause}")
     assert (report["exit_code"], report["distinct"]) == (11, 2)
+
+
+def test_a_report_shows_the_arguments_of_an_exception(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    (path := tmp_path / "spec.py").write_text(
+        spec_text("", "e = Busy(1, retries=2);Y;assert not e")
+    )
+    run(["check", str(path)])
+    report = capsys.readouterr().out
+    assert 'e=Busy("1 is busy", 2)' in report
+    assert 'Busy("1 is busy", retries=2)' in report
 
 
 def test_sharing_adds_no_states_if_nothing_shared_is_mutated(check: Check) -> None:

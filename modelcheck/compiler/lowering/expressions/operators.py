@@ -49,6 +49,7 @@ from modelcheck.ir.type_relations import (
     unorderable_component,
 )
 from modelcheck.ir.types import Type
+from modelcheck.lang.processes import processes_of
 from modelcheck.loader.errors import typing
 from modelcheck.loader.errors.expressions import IdentityTest, UnsupportedOperator
 from modelcheck.loader.syntax.traversal import walk
@@ -252,13 +253,26 @@ def lower_compare(node: ast.Compare, scope: Scope) -> Expr:
 def _keeps_identity(type_: Type, scope: Scope) -> bool:
     """Return whether the Python tier preserves `is` on values of a type when it stores a state."""
     return isinstance(type_, ty.BoolType | ty.SortType) or all(
-        isinstance(member, ty.RecordType)
-        and member.mutable
-        and not ty.is_dict_record(member)
-        and not is_frozen(scope.context.classes[member.name])
-        for member in union_members(type_)
-        if member != ty.NONE
+        _has_identity(member, scope) for member in union_members(type_) if member != ty.NONE
     )
+
+
+def _has_identity(type_: Type, scope: Scope) -> bool:
+    """Return whether a type is a mutable dataclass, or a collection that a process may refer to."""
+    match type_:
+        case ty.RecordType(name, mutable=True) if not ty.is_dict_record(type_):
+            return not is_frozen(scope.context.classes[name])
+        case (
+            ty.SetType(frozen=True)
+            | ty.MapType(frozen=True)
+            | ty.RecordType(mutable=False)
+            | ty.ListType(kind=ty.ListKind.TUPLE | ty.ListKind.STR)
+        ):
+            return False
+        case ty.SetType() | ty.MapType() | ty.RecordType() | ty.ListType() | ty.BagType():
+            return bool(processes_of(scope.context.spec_class))
+        case _:
+            return False
 
 
 def _build_comparison(
