@@ -84,6 +84,10 @@ CPYTHON: Final = {
     "moved": (JOBS, "a = self.jobs[0];Y;self.jobs.reverse();Y;self.jobs[1].runs = 1;assert a.runs"),
     "snapshot": (JOBS, "for a in tuple(self.jobs):; Y; a.runs = 1;assert self.jobs[1].runs"),
     "is": (JOBS, "a = self.jobs[1];Y;assert a is self.jobs[1] and a is not self.jobs[0]"),
+    "same list": (
+        LIST,
+        "a = self.xs;Y;assert a is self.xs;self.xs = a[:];Y;assert a is not self.xs",
+    ),
     "component": ("box: Box = Box()", "a = self.box;Y;a.items.append(1);Y;assert self.box.items"),
     "in a component": ("box: Box = Box()", "a = self.box.items;Y;a += [1];Y;assert self.box.items"),
     "dict order": (DICT, "a = {2: 0, 1: 0};self.d = a;Y;self.d[0] = 0;Y;assert [*a] == [2, 1, 0]"),
@@ -94,6 +98,8 @@ CPYTHON: Final = {
     "zero of a field": (COUNTER, "a = self.c;Y;a[1] -= 1;Y;assert not a and not self.c"),
     "lambda": (LIST, "n = 1;f = lambda n=n: self.xs[n];Y;assert f() == 2"),
     "exception": ("", "e = Busy(1, retries=2);Y;assert (str(e), e.retries) == ('1 is busy', 2)"),
+    "caught": (DICT, "try: self.d[2];except KeyError as e:; Y; assert e.args == (2,)"),
+    "raised": ("", "try: raise Busy(1, retries=2);except OSError as e:; Y; assert e.retries == 2"),
     "file name": ("", "e = OSError(2, 'no', 'f');Y;assert str(e) == str(OSError(2, 'no', 'f'))"),
     "value": ("", "e = StopIteration(1), SystemExit(2);Y;assert e[0].value + e[1].code == 3"),
     "group": ("", "e = ExceptionGroup('a', [KeyError(1)]);Y;assert e.exceptions[0].args == (1,)"),
@@ -121,6 +127,24 @@ def test_equal_members_of_a_set_differ_in_who_refers_to_them(check: Check) -> No
     )
     # Each waiter is at the start, waits, is woken or is done.
     assert check(members, waiter, waiter, waiter, waker)["distinct"] == 4**3
+
+
+@pytest.mark.parametrize("clause", ["except Exception: pass", "except: Y", "finally: return"])
+def test_a_process_cannot_catch_a_failed_guard(clause: str, check: Check) -> None:
+    report = check(f"{LIST};def wait(self): require(not self.xs)", f"try:; Y; self.wait();{clause}")
+    assert (report["exit_code"], report["distinct"]) == (11, 2)
+
+
+def test_a_report_shows_the_arguments_of_an_exception(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    (path := tmp_path / "spec.py").write_text(
+        spec_text("", "e = Busy(1, retries=2);Y;assert not e")
+    )
+    run(["check", str(path)])
+    report = capsys.readouterr().out
+    assert 'e=Busy("1 is busy", 2)' in report
+    assert 'Busy("1 is busy", retries=2)' in report
 
 
 def test_sharing_adds_no_states_if_nothing_shared_is_mutated(check: Check) -> None:
