@@ -119,7 +119,8 @@ def _lower_on_trial(block: list[ast.stmt], scope: Scope) -> tuple[Sequence[Stmt]
     context = scope.context
     outer = context.diagnostics, context.functions, scope.breaks
     # A helper with errors must not be cached, or they would never be reported.
-    context.diagnostics, context.functions, scope.breaks = [], {**context.functions}, []
+    context.functions = {**context.functions}
+    context.diagnostics, scope.breaks = list[Diagnostic](), list[set[str]]()
     try:
         with scope.nested_bindings({}):
             return dispatch.lower_block(block, scope)[0], context.diagnostics
