@@ -31,7 +31,7 @@ from modelcheck.compiler.lowering.statements.mutating_calls import (
 )
 from modelcheck.compiler.lowering.statements.pattern_matching import lower_match
 from modelcheck.compiler.lowering.statements.side_effect_hoisting import assignment, hoist
-from modelcheck.compiler.lowering.statements.try_statements import fuse_handlers, lower_try
+from modelcheck.compiler.lowering.statements.try_statements import lower_try, skip_omitted_handler
 from modelcheck.compiler.lowering.statements.while_loops import lower_while
 from modelcheck.compiler.lowering.variable_inference import observe_skipped_blocks, observe_stores
 from modelcheck.ir.expr import Call, Expr
@@ -42,7 +42,7 @@ from modelcheck.lang.processes import expect_method
 from modelcheck.loader.errors import expressions
 from modelcheck.loader.errors.typing import TypeMismatch
 from modelcheck.source.diagnostic import Diagnostic
-from modelcheck.source.span import is_generated
+from modelcheck.source.span import is_generated, is_in_source_order
 
 _UNSUPPORTED_STATEMENTS: Final[dict[type[ast.stmt], type[Diagnostic]]] = {
     ast.TryStar: expressions.TryStatement,
@@ -61,7 +61,7 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
     statements: list[Stmt] = []
     is_reachable = True
     exits_iteration = False
-    for node in fuse_handlers(nodes):
+    for node in nodes:
         if not is_reachable:
             construct = "the iteration" if exits_iteration else "the body"
             message = f"the previous statement exits {construct}"
@@ -82,7 +82,11 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
             continue
         statements += lowered
         is_reachable = falls_through
-        if not is_reachable and isinstance(node, ast.Try) and is_generated(node):
+        if (
+            not is_reachable
+            and scope.context.omitted_handlers
+            and not is_in_source_order(scope.statements)
+        ):
             break  # an omitted handler may reach the rest
         is_final_if = not is_reachable and isinstance(node, ast.If)
         if is_final_if and control_flow.fold_condition(node.test, scope) is not node.test:
@@ -111,6 +115,8 @@ def _lower_without_hoisting(node: ast.stmt, scope: Scope) -> Block:
     span = scope.span(node)
     if define_closure(node, scope):
         return (), True
+    if (bound := messages.lower_exception_binding(node, scope)) is not None:
+        return bound, True
     observe_stores(node, scope)
     match node:
         case ast.Assign():
@@ -126,6 +132,8 @@ def _lower_without_hoisting(node: ast.stmt, scope: Scope) -> Block:
             return lower_block(stores, scope)
         case ast.Expr(value=value):
             return _lower_expression_statement(value, scope)
+        case ast.If() if skip_omitted_handler(node, scope):
+            return lower_block(node.orelse, scope)
         case ast.If():
             test = control_flow.fold_condition(node.test, scope)
             if isinstance(test, bool):

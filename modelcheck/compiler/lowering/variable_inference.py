@@ -26,11 +26,13 @@ from modelcheck.compiler.lowering.core.unions import merge_types
 from modelcheck.compiler.lowering.expressions.comprehensions import lower_iterable
 from modelcheck.compiler.lowering.expressions.lvalues import fresh_local_name
 from modelcheck.compiler.lowering.expressions.tuple_unions import pairs_as_dict
+from modelcheck.compiler.lowering.resolution.component_types import observe_argument
 from modelcheck.ir import types as ty
 from modelcheck.ir.type_relations import element_type, is_partial_type, union_members
 from modelcheck.ir.types import Type
+from modelcheck.loader.declarations.annotations import evaluated_annotations
 from modelcheck.loader.syntax.traversal import child_nodes, walk
-from modelcheck.source.span import is_in_source_order
+from modelcheck.source.span import is_in_source_order, origin_of
 
 _Refinement: TypeAlias = Callable[[Type], Type]
 
@@ -68,7 +70,9 @@ def rebinding_error(
 def observe_stores(statement: ast.stmt, scope: Scope) -> None:
     """Extend the inferred types by what a statement stores, leaving out its nested blocks."""
     record_fields = scope.context.inference.record_fields
-    if not (scope.facts.types or scope.instance.inferred_fields or record_fields):
+    if not (
+        scope.facts.types or scope.instance.inferred_fields or record_fields or origin_of(statement)
+    ):
         return
     match statement:
         case ast.Assign(targets=targets, value=value):
@@ -147,6 +151,12 @@ def _observe(place: ast.expr, refine: _Refinement, scope: Scope) -> None:
             _extend_local(name, _each_member(scope.facts.types[name], refine), place, scope)
         case ast.Attribute(value=owner, attr=name) if instance := scope.writable_instance(owner):
             inference = scope.context.inference
+            if instance.inferred_variables and name in instance.fields and not scope.is_self(owner):
+                # An inlined method has no call whose arguments would bind the type variables.
+                context, stored = scope.context, _refine_place(place, instance.fields[name], refine)
+                for cls in instance.cls.__mro__:
+                    annotation = evaluated_annotations(cls, context.loaded).get(name)
+                    observe_argument(instance, annotation, stored, context, scope.span(place))
             if name in instance.inferred_fields:
                 known = instance.fields[name]
                 refined = _refine_place(place, known, refine)

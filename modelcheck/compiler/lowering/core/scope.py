@@ -90,6 +90,10 @@ class Scope:
     """The references whose narrowed types a mutation has invalidated so far."""
     breaks: list[set[str]] = field(default_factory=list[set[str]])
     """The locals that are assigned at each `break` of the innermost loop so far."""
+    false_flags: set[str] = field(default_factory=set[str])
+    """The locals that only an omitted handler would set."""
+    exceptions: dict[str, type] = field(default_factory=dict[str, type])
+    """The locals that hold a caught exception, which is not built and can only be displayed."""
     facts: LocalFacts = field(default_factory=LocalFacts)
     infers_result: bool = False
     """Whether `return_type` is the join of the results so far, not a declaration."""

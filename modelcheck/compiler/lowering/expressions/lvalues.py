@@ -47,6 +47,7 @@ def lower_place(
     Raises: `LoweringError` if it is not a mutable place.
     """
     span = scope.span(node)
+    name_resolution.reject_exception_object(node, scope)
     match node:
         case ast.Name(id=name) if name in scope.poisoned:
             raise LoweringError(None)

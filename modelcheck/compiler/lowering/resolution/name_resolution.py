@@ -42,6 +42,7 @@ def lower_name(node: ast.Name, scope: Scope, expected: Type | None = None) -> Ex
     span = scope.span(node)
     if scope.is_abstract_state(node):
         raise LoweringError(AbstractStateRead(node.id, span=span))
+    reject_exception_object(node, scope)
     if node.id in scope.poisoned:
         raise LoweringError(None)
     if node.id in scope.locals:
@@ -63,6 +64,13 @@ def lower_name(node: ast.Name, scope: Scope, expected: Type | None = None) -> Ex
         hint = _unknown_name_hint(node.id, scope)
         raise LoweringError(expressions.UnknownName(node.id, hint, span=span))
     return lower_global(node, node.id, obj, scope, expected)
+
+
+def reject_exception_object(node: ast.expr, scope: Scope) -> None:
+    """Raise `LoweringError` if `node` is a local that may hold an exception."""
+    if isinstance(node, ast.Name) and (cls := scope.exceptions.get(node.id)):
+        hint = "compiled code can only print or log an exception, before the next `yield`"
+        raise LoweringError(UnsupportedType(cls.__name__, hint, span=scope.span(node)))
 
 
 def _observe_unbound(name: str, scope: Scope, span: Span) -> None:
@@ -207,6 +215,7 @@ def lookup_qualified(node: ast.expr, scope: Scope) -> object:
     Raises: `LoweringError` for an unassigned local or a mapping's abstract state; without a
     diagnostic for a poisoned name.
     """
+    reject_exception_object(node, scope)
     match node:
         case ast.Name(id=name) if name in scope.init_arguments and name not in scope.locals:
             return scope.init_arguments[name]

@@ -23,6 +23,7 @@ from modelcheck.ir.types import IterableType
 from modelcheck.lang import Cancelled, Disabled
 from modelcheck.loader.errors.expressions import FailWithoutMessage, RaiseStatement
 from modelcheck.loader.errors.typing import UnsupportedType
+from modelcheck.source.span import is_generated
 
 _LOG_LEVELS: Final = frozenset({"debug", "info", "warning", "error", "critical"})
 
@@ -78,6 +79,36 @@ def lower_raise(node: ast.Raise, scope: Scope) -> tuple[Stmt, ...]:
     return (*_evaluate(arguments, scope, is_failure=True), Fail(ast.unparse(node.exc), span=span))
 
 
+def lower_exception_binding(node: ast.stmt, scope: Scope) -> tuple[Stmt, ...] | None:
+    """Lower an assignment that passes an exception to the `as` of a process; else return `None`."""
+    match node:
+        case ast.Assign([ast.Name(name)], value) if is_generated(node) and name not in scope.locals:
+            pass
+        case _:
+            return None
+    match value:
+        case ast.Name(source) if source in scope.exceptions and source not in scope.locals:
+            scope.exceptions[name] = scope.exceptions[source]
+            return ()
+        case ast.Call(callee, arguments, []):
+            cls = lookup_qualified(callee, scope)
+            if isinstance(cls, type) and _is_plain_exception(cls):
+                statements = _evaluate(arguments, scope)
+                scope.exceptions[name] = cls
+                return statements
+        case _:
+            pass
+    return None
+
+
+def _is_plain_exception(cls: type) -> bool:
+    """Return whether `cls` is an exception that takes any arguments and runs no code."""
+    is_strict = issubclass(cls, UnicodeError | SyntaxError | BaseExceptionGroup)
+    bases = (base for base in cls.__mro__ if base.__module__ != "builtins")
+    has_code = any(callable(member) for base in bases for member in vars(base).values())
+    return issubclass(cls, BaseException) and type(cls) is type and not (is_strict or has_code)
+
+
 def lower_failure(
     message: ast.expr, node: ast.expr | ast.stmt, scope: Scope, *, asserted: bool = False
 ) -> tuple[Stmt, ...]:
@@ -129,6 +160,8 @@ def _displayed_values(node: ast.expr, scope: Scope) -> Iterator[ast.expr]:
     """Yield the operands of `node` that become text without a format, in evaluation order."""
     match node:
         case ast.Constant():
+            return
+        case ast.Name(name) if name in scope.exceptions and name not in scope.locals:
             return
         case ast.JoinedStr(values=parts):
             pass

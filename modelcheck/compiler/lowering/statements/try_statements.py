@@ -15,13 +15,12 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterator, Sequence
-from itertools import zip_longest
 from typing import Final, NamedTuple, NoReturn
 
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.context import Block, LoweringError
 from modelcheck.compiler.lowering.core.effects import NeedsStatement
-from modelcheck.compiler.lowering.core.scope import Scope
+from modelcheck.compiler.lowering.core.scope import Scope, assigned_names
 from modelcheck.compiler.lowering.core.unions import Builtin, operand_class
 from modelcheck.compiler.lowering.resolution.name_resolution import MISSING, lookup_qualified
 from modelcheck.ir.expr import Call, Domain, Expr, Index, ListLiteral, Lookup
@@ -36,6 +35,8 @@ from modelcheck.passes.expr_properties import is_total
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import is_generated, origin_of
 
+_FLAG_PREFIX: Final = "_caught"
+"""That of the local which a generated handler sets, and which no other statement does."""
 _CATCHABLE: Final = (KeyError, IndexError, LookupError)
 _SAFE_FUNCTIONS: Final = (abs, bool, frozenset, int, len, list, max, min, require, set, sorted, sum)
 _SAFE_METHODS: Final = frozenset(
@@ -64,32 +65,12 @@ class _Remainder(ast.Try):
     """What is left of a `try` that is being desugared."""
 
 
-def fuse_handlers(block: list[ast.stmt]) -> Iterator[ast.stmt]:
-    """Yield the statements, with the tests of a generated `try`'s flags moved into its clauses."""
-    fused = None
-    for node, following in zip_longest(block, block[1:]):
-        if fused:
-            fused = None
-            continue
-        if type(node) is ast.Try and is_generated(node) and following:
-            fused = _fuse(node, following)
-        yield fused or node
-
-
-def _fuse(node: ast.Try, tests: ast.stmt) -> ast.Try | None:
-    handlers, rest = list[ast.ExceptHandler](), [tests]
-    for handler in node.handlers:
-        match handler.body[0], rest:
-            case ast.Assign([ast.Name(flag)], ast.Constant(True)) as store, [
-                ast.If(ast.Name(tested), then, otherwise)
-            ] if flag == tested and not origin_of(store) and is_generated(store):
-                clause = ast.ExceptHandler(handler.type, handler.name, [*handler.body, *then])
-                handlers.append(ast.copy_location(clause, handler))
-                rest = otherwise
-            case _:
-                return None
-    is_plain = not (node.orelse or node.finalbody)
-    return ast.copy_location(ast.Try(node.body, handlers, rest, []), node) if is_plain else None
+def skip_omitted_handler(node: ast.If, scope: Scope) -> bool:
+    """Return whether `node` tests the flag of an omitted handler, so that only its `else` runs."""
+    is_omitted = getattr(node.test, "id", None) in scope.false_flags
+    if is_omitted:
+        _lower_on_trial(node.body, scope)  # the frames that it builds need types
+    return is_omitted
 
 
 def _lower_generated_try(node: ast.Try, scope: Scope) -> Block:
@@ -99,8 +80,9 @@ def _lower_generated_try(node: ast.Try, scope: Scope) -> Block:
     if node.finalbody or not (context.loaded.presumed_integers or context.loaded.omits_handlers):
         raise LoweringError(TryStatement(span=span))
     context.omitted_handlers[scope.unit.name, node.lineno, node.col_offset] = span
-    for handler in node.handlers:  # The frames that they build need types.
-        _lower_on_trial(handler.body, scope)
+    for last in (handler.body[-1] for handler in node.handlers):
+        if not origin_of(last):
+            scope.false_flags.update(x for x in assigned_names(last) if x.startswith(_FLAG_PREFIX))
     body, falls_through = dispatch.lower_block(node.body, scope)
     rest, falls_through = dispatch.lower_block(node.orelse, scope) if falls_through else ((), False)
     return (*body, *rest), falls_through
