@@ -9,7 +9,7 @@ from os.path import realpath
 from typing import TYPE_CHECKING, Any
 
 from modelcheck.ir.module import Typed
-from modelcheck.ir.processes import Process, WaitingPlace
+from modelcheck.ir.processes import BUNDLED_COMPONENTS, Process, WaitingPlace
 from modelcheck.lang.processes import FAULTS, ProcessLayout, Site, identifiers_of, processes_of
 from modelcheck.loader.syntax.parser import parse
 from modelcheck.source.span import is_generated
@@ -63,7 +63,7 @@ def _describe(spec: LoadedSpec, layout: ProcessLayout) -> Process:
 
     def sites(chain: tuple[Site, ...]) -> tuple[tuple[str, int], ...]:
         every = ((paths.get(site.file, site.file), site.line) for site in chain)
-        return tuple(x for x in every if not x[0].startswith("modelcheck/components/"))
+        return tuple(x for x in every if not x[0].startswith(BUNDLED_COMPONENTS))
 
     places = tuple(
         WaitingPlace(

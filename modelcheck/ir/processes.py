@@ -22,6 +22,8 @@ from modelcheck.ir.values import (
     mangle_label,
 )
 
+BUNDLED_COMPONENTS: Final = "modelcheck/components/"
+"""For code that is inlined from this folder, reports give the line of the user's call."""
 DISABLED_FAULT: Final = "the instance has ended, or the budget for this fault is used up"
 
 

@@ -267,7 +267,8 @@ def format_value(value: Value) -> str:
         case Record(type_name, names, values) if is_dict_name(type_name):
             return format_value(MapValue(zip(names, values, strict=True)))
         case Record(type_name) if (label := frame_label(type_name)) is not None:
-            slots = ", ".join(f"{x}={format_value(y)}" for x, y in frame_locals(value).items())
+            shown = frame_locals(value).items()
+            slots = ", ".join(f"{x}={format_value(y)}" for x, y in shown if not x.startswith("_"))
             return format_label(label) + (slots and f"({slots})")
         case Record(type_name, _, values):
             name = "" if is_tuple(type_name) else type_name

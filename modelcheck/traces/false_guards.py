@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 from modelcheck.engines.python.choice_enumeration import ActionContext
+from modelcheck.ir.processes import BUNDLED_COMPONENTS
 from modelcheck.lang.intrinsics import Disabled, require
 from modelcheck.lang.order import in_order, place_of
 from modelcheck.logs.events import ANY, matches
@@ -73,6 +74,8 @@ def explain_disabled(error: Disabled, show: ObjectFormatter, parse: _Parser) -> 
         if _evaluate(call.func, scope) is require and not _evaluate(call.args[0], scope):
             explainer = _ClauseExplainer(show, parse, path)
             clauses += islice(explainer.deciding_clauses(call.args[0], scope), _MAX_CLAUSES)
+    if (origin := origin_of(call)) and not origin.path.startswith(BUNDLED_COMPONENTS):
+        return FalseGuard(origin.path, origin.line, source_text(call, path), tuple(clauses))
     return FalseGuard(path, call.lineno, source_text(call, path), tuple(clauses))
 
 
@@ -272,8 +275,9 @@ class _ClauseExplainer:
             if isinstance(child, (ast.Name, ast.Attribute, ast.Subscript)):
                 with suppress(Exception):  # it may have a variable of a comprehension
                     value = _evaluate(child, scope)
-                    if not callable(value) and value is not scope.get("self", scope):
-                        values[source_text(child, self._path)] = self._show(value)
+                    text = source_text(child, self._path)  # Generated code has none.
+                    if text and not callable(value) and value is not scope.get("self", scope):
+                        values[text] = self._show(value)
                         continue
             pending += ast.iter_child_nodes(child)
         return ", ".join(f"{name} = {value}" for name, value in values.items())
