@@ -76,7 +76,11 @@ def located_action(module: Module, name: str) -> str:
 
 def failed_step_span(module: Module, error: Violated) -> Span:
     """Return the span of the action that raised; for a bundled one, the line of its callback."""
-    last = error.trace.steps[-1].action
+    steps = error.trace.steps
+    last = steps[-1].action
+    if last and (resumed := module.resumed(last, steps[-1].arguments, steps[-2].state)):
+        path, line = resumed.place.sites[-1]
+        return Span(path, line, 1, line, 1)
     span = module.init.span if last is None else module.action(last).function.span
     cited = re.search(r"\(line (\d+)\)$", error.message or "")
     if cited is None or error.raising_claim or not span.path.startswith("modelcheck/"):

@@ -95,7 +95,7 @@ class _MutationFinder:
                         self._add(MutationKind.GUARD, self._source.span(guard), "True")
             case ex.Compare(op, left, right) if _is_threshold(op, left, right):
                 self._add_threshold_mutations(node)
-            case ex.Quantified(quantifier):
+            case ex.Quantified(quantifier) if node.span.path == self._source.path:
                 text, word = text_at(self._source, node.span), quantifier.value
                 if text.partition("(")[0].rstrip() == word:
                     swapped = _SWAPPED_QUANTIFIER[quantifier] + text[len(word) :]

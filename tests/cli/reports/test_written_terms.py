@@ -132,3 +132,61 @@ def test_any_label_gives_identifiers_from_which_it_is_recovered(label: str) -> N
     assert frame_label(name) == frame_label(f"{name}__2") == label
     for identifier in (name, f"p_{label_identifier(label)}"):
         assert ast.unparse(ast.parse(identifier)) == identifier
+
+
+def test_a_trace_has_the_labels_as_written(mc: Mc) -> None:
+    text = mc("check label_with_a_space.py")
+    assert "violated no_lost_update" in text
+    assert "4 steps" in text
+    assert "at write row(seen=0)" in text
+
+
+@BOTH_TIERS
+def test_code_from_another_file_has_its_own_lines_and_names(mc: Mc, field: str) -> None:
+    add_field("odd_labels.py", field)
+    assert (
+        "at enter gate gates.py:15 require(self.inside + size <= LIMIT) gates.py:17 "
+        "self.inside + size <= LIMIT is false: 2 <= 1"
+    ) in mc("check odd_labels.py")
+
+
+def test_a_label_stays_text(mc: Mc) -> None:
+    assert r'<i>"a"|{b}\né *) `c`' in mc("check odd_labels.py")
+    assert "#60;i#62;#34;a#34;#124;" in mc("check odd_labels.py --report mermaid")
+    assert '<i>"a' not in (page := mc("check odd_labels.py --report html -o -"))
+    assert "&lt;i&gt;" in page
+
+
+def test_a_deadlock_on_a_lock_has_its_guard_and_the_users_line(mc: Mc) -> None:
+    text = mc("check two_locks.py")
+    assert "transfer[0] at acquire two_locks.py:14 require(not self.is_held)" in text
+    assert "transfer_" not in text
+
+
+def test_a_repeated_label_has_the_line_at_which_the_instance_waited(mc: Mc) -> None:
+    edit("two_locks.py", 'yield "credit"', "assert source > 1")
+    text = mc("check two_locks.py")
+    assert "evaluation two_locks.py:14" in text
+    assert "acquire two_locks.py:12" in text
+    assert "acquire two_locks.py:14" in text
+
+
+@BOTH_TIERS
+def test_faults_are_in_the_lane_of_their_victim(mc: Mc, field: str) -> None:
+    add_field("interrupted.py", field)
+    assert "wait -> add 3 call[1] cancel at stopped" in mc("check interrupted.py")
+    diagram = mc("check interrupted.py --report mermaid")
+    assert "over p1: 2. time_out(1) Note over p1: 3. call#91;1#93; cancel" in diagram
+
+
+def test_inferred_lemmas_have_the_labels_as_written(mc: Mc) -> None:
+    text = mc("prove label_lemmas.py --find --cross-check off")
+    assert r'.at("say \"é|<\"\n*) \\")' in text
+    assert "proved exclusion" in text
+
+
+def test_mutation_skips_a_quantifier_that_is_inlined_from_another_file(mc: Mc) -> None:
+    edit("gates.py", "self.inside + size <= LIMIT", "all(self.inside >= -n for n in range(2))")
+    edit("odd_labels.py", 'yield "done"', "self.gate.inside = 0")
+    edit("gates.py", "LIMIT = 1", "\n" * 20)
+    assert "of mutants killed" in mc("mutate odd_labels.py --workers 1")
