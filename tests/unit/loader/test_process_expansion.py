@@ -119,6 +119,7 @@ FORMS: Final = {
         "; self.a += 1",
     ),
     "a field as the target of a loop": spec('a = 7;for self.a in range(2):; yield "p";self.a = a'),
+    "a repeated label": spec('yield "p";self.a += 1;yield "p";self.a += 1'),
     "a slice": spec('for x in self.items[1:]:; yield "p"; self.items = []; self.a = x'),
     "a negative default": spec(
         "yield from self.set()", 'def set(self, n: int = -2) -> Steps:; yield "p"; self.a = -n'
@@ -166,10 +167,10 @@ def test_a_loop_follows_a_class_constant_that_a_variant_overrides() -> None:
     assert answer(load(text, "V")) == Answer(5, {"small": 4})
 
 
-def test_a_shared_list_is_reported_by_the_name_of_the_parameter() -> None:
+def test_a_helper_changes_the_list_that_it_is_given() -> None:
     helper = 'def grow(self, y: list[int]) -> Steps:; yield "p"; y.append(1)'
-    with pytest.raises(SpecError, match=r"`self\.run\.y`"):
-        answer(load(spec("yield from self.grow(self.items)", helper)))
+    text = spec("yield from self.grow(self.items);self.a = len(self.items) - 1", helper)
+    assert answer(load(text)) == Answer(3, {"small": 2})
 
 
 def test_a_saved_range_is_checked_by_the_python_engine() -> None:
@@ -230,10 +231,24 @@ def test_an_iterator_of_identifiers_is_rejected_if_annotations_are_not_evaluated
         load(f"from __future__ import annotations\n{text}")
 
 
-def test_a_shared_local_of_a_helper_is_called_by_its_name() -> None:
+def test_a_helper_shares_a_local_with_its_caller() -> None:
     helper = 'def grow(self, y: list[int]) -> Steps:; yield "p"; y.append(1)'
-    with pytest.raises(SpecError, match=r"`self\.run\.x` and `self\.run\.y`"):
-        answer(load(spec("x = [1];yield from self.grow(x);self.a = len(x)", helper)))
+    text = spec("x = [1];yield from self.grow(x);self.a = len(x)", helper)
+    assert answer(load(text)) == Answer(3, {"small": 2})
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        'x = 0;f = [lambda: x];yield "p";x = 2;self.a = len(f)',
+        'x = (k for k in PORTS);yield "p";self.a = sum(x)',
+        'x = (k for k in PORTS);y = [x];yield "p";self.a = sum(y[0])',
+    ],
+)
+def test_a_closure_or_an_iterator_is_not_saved(body: str) -> None:
+    with pytest.raises(SpecError) as raised:
+        answer(load(spec(body)))
+    assert [error.code for error in raised.value.diagnostics] == ["MC382"]
 
 
 def test_a_loop_over_a_symmetric_sort_is_not_compiled_and_its_help_is() -> None:
@@ -299,6 +314,14 @@ SUBCLASSES: Final = {
         seen = self.a
         yield "write"
         self.a = seen + 1""",
+    "overrides a helper": """(Base):
+    def bump(self) -> Steps:
+        yield "bump"
+        self.a += 2""",
+    "calls a helper": """(Base):
+    @process
+    def more(self) -> Steps:
+        yield from self.bump()""",
     "adds a claim": """(Base):
     @invariant
     def waits(self, n: Node) -> bool:
@@ -359,13 +382,11 @@ def test_a_variant_that_overrides_a_helper_leaves_its_parent_as_it_was() -> None
 @pytest.mark.parametrize(
     ("subclass", "problem"),
     [
-        (NEW_HELPER, "`bump` overrides a generator helper of another file"),
-        ("(Base):\n def bump(self):\n  return iter(())", "overrides a part of the process `run`"),
-        ("(Base):\n @action\n def run(self):\n  pass", "overrides a part of the process `run`"),
-        ("(Base):\n @process\n def more(self) -> Steps:\n  yield from self.bump()", "another file"),
+        ("(Base):\n def bump(self):\n  return iter(())", "is not a generator"),
+        ("(Base):\n @action\n def run(self):\n  pass", "overrides a process"),
     ],
 )
-def test_a_helper_cannot_be_shared_between_files(
+def test_a_part_of_an_imported_process_is_not_overridden_by_another_kind(
     subclass: str, problem: str, tmp_path: Path
 ) -> None:
     (tmp_path / "base.py").write_text(BASE)
@@ -437,6 +458,11 @@ def test_a_spec_without_processes_does_not_import_the_pass(tmp_path: Path) -> No
 WAIT: Final = 'def wait(self) -> Steps:; yield "w"'
 CLAIM: Final = "@invariant;def claim(self) -> bool:; return "
 SAVES_X: Final = 'x = 1;yield "p";self.a = x'
+SYNC: Final = (
+    "import asyncio\nfrom modelcheck import Cancelled\n"
+    "from modelcheck.components import Lock, Semaphore\n"
+)
+LOCK: Final = "m: Lock = Lock()"
 REJECTIONS: Final = [
     ("MC380", "needs a snapshot", spec('for x in «self.items→tuple(self.items)»:; yield "p"')),
     ("MC380", "needs a snapshot", spec('for x in «→tuple»((self.items, [1])[0]):; yield "p"')),
@@ -447,14 +473,70 @@ REJECTIONS: Final = [
             "TOP:", "Finals = list[int]\nTOP:"
         ),
     ),
-    ("MC380", "has a `finally`", spec('yield "p";try:; «return→x = 1»;finally:; self.a = 1')),
-    ("MC382", "could keep", spec('x = 0;f = [«lambda: x→0»];yield "p";x = 2;self.a = len(f)')),
+    (
+        "MC380",
+        "has a `finally`",
+        spec('yield "p";for k in PORTS:; try:;  «return→x = 1»; finally:;  self.a = 1'),
+    ),
+    (
+        "MC382",
+        "could keep",
+        spec(
+            "for k in PORTS:; f = yield from self.make(k)",
+            'def make(self, n):; yield "p"; return lambda«→ n=n»: n',
+        ),
+    ),
+    ("MC380", "cannot tell", spec('try:; yield "p";except «[KeyError][0]→KeyError»:; pass')),
+    ("MC380", "failed `require`", spec('try:; yield "p";except «Disabled→KeyError»:; pass')),
+    ("MC380", "does not keep", spec('try:; yield "p";except KeyError as e: x = e«.__cause__→»')),
+    ("MC380", "bare `raise`", spec('try:; yield "p";finally:; «raise→pass»')),
+    (
+        "MC380",
+        "does not wait",
+        SYNC + spec('with «self.m→(yield from self.m.acquire())»:; yield "p"', LOCK),
+    ),
+    (
+        "MC380",
+        "does not wait",
+        SYNC + spec('yield "p";with «self.m→(yield from self.m.acquire())»:; pass', LOCK),
+    ),
+    ("MC380", "does nothing", SYNC + spec('yield "p";«→yield from »self.m.acquire()', LOCK)),
+    (
+        "MC380",
+        "does nothing",
+        SYNC + spec('yield "p"', f"{LOCK};@action;def take(self):; self.m.acquire«→_nowait»()"),
+    ),
+    (
+        "MC380",
+        "any of",
+        SYNC + spec("yield from «oneof([self.m, Semaphore()])→self.m».acquire()", LOCK),
+    ),
+    (
+        "MC380",
+        "what `cancels=` throws",
+        SYNC
+        + spec(
+            'try:; yield "p";except «asyncio.CancelledError→Cancelled»:; pass',
+            head="@process(cancels=1);def run(self):",
+        ),
+    ),
+    ("MC381", "must be a string", spec('yield«→ "next step"»')),
+    ("MC381", "must be a string", spec("yield «→from »self.wait()", WAIT)),
+    ("MC381", "has ended", spec('yield "done«→_step»"', f'{CLAIM}«→»self.run.at("done")')),
+    (
+        "MC381",
+        "and of the step",
+        spec('yield "a b";yield "a-«b→c»"', head="@process;def «→»run(self):"),
+    ),
+    ("MC383", "throw into itself", spec('yield "p";«self.run.throw(KeyError)→raise KeyError»')),
+    (
+        "MC383",
+        "exception class",
+        spec('yield "p"', "@action;def hit(self):; self.run.throw(«self.a→KeyError»)"),
+    ),
     ("MC382", "two underscores", spec('yield "p"', head="@process;def run(self):«; __x = 1→»")),
-    ("MC380", "inside `with`", spec('«with self.a: →»yield "p"')),
-    ("MC380", "inside `try`", spec('«try: →»yield "p"«;finally: pass→»')),
     ("MC280", "never called", spec('yield "p"', f"«→@process;»{WAIT}")),
     ("MC380", "as a value", spec('«x = →»yield "p"')),
-    ("MC380", "larger statement", spec("«self.a += →x = »yield from self.add(1)", ADD)),
     ("MC380", "does nothing", spec('yield "p";«→yield from »self.wait()', WAIT)),
     (
         "MC380",
@@ -465,7 +547,6 @@ REJECTIONS: Final = [
     ("MC380", "has no generator", spec("yield from self.«wiat→wait»()", WAIT)),
     ("MC380", "do not match", spec("yield from self.add(«*self.items→1, 2»)", ADD)),
     ("MC380", "do not match", spec("yield from self.add(1, «n→m»=2)", ADD)),
-    ("MC380", "`:=`", spec('yield "p";«if (x := 1):→x = 1;if x:»; self.a = x')),
     ("MC380", "delete a local", spec(f"{SAVES_X};«del x→»")),
     ("MC380", "`global`", spec(f"«global y→»;{SAVES_X}")),
     ("MC380", "nested function", spec(f"«def f(): pass→»;{SAVES_X}")),
@@ -484,19 +565,8 @@ REJECTIONS: Final = [
         spec('yield "p"', head='@process(unfair=«"p"→("p",)»);def run(self):'),
     ),
     ("MC381", "no label `q`", spec('yield "p"', head='@process(unfair=("«q→p»",));def run(self):')),
-    ("MC381", "literal identifier", spec('yield «"two words"→"next_step"»')),
-    ("MC381", "is reserved", spec('yield "done«→_step»"')),
-    ("MC381", "used twice", spec('yield "p";yield "p«→_again»"')),
     ("MC381", "must be a literal", spec('yield "p"', f'{CLAIM}self.run.at(«*PORTS→"p"»)')),
     ("MC381", "name of the step", spec('yield "p"', "«run_p→b»: int = 0")),
-    ("MC382", "may be unassigned", spec('if self.a:; x = 1;yield "p";«→x = 0;»self.a = x')),
-    ("MC382", "an iterator", spec('x = «→tuple»(k for k in PORTS);yield "p";self.a = sum(x)')),
-    (
-        "MC382",
-        "`y` holds an iterator",
-        spec('x = «→tuple»(k for k in PORTS);y = [x];yield "p";self.a = sum(y[0])'),
-    ),
-    ("MC382", "a function", spec('«x = lambda: 1→»;yield "p";self.a = «x()→1»')),
     ("MC382", "cannot be assigned", spec('yield "p";«i→j» = 0', head=PAIR)),
     ("MC382", "no local `y`", spec(SAVES_X, f'{CLAIM}self.run.local("«y→x»", int) > 0')),
     ("MC383", "stop itself", spec('yield "p";«self.run.stop()→return»')),
@@ -524,3 +594,20 @@ def test_an_unsupported_form_is_rejected_at_its_line_and_its_rewrite_is_accepted
     assert (error.code, error.span.line) == (code, text.partition("«")[0].count("\n") + 1)
     assert problem in error.message
     load(_EDIT.sub(r"\2", text))
+
+
+def test_all_errors_of_a_file_are_reported_in_one_run() -> None:
+    body = 'for x in self.items:; y = yield "p";yield from self.nothing();yield 1'
+    with pytest.raises(SpecError) as raised:
+        load(spec(body, f'{CLAIM}self.run.at("q")'))
+    codes = [error.code for error in raised.value.diagnostics]
+    assert codes == ["MC381", "MC380", "MC380", "MC380", "MC381"]
+
+
+@pytest.mark.thorough
+def test_an_edit_of_an_inlined_file_is_seen_by_the_next_load(tmp_path: Path) -> None:
+    (tmp_path / "spec.py").write_text("from parts import add\n" + spec("yield from add(self)"))
+    for amount, depths in ((1, {}), (2, {"small": 2})):
+        (tmp_path / "parts.py").write_text(f'def add(spec):\n yield "p"\n spec.a += {amount}\n')
+        loaded = select_tier(load_spec_file(tmp_path / "spec.py", {}), "S")
+        assert answer(loaded) == Answer(3, depths)

@@ -13,6 +13,7 @@ from modelcheck.loader.syntax.processes.generators import Class, Function, free_
 from modelcheck.loader.syntax.processes.objects import COLLECTION_METHODS, Objects, Sources
 from modelcheck.loader.syntax.processes.program import Definition
 from modelcheck.loader.syntax.traversal import attribute_chain, is_name, unqualified_name, walk
+from modelcheck.loader.user_modules import is_component_file
 from modelcheck.source.quoting import quote_names
 
 
@@ -96,8 +97,7 @@ class CallResolver:
             others = (x for x in rivals if x != function and x.owner not in self.objects.cls.mro)
             if name in COLLECTION_METHODS or any(others):
                 return None
-        # A closure would share its cells with the next call.
-        has_closure = any(isinstance(x, ast.Lambda) for x in walk(function.node))
+        has_closure = any(generators.lasting_closures(function.node))
         if function.node.decorator_list or has_yield(function.node) or has_closure:
             return None
         is_supported = not any(generators.unsupported_forms(function, self.objects.cls))
@@ -114,6 +114,19 @@ class CallResolver:
             problem = f"`{name}` is a generator, so calling it does nothing"
             hint = "write `yield from` before the call, in a `@process`"
             self.objects.program.host.reject(call.func, problem, hint)
+
+    def check_is_acquired(self, manager: ast.expr, caller: Callee) -> None:
+        """Raise `SpecError` (MC380) for `with lock:` on a bundled lock, which only releases."""
+        if isinstance(manager, ast.Call):
+            self.check_is_no_generator(manager, caller)
+        if any(map(has_yield, [manager, *self.sources.get(getattr(manager, "id", ""), ())])):
+            return
+        methods = self.objects.methods(manager, "__enter__", self.sources)
+        if methods and all(is_component_file(x.editor.path) for x in methods):
+            hint = f"write `with (yield from {ast.unparse(manager)}.acquire()):`"
+            self.objects.program.host.reject(
+                manager, "`with` alone does not wait for the lock", hint
+            )
 
     def arguments(self, call: ast.Call, function: Function) -> dict[ast.arg, ast.expr] | None:
         """Return the argument of each parameter in the order of evaluation, if they match."""

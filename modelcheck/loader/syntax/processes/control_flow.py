@@ -16,10 +16,17 @@ from functools import cache, partial
 from typing import Final, NamedTuple, NoReturn, cast
 
 from modelcheck.lang.processes import Site
+from modelcheck.loader.errors.processes import InvalidLocal
 from modelcheck.loader.syntax.processes import statements as flat
 from modelcheck.loader.syntax.processes.exceptions import Error, TryBlock, is_caught
 from modelcheck.loader.syntax.processes.flattening import STOPS_IF_CANCELLED, FlatProcess
-from modelcheck.loader.syntax.processes.generators import escapes, free_names, is_endless
+from modelcheck.loader.syntax.processes.generators import (
+    Function,
+    escapes,
+    free_names,
+    is_endless,
+    lasting_closures,
+)
 from modelcheck.loader.syntax.processes.templates import clone, edited, substitute
 from modelcheck.loader.syntax.traversal import bound_names, is_name, walk
 
@@ -150,13 +157,14 @@ class _Context:
 class ProcessGraph:
     """The graph of a process into which the exceptions `thrown` may be thrown.
 
-    Raises: `SpecError` (MC380) if it is too large.
+    Raises: `SpecError` (MC380, MC382) if it is too large, or two calls could share a closure.
     """
 
     def __init__(self, process: FlatProcess, thrown: Mapping[str, Thrown]) -> None:
         self.process, self.editor, self.thrown = process, process.editor, thrown
         self.end, self.stopped = Node([]), Node([])
         self._blocks: dict[tuple[object, ...], Node] = {}
+        self._calls: dict[Region, Function] = {}
         self._servers: list[Loop] = []
         context = _Context(None, {ast.Return: lambda: self.end}, lambda _: self.stopped)
         self.entry = self._block(process.body, self.end, context)
@@ -164,6 +172,7 @@ class ProcessGraph:
         self.nodes = reachable(Node([self.entry, *self.throws_at_start.values()]))
         self.waits = sorted((x for x in self.nodes if isinstance(x, Wait)), key=Wait.position)
         self._compute_liveness()
+        self._check_closures()
         unbinds = (x for x in self.nodes if isinstance(x, Unbind))
         self.unassigned = {name for x in unbinds for name in x.live_writes()}
         """The locals that some path reads without assigning them."""
@@ -187,6 +196,18 @@ class ProcessGraph:
             " `break` or `continue`; move statements from a `try` to a method that does not yield"
         )
         function.editor.reject(function.node, problem, hint)
+
+    def _check_closures(self) -> None:
+        """Reject a closure that the next call could change: inlined calls share their cells."""
+        for call, function in self._calls.items():
+            for closure in lasting_closures(function.node):
+                start = Node([call.follow, *call.successors])
+                if call in reachable(start, lambda x: isinstance(x, Wait)):
+                    problem = (
+                        f"this could keep a local until `{function.node.name}` is called again"
+                    )
+                    hint = "pass the value as a default, as in `lambda x=x: ...`, or build a list"
+                    function.editor.reject(closure, problem, hint, InvalidLocal)
 
     def _compute_liveness(self) -> None:
         is_changed = True
@@ -225,9 +246,10 @@ class ProcessGraph:
                 throws = self._throws(line, context)
                 wait = Wait([follow, *throws.values()], label, line, chain, throws, context.loops)
                 return _with_accesses(self._run((), wait), value)
-            case flat.Inlined(_, code, result):
+            case flat.Inlined(_, function, code, result):
                 inner = replace(context, result=result, jumps={ast.Return: lambda: follow})
-                return Region([self._block(code, follow, inner)], follow)
+                self._calls[call := Region([self._block(code, follow, inner)], follow)] = function
+                return call
             case flat.Unbind(line, names):
                 return Unbind([follow], line, writes={*names})
             case flat.Throw() if node in context.jumps:

@@ -68,7 +68,8 @@ class _Expander:
                 with editor.recovering():
                     handles.check_indirect_ends(self._graph(cls, name), partial(self._graph, cls))
             self._check_plain_methods(cls)
-        self._check_unused_helpers(classes)
+        if not editor.errors:  # a misspelt call would be reported twice
+            self._check_unused_helpers(classes)
         if not specs:
             return
         # Every class is analysed as written before any is changed.

@@ -44,7 +44,6 @@ from modelcheck.loader.syntax.traversal import (
     unqualified_name,
     walk,
 )
-from modelcheck.loader.user_modules import is_component_file
 from modelcheck.source.diagnostic import SpecError
 
 _N = TypeVar("_N", bound=ast.AST)
@@ -333,7 +332,8 @@ class FlatProcess:
                 texts[local] = text
             code += self._block(editor.statements(line, f"{local} = $0", value), scope)
         inner = replace(scope, callers=(*scope.callers, callee), chain=chain, texts=texts)
-        return [*code, flat.Inlined(line, self._function(names, line, inner), target), *after]
+        body = self._function(names, line, inner)
+        return [*code, flat.Inlined(line, function, body, target), *after]
 
     def _expect(self, callee: Callee, line: int) -> list[ast.stmt]:
         """Return the run-time check that an object has the method that was found for it."""
@@ -359,6 +359,8 @@ class FlatProcess:
         line, is_compound = node.lineno, isinstance(node, ast.Match) or hasattr(node, "body")
         if isinstance(node, ast.For) and has_yield(edited(node, iter=None)):
             return self._yielding_for(node, scope)
+        for item in node.items if isinstance(node, ast.With) else ():
+            self._resolver.check_is_acquired(item.context_expr, scope.callers[-1])
         if isinstance(node, ast.With) and (has_yield(node) or self._is_suppression(node, scope)):
             return self._with(node, scope)
         # An assignment stores last, so only a `:=` can change an operand.
@@ -620,10 +622,6 @@ class FlatProcess:
         exits = self._resolver.candidates(ast.Attribute(manager, "__exit__"), scope.callers[-1])
         template = _GENERAL_WITH
         if len(exits) == 1 and not (method := exits[0].function.node).decorator_list:
-            is_acquired = isinstance(item.context_expr, ast.Name) or has_yield(item)
-            if is_component_file(exits[0].function.editor.path) and not is_acquired:
-                hint = f"write `with (yield from {ast.unparse(item.context_expr)}.acquire()):`"
-                editor.reject(item.context_expr, "`with` alone does not wait for the lock", hint)
             if all(getattr(x, "value", None) is False for x in returned_values(method)):
                 hoister.code += self._expect(exits[0], line)
                 self.helpers[exits[0].function] = None
@@ -652,7 +650,6 @@ class FlatProcess:
                     )
                     return manager
             case ast.Call(function):
-                self._resolver.check_is_no_generator(node, scope.callers[-1])
                 found = self._resolver.candidates(function, scope.callers[-1])
                 if any(has_yield(x.function.node) for x in found):
                     hint = (

@@ -26,6 +26,10 @@ INTERRUPTIONS: Final = {"restart": "restart", "stop": "stop", "throw": "throw in
 CAPTURES: Final = (ast.MatchAs, ast.MatchStar, ast.MatchMapping, ast.ExceptHandler)
 """The nodes that bind a name without an `ast.Name`."""
 
+_CONSUMERS: Final = frozenset(
+    {"all", "any", "dict", "frozenset", "list", "max", "min", "next", "set", "sorted", "sum"}
+    | {"Counter", "Map", "deque", "extend", "join", "oneof", "sort", "the", "tuple", "update"}
+)
 _REFLECTION: Final = ("locals", "vars", "eval", "exec")
 _UNSUPPORTED: Final[dict[type[ast.AST], tuple[str, str]]] = {
     ast.Global: ("`global`", "keep the value in a field"),
@@ -224,6 +228,21 @@ def bare_raises(node: ast.AST, name: str = "") -> Iterator[ast.Raise]:
     for child in child_nodes(node):
         if not isinstance(child, ast.ExceptHandler) and child not in getattr(node, "finalbody", ()):
             yield from bare_raises(child, name)
+
+
+def lasting_closures(function: ast.FunctionDef) -> Iterator[ast.expr]:
+    """Yield each lambda or generator expression that reads a local, and may outlive the call."""
+    names = {*assigned_names(function), *bound_names(walk(function.args))} - {"self"}
+    consumed: set[ast.AST] = set()
+    for node in walk(function):  # parents come first
+        if isinstance(node, ast.Call):
+            callee = unqualified_name(node.func)
+            if callee in _CONSUMERS or (node in consumed and callee in {"map", "filter"}):
+                consumed.update((*node.args, *(x.value for x in node.keywords if x.arg == "key")))
+        elif isinstance(node, ast.For):
+            consumed.add(node.iter)
+        elif isinstance(node, ast.Lambda | ast.GeneratorExp) and node not in consumed:
+            yield from [node] * any(name.id in names for name in free_names(node))
 
 
 def is_endless(node: ast.AST) -> TypeGuard[ast.While]:

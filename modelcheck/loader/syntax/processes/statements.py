@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from modelcheck.lang.processes import Site
 from modelcheck.loader.syntax.processes.exceptions import Error, TryBlock
+from modelcheck.loader.syntax.processes.generators import Function
 
 
 @dataclass(eq=False)
@@ -29,6 +30,7 @@ class Suspend(Statement):
 class Inlined(Statement):
     """The body of a function, in which a `return` assigns `result`."""
 
+    function: Function
     code: list[ast.stmt]
     result: ast.expr | None
 

@@ -1,4 +1,4 @@
-"""An iterator that is live at a `yield`."""
+"""An assignment to the identifier."""
 
 from modelcheck.lang import Spec, Steps, process
 
@@ -6,8 +6,8 @@ from modelcheck.lang import Spec, Steps, process
 class Example(Spec):
     count: int = 0
 
-    @process
-    def worker(self) -> Steps:
-        items = iter((1, 2))  # error: MC382
+    @process(range(2))
+    def worker(self, w: int) -> Steps:
         yield "write"
-        self.count = sum(items)
+        w += 1  # error: MC382
+        self.count = w
