@@ -45,6 +45,7 @@ from modelcheck.loader.declarations.rules import (
     refines_argument_span,
 )
 from modelcheck.loader.errors.checks import FieldReadBeforeSet, FieldsUnset, hidden_search
+from modelcheck.loader.errors.expressions import TryStatement
 from modelcheck.loader.errors.typing import UnknownAttribute, UnsupportedType
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.spec_file import LoadedFile
@@ -183,7 +184,10 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
         )
     )
     if context.diagnostics or init is None:
-        causes = [x for x in context.diagnostics if not _names_frame(x)] or context.diagnostics
+        causes = [x for x in context.diagnostics if not _names_frame(x)]
+        # A frame has no type if an omitted handler saves its exception there.
+        omitted = [TryStatement(span=x) for x in dict.fromkeys(context.omitted_handlers.values())]
+        causes = causes or omitted or context.diagnostics
         error = _PartlyLoweredError(*_at_users_lines(causes, context), *uncalled)
         error.later = partial(_remaining_limits, module, context)
         raise error
