@@ -39,6 +39,7 @@ from modelcheck.proofs.strengthening.predicate_templates import (
 )
 from modelcheck.proofs.strengthening.process_queries import query_subject, with_queries
 from modelcheck.semantics.results.proof import InferredLemma
+from modelcheck.source.quoting import string_literal
 
 _Variable: TypeAlias = tuple[str, generalisation.VariableType]
 
@@ -112,7 +113,8 @@ def print_lemmas(
         taken.add(name)
         source = _format_method_template(name, rewrite(condition, _qualify_names), variables)
         claim = names.get(found.claim, found.claim)
-        cause = f"`{found.action}` could break" if found.action else "a state could break"
+        action = found.action and string_literal(module.action_title(found.action))[1:-1]
+        cause = f"`{action}` could break" if action else "a state could break"
         numbers = [name for name, type_ in all_variables if isinstance(type_, ty.IntType)]
         summary = _describe_clause(*_split_implication(operands), numbers)
         method = source.format(

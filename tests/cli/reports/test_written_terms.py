@@ -182,6 +182,8 @@ def test_faults_are_in_the_lane_of_their_victim(mc: Mc, field: str) -> None:
 def test_inferred_lemmas_have_the_labels_as_written(mc: Mc) -> None:
     text = mc("prove label_lemmas.py --find --cross-check off")
     assert r'.at("say \"é|<\"\n*) \\")' in text
+    assert '.at("clean {up}")' in text
+    assert "`worker at take lock` could break" in text
     assert "proved exclusion" in text
 
 

@@ -16,9 +16,9 @@ class Mutex(Spec):
                 return
             yield 'say "é|<"\n*) \\'
         finally:
-            yield "clean up"
+            yield "clean {up}"
             self.is_held = False
 
     @invariant
     def exclusion(self) -> bool:
-        return not (self.worker[0].at("clean up") and self.worker[1].at("clean up"))
+        return not (self.worker[0].at("clean {up}") and self.worker[1].at("clean {up}"))
