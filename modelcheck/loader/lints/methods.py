@@ -196,5 +196,6 @@ def _uncalled_methods(spec: SpecSource) -> Iterator[Diagnostic]:
         node = method.node
         is_own = node in spec.node.body and not (node.name.startswith("__") or is_generated(node))
         if is_own and not node.decorator_list and node.name not in mentioned:
-            marks = "`@action`, `@invariant`, ..."
+            is_generator = any(isinstance(x, ast.Yield | ast.YieldFrom) for x in walk(node))
+            marks = "`@process`" if is_generator else "`@action`, `@invariant`, ..."
             yield UncalledMethod(node.name, marks, span=method.file.source.name_span(node))

@@ -26,7 +26,7 @@ from modelcheck.loader.syntax.processes.members import ProcessEmitter, action_na
 from modelcheck.loader.syntax.processes.objects import Objects
 from modelcheck.loader.syntax.processes.program import Program
 from modelcheck.loader.syntax.processes.templates import ModuleEditor
-from modelcheck.loader.syntax.traversal import module_classes, scope_blocks, walk
+from modelcheck.loader.syntax.traversal import bound_names, module_classes, scope_blocks, walk
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.span import SourceFile, is_generated
 
@@ -69,7 +69,7 @@ class _Expander:
                     handles.check_indirect_ends(self._graph(cls, name), partial(self._graph, cls))
             self._check_plain_methods(cls)
         if not editor.errors:  # a misspelt call would be reported twice
-            self._check_unused_helpers(classes)
+            self._check_unused_helpers(specs, inlined)
         if not specs:
             return
         # Every class is analysed as written before any is changed.
@@ -128,14 +128,11 @@ class _Expander:
                 with self.editor.recovering():
                     resolver.check_is_no_generator(call, Callee(method))
 
-    def _check_unused_helpers(self, classes: list[Class]) -> None:
+    def _check_unused_helpers(self, specs: list[Class], inlined: set[ast.stmt]) -> None:
         """Reject a generator that nothing names, which probably lacks its `@process`."""
         editor = self.editor
         used = {x.attr for x in walk(editor.tree) if isinstance(x, ast.Attribute)}
-        # Another class may be a library, of which a spec needs only a part.
-        specs = (
-            x for x in classes if x.processes or "Spec" in map(editor.api.resolve, x.node.bases)
-        )
+        used.update(bound_names(inlined))
         for node in (x for cls in specs for x in cls.node.body if isinstance(x, ast.FunctionDef)):
             is_generator = is_helper(node, set()) and generators.has_yield(node)
             if node.name not in used and is_generator and "Steps" not in editor.bound:

@@ -357,6 +357,8 @@ class FlatProcess:
 
     def _statement(self, node: ast.stmt, scope: _Scope) -> list[ast.stmt]:
         line, is_compound = node.lineno, isinstance(node, ast.Match) or hasattr(node, "body")
+        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
+            return []  # it has been reported
         if isinstance(node, ast.For) and has_yield(edited(node, iter=None)):
             return self._yielding_for(node, scope)
         for item in node.items if isinstance(node, ast.With) else ():

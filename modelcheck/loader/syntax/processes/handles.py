@@ -131,6 +131,9 @@ class HandleRewriter(ast.NodeTransformer):
             return super().visit(node)
         return node
 
+    def visit_YieldFrom(self, node: ast.YieldFrom) -> ast.AST:
+        return node if self.editor.errors else self.generic_visit(node)  # it may be unexpanded
+
     def visit_ClassDef(self, node: ast.ClassDef) -> ast.AST:
         outer, self.cls = self.cls, self.program.classes.get(node)
         self.generic_visit(node)
