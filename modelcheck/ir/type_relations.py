@@ -548,6 +548,11 @@ def overlapping_members(type_: Type) -> tuple[Type, Type] | None:
             return None
 
 
+def is_unassigned(type_: Type) -> bool:
+    """Return whether `type_` is that of the placeholder in an unassigned local of a process."""
+    return isinstance(type_, RecordType) and type_.name.startswith("_Unassigned")
+
+
 def may_overlap(members: tuple[Type, ...]) -> tuple[Type, ...]:
     """Return the members to test in pairs: none if they are distinct dataclasses, as frames are."""
     names = {x.name for x in members if isinstance(x, RecordType) and x.by_class}

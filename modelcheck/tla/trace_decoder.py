@@ -8,7 +8,7 @@ from contextlib import suppress
 from typing import assert_never
 
 from modelcheck.ir import types as ty
-from modelcheck.ir.type_relations import union_members
+from modelcheck.ir.type_relations import is_unassigned, union_members
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value, is_tuple
 from modelcheck.tla.trace_parser import RawFunction, RawValue, TraceParseError
@@ -42,6 +42,8 @@ def decode_value(raw: RawValue, type_: Type) -> Value:  # a case per type
             return decode_value(raw.removeprefix(f"{name}."), type_)
         case ty.SortType():
             return _decode_sort_element(raw, type_)
+        case ty.RecordType(name) if is_unassigned(type_) and raw == "Unassigned":
+            return Record(name, (), ())
         case ty.RecordType():
             return _decode_record(raw, type_)
         case ty.UnionType(options):

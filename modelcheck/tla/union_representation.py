@@ -15,7 +15,7 @@ from modelcheck.ir.expr import Call
 from modelcheck.ir.module import Module
 from modelcheck.ir.string_pool import string_pool
 from modelcheck.ir.traversal import is_expr, walk
-from modelcheck.ir.type_relations import union_members
+from modelcheck.ir.type_relations import is_unassigned, union_members
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import is_tuple
 from modelcheck.passes.expr_properties import compared_types
@@ -118,6 +118,8 @@ def element_names(type_: Type) -> tuple[str, ...]:
             return tuple(f"{name}{number + 1}" for number in range(size))
         case ty.EnumType(members=members):
             return members
+        case _ if is_unassigned(type_):
+            return ("Unassigned",)
         case _:
             return ()
 
@@ -134,7 +136,7 @@ def _needs_model_values(type_: Type, options: tuple[Type, ...]) -> bool:
     is_mixed = any(not isinstance(other, ty.EnumType) for other in others)
     if isinstance(type_, ty.SortType):
         return type_.symmetric or is_mixed
-    return isinstance(type_, ty.EnumType) and is_mixed
+    return is_unassigned(type_) or (isinstance(type_, ty.EnumType) and is_mixed)
 
 
 def _atom_spellings(

@@ -4,7 +4,7 @@ a symmetric sort     a set of model values, defined in the configuration
 an ordered sort      the numbers from 1; model values if mixed with other kinds of values
 an enum              strings; model values if mixed with other kinds of values
 a string             likewise; spelled as an identifier unless it is printable ASCII
-None                 a model value
+None                 a model value, as is an unassigned local of a process
 a record             a record, with a `type` field if mixed with other record types
 set, dict, list      a set, a function, a sequence
 """
@@ -39,7 +39,7 @@ from modelcheck.tla.syntax import (
     to_identifier,
     unique_name,
 )
-from modelcheck.tla.union_representation import Encoding, choose_encoding
+from modelcheck.tla.union_representation import Encoding, choose_encoding, element_names
 
 NONE = apply_operator("None")
 
@@ -121,6 +121,8 @@ class ValueEncoding:
         if val.is_tuple(type_name):
             return sequence_literal(list(values))
         encoding = self.encoding
+        if type_name in encoding.model_values:
+            return self.member(type_name, *element_names(encoding.types[type_name]))
         tags = [f"{encoding.tag} |-> {string_literal(type_name)}"]
         parts = tags if type_name in encoding.tagged else []
         pairs = zip(names, values, strict=True)
@@ -192,6 +194,8 @@ class ValueEncoding:
     def record_set(self, type_: ty.RecordType) -> Term:
         """Return the set of all records of a type: `[field : Set, ...]`."""
         encoding, name = self.encoding, type_.name
+        if name in encoding.model_values:
+            return set_literal([self.record(name, (), ())])
         parts = [f"{encoding.tag} : {{{string_literal(name)}}}"] if name in encoding.tagged else []
         rows = [
             concat(f"{encoding.fields[field]} : ", self.type_set(item).text)

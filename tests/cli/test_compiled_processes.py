@@ -173,6 +173,14 @@ def test_tlc_counts_the_same_states_without_the_handler(mc: Command, tmp_path: P
     assert run_tlc(tmp_path, "System.tla", "System.cfg").distinct == MUTEX_STATES
 
 
+@needs_tlc
+def test_tlc_counts_the_states_with_an_unassigned_local(mc: Command, tmp_path: Path) -> None:
+    spec = COMPILED["a printed exception and a local that may be unassigned"]
+    assert mc("export -o .", spec)[0] == 0
+    # "start" and "call", then "add" and "done" for each outcome.
+    assert run_tlc(tmp_path, "System.tla", "System.cfg").distinct == 2 + 2 * 2
+
+
 @pytest.mark.parametrize("engine", ["auto", "python"])
 def test_a_handler_that_runs_restarts_the_check(mc: Command, engine: str) -> None:
     _, text = mc(f"check -p N=4 --engine {engine}", FAILS_FROM_FOUR)

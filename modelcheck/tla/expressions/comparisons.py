@@ -13,7 +13,12 @@ from typing import TYPE_CHECKING, Final
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
-from modelcheck.ir.type_relations import interval_join, same_erased_type, union_members
+from modelcheck.ir.type_relations import (
+    interval_join,
+    is_unassigned,
+    same_erased_type,
+    union_members,
+)
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import is_tuple
 from modelcheck.passes.expr_properties import strip_narrowing
@@ -188,7 +193,7 @@ def _without_none(type_: Type) -> Type:
 
 
 def _has_membership_test(type_: Type) -> bool:
-    return isinstance(type_, ty.NoneType | ty.EnumType | ty.SortType)
+    return isinstance(type_, ty.NoneType | ty.EnumType | ty.SortType) or is_unassigned(type_)
 
 
 def _type_membership_test(type_: Type, value: Term, scope: TlaScope, *, holds: bool) -> Term:

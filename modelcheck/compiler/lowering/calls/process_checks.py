@@ -13,14 +13,13 @@ from modelcheck.compiler.lowering.core.unions import narrow_checked
 from modelcheck.compiler.lowering.resolution.name_resolution import MISSING, lookup_qualified
 from modelcheck.ir.expr import Expr, IsInstance
 from modelcheck.ir.stmt import Fail, If, Stmt
-from modelcheck.ir.type_relations import union_members
-from modelcheck.ir.types import RecordType, Type
+from modelcheck.ir.type_relations import is_unassigned, union_members
+from modelcheck.ir.types import RecordType
 from modelcheck.loader.errors.expressions import UnsupportedCall
 from modelcheck.loader.errors.typing import PossiblyUndefined
 from modelcheck.passes.expr_properties import is_total
 from modelcheck.source.span import is_generated
 
-_UNASSIGNED_CLASS: Final = "_Unassigned"
 _CHECKED_READ: Final = "_assigned_"
 
 
@@ -67,8 +66,3 @@ def lower_checked_read(node: ast.Call, scope: Scope) -> Expr | None:
     if assigned := [x for x in union_members(value.type) if not is_unassigned(x)]:
         return narrow_checked(value, assigned)
     raise LoweringError(PossiblyUndefined(name.removeprefix(_CHECKED_READ), span=scope.span(node)))
-
-
-def is_unassigned(type_: Type) -> bool:
-    """Return whether `type_` is that of the placeholder in an unassigned local."""
-    return isinstance(type_, RecordType) and type_.name.startswith(_UNASSIGNED_CLASS)
