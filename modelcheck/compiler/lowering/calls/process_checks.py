@@ -6,15 +6,16 @@ import ast
 from typing import Final
 
 from modelcheck.compiler.lowering.core import dispatch
+from modelcheck.compiler.lowering.core.builders import integer, item_at
 from modelcheck.compiler.lowering.core.context import LoweringError
-from modelcheck.compiler.lowering.core.narrowing import narrowing_maps
+from modelcheck.compiler.lowering.core.narrowing import make_union, narrowing_maps
 from modelcheck.compiler.lowering.core.scope import Scope
-from modelcheck.compiler.lowering.core.unions import narrow_checked
+from modelcheck.compiler.lowering.core.unions import merge_types, narrow_checked
 from modelcheck.compiler.lowering.resolution.name_resolution import MISSING, lookup_qualified
-from modelcheck.ir.expr import Expr, IsInstance
+from modelcheck.ir.expr import Expr, IsInstance, ListLiteral
 from modelcheck.ir.stmt import Fail, If, Stmt
 from modelcheck.ir.type_relations import is_unassigned, union_members
-from modelcheck.ir.types import RecordType
+from modelcheck.ir.types import NEVER, ListType, RecordType
 from modelcheck.loader.errors.expressions import UnsupportedCall
 from modelcheck.loader.errors.typing import PossiblyUndefined
 from modelcheck.passes.expr_properties import is_total
@@ -63,6 +64,14 @@ def lower_checked_read(node: ast.Call, scope: Scope) -> Expr | None:
     if not (name.startswith(_CHECKED_READ) and is_generated(node.func)):
         return None
     value = dispatch.lower_expr(node.args[0], scope)
+    span, inference = scope.span(node), scope.context.inference
+    error = PossiblyUndefined(name.removeprefix(_CHECKED_READ), span=span)
+    known = inference.fields.get(name, NEVER)
     if assigned := [x for x in union_members(value.type) if not is_unassigned(x)]:
+        if (merged := merge_types(known, make_union(assigned)) or known) != known:
+            inference.fields[name], inference.unsettled = merged, error
         return narrow_checked(value, assigned)
-    raise LoweringError(PossiblyUndefined(name.removeprefix(_CHECKED_READ), span=scope.span(node)))
+    if known == NEVER:
+        raise LoweringError(error)
+    # This copy of the read always raises, as `[][0]` does; the other copies give it a type.
+    return item_at(ListLiteral((), ListType(known), span=span), integer(0, span))
