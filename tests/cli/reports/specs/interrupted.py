@@ -16,7 +16,7 @@ class Calls(Spec):
             self.timeouts += 1
         yield "add"
         if not self.timeouts:
-            self.total += reply  # pyrefly: ignore[unbound-name]
+            self.total += reply
 
     @action(fault=True)
     def time_out(self, k: int) -> None:
