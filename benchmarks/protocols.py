@@ -78,8 +78,8 @@ GROUPS: Final = {
         "tendermint",
     ),
     "election, membership": ("chang_roberts", "virtual_synchrony"),
-    "mutual exclusion": ("peterson",),
-    "services, caches": ("leases", "outbox", "idempotent_handler", "german"),
+    "mutual exclusion": ("peterson", "condition_variable"),
+    "services, caches": ("leases", "outbox", "idempotent_handler", "connection_pool", "german"),
     "snapshots": ("chandy_lamport",),
 }
 """The specs by topic, in table order.  The specs of `specs/all_n` follow them."""

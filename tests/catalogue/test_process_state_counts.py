@@ -33,3 +33,28 @@ HANDLER = [
 @pytest.mark.parametrize(("name", "expected"), HANDLER)
 def test_the_idempotent_handler_has_the_reference_counts(name: str, expected: StateCounts) -> None:
     assert agreed_counts(f"specs/idempotent_handler.py::{name}", "") == expected
+
+
+POOL = [
+    ("ConnectionPool", StateCounts(31, 69, 8, {}, {"survives": 5})),
+    ("WithoutReconnect", StateCounts(43, 77, 8, {"own_reply": 8}, {"survives": 5})),
+    ("WithoutFinally", StateCounts(37, 71, 8, {"no_leak": 3, "deadlock": 4}, {"survives": 5})),
+    ("UnshieldedCleanup", StateCounts(51, 99, 10, {"no_leak": 5, "deadlock": 6}, {"survives": 5})),
+]
+
+
+@pytest.mark.parametrize(("name", "expected"), POOL)
+def test_the_connection_pool_has_the_reference_counts(name: str, expected: StateCounts) -> None:
+    assert agreed_counts(f"specs/connection_pool.py::{name}", "") == expected
+
+
+BUFFER = [
+    ("ConditionVariable", StateCounts(109, 213, 10, {}, {"producer_sleeps": 3})),
+    ("WithoutLoop", StateCounts(118, 224, 12, {"within_bounds": 10}, {"producer_sleeps": 3})),
+    ("NotifyingOne", StateCounts(119, 213, 12, {"deadlock": 12}, {"producer_sleeps": 3})),
+]
+
+
+@pytest.mark.parametrize(("name", "expected"), BUFFER)
+def test_the_condition_variable_has_the_reference_counts(name: str, expected: StateCounts) -> None:
+    assert agreed_counts(f"specs/condition_variable.py::{name}", "") == expected
