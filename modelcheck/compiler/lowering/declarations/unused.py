@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import re
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from enum import Enum
@@ -174,6 +175,11 @@ def find_unused_methods(members: Members, context: LoweringContext) -> list[Unca
 def _suggested_decorators(method: Method) -> str | None:
     """Guess the missing decorator from what the method returns."""
     returns = method.definition.returns
+    if returns is not None and re.match(r"[\w.']*\bSteps\b", ast.unparse(returns)):
+        is_generator = any(
+            isinstance(x, ast.Yield | ast.YieldFrom) for x in ast.walk(method.definition)
+        )
+        return "`@process`" if is_generator else None
     results = returned_values(method.definition)
     shapes = set(map(_result_shape, results)) if returns is None else {ast.unparse(returns)}
     if "bool" in shapes:
