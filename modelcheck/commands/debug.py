@@ -10,11 +10,12 @@ from operator import attrgetter
 from typing import TYPE_CHECKING
 
 from modelcheck.crosscheck.instance import Call, LiveModule, Move, Pick, Undecidable
+from modelcheck.crosscheck.values import OPAQUE
 from modelcheck.engines.model import INIT_ACTION
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.engines.replay import RejectedStep
-from modelcheck.lang.intrinsics import current_run
+from modelcheck.lang.intrinsics import Disabled, current_run
 from modelcheck.lang.processes import processes_of
 from modelcheck.lang.sorts import Sort, element_at
 from modelcheck.logs.events import ANY
@@ -78,6 +79,8 @@ def _prepare_on_generators(loaded: LoadedTrace, number: int, claim: str | None) 
         live.begin(call, call.move)
         live.moves.append(call.move)  # so that `old(self)` is the state before this step
         method, arguments = live.method(call.move.action), call.arguments
+        if loaded.trace.steps[number].state is None:
+            method = partial(_fail_after_cleanup, call, method)
     else:
         binding = [to_plain(value, module.classes) for _, value in loaded.binding]
         with suppress(Exception):  # It must raise this, not give up at `happened` or `possible`.
@@ -89,9 +92,21 @@ def _prepare_on_generators(loaded: LoadedTrace, number: int, claim: str | None) 
 
     def state() -> State | None:
         with suppress(AttributeError):  # `@init` has not assigned a field
-            return live_state(loaded.spec.program, live)
+            shown = live_state(loaded.spec.program, live)
+            # The trace also has what a generator does not show, such as its temporaries.
+            pairs = zip(shown, loaded.trace.steps[number].state or shown, strict=False)
+            plain = partial(to_plain, classes=module.classes)
+            return tuple(b if plain(a) == plain(b) != OPAQUE else a for a, b in pairs)
 
     return DebugCall(live.root, method, tuple(arguments), context, state)
+
+
+def _fail_after_cleanup(call: Call, method: Callable[..., object], *arguments: object) -> None:
+    """Take a step that fails, and raise its exception even if the cleanup yields or blocks."""
+    with suppress(Disabled):
+        method(*arguments)
+    if call.uncaught:
+        raise call.uncaught[-1]
 
 
 def _live_module(spec: PreparedSpec) -> LiveModule:

@@ -6,6 +6,7 @@ sequence.  It imports only `modelcheck.lang`.  Read it in this order:
 
     rules        the only ways in which the live instance departs from plain CPython
     values       the plain values in which both sides are compared
+    unwinding    the cleanup that a process skips, and the exceptions that end its step early
     processes    the instances of `@process` methods, as real generators
     instance     the live instance: steps, choices and claims
     interface    what an engine must offer, and what is reported

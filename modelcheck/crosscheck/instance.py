@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from operator import attrgetter
@@ -11,7 +11,9 @@ from random import Random
 from typing import Final, NamedTuple, NoReturn, TypeVar
 
 from modelcheck.crosscheck import processes, rules, values
-from modelcheck.lang import Component, Disabled
+from modelcheck.crosscheck.unwinding import Unwinding
+from modelcheck.crosscheck.values import Undecidable
+from modelcheck.lang import Cancelled, Component, Disabled
 from modelcheck.lang.components import default_components
 from modelcheck.lang.intrinsics import Run, current_run
 from modelcheck.lang.marks import MARK, Mark, Role
@@ -23,10 +25,6 @@ _T = TypeVar("_T")
 
 MAX_ATTEMPTS: Final = 300
 """The number of sequences of choices that are tried in order to follow one step."""
-
-
-class Undecidable(BaseException):
-    """The live instance cannot say, as when an argument has no counterpart in its module."""
 
 
 @dataclass(frozen=True)
@@ -68,7 +66,8 @@ class Move(NamedTuple):
 class Call:
     """What a move did.  `options` has the alternatives to each pick of `move`.
 
-    `is_guess` means that an argument's value does not determine its object.
+    `is_guess` means that an argument's value does not determine its object.  `uncaught` has the
+    exceptions with which an engine may end the step, although CPython went on to their cleanup.
     """
 
     move: Move
@@ -78,6 +77,12 @@ class Call:
     options: list[list[Pick]] = field(default_factory=list[list[Pick]])
     arguments: list[object] = field(default_factory=list[object])
     chosen: list[object] = field(default_factory=list[object])
+    uncaught: list[BaseException] = field(default_factory=list[BaseException])
+
+    def began_with(self, choices: Iterable[values.Plain]) -> bool:
+        """Return whether it made these choices; cleanup after an `uncaught` may have made more."""
+        wanted, made = [*choices], [pick.value for pick in self.move.picks]
+        return wanted == (made[: len(wanted)] if self.uncaught else made)
 
     @property
     def may_have_wrong_object(self) -> bool:
@@ -92,19 +97,21 @@ class LiveModule:
         self.spec, self.hooks = spec, rules.Hooks(is_active=spec.is_python_tier)
         rewrite = processes.rewrite if spec.layouts else rules.rewrite
         hooks = {rules.Hooks.NAME: self.hooks, processes.Loop.NAME: processes.Loop}
-        namespaces = spec.execute(rewrite, hooks)
+        self.unwinding = Unwinding()
+        namespaces = spec.execute(rewrite, {**hooks, Unwinding.NAME: self.unwinding})
         self.hooks.is_active = True
         self.cls: type[values.PyObject] = namespaces[0][spec.name]
         self.is_expanded = bool(processes_of(self.cls))
         """Whether the processes are actions, since their file can be executed only once."""
-        self.processes = processes.LiveProcesses(self.cls, () if self.is_expanded else spec.layouts)
+        layouts = () if self.is_expanded else spec.layouts
+        self.processes = processes.LiveProcesses(self.cls, layouts, self.unwinding)
         objects = [obj for space in namespaces for name, obj in space.items() if name[:2] != "__"]
         self.constants = [obj for obj in objects if not callable(obj)]
         classes = [obj for obj in objects if isinstance(obj, type)]
         nested = [obj for cls in classes for obj in vars(cls).values() if isinstance(obj, type)]
         self.classes = _by_unique_name({*classes, *nested})
         frames = (location.frame for layout in spec.layouts for location in layout.locations)
-        self.classes |= {frame.__name__: frame for frame in frames}
+        self.classes |= {frame.__name__: frame for frame in frames} | self.processes.frames
         sorts = (cls for cls in self.classes.values() if issubclass(cls, Sort))
         self.elements = {values.Reader().read(obj): obj for sort in sorts for obj in sort}
         self._marks: dict[type, dict[str, Mark]] = {}
@@ -164,6 +171,13 @@ def _by_unique_name(classes: set[type]) -> dict[str, type]:
     return bundled | {cls.__name__: cls for cls in own if counts[cls.__name__] == 1}
 
 
+def _ends_the_walk(error: BaseException) -> bool:
+    """Return whether an exception is a signal of the checker, and not an error of the spec."""
+    is_own = type(error).__module__.startswith("modelcheck.")
+    is_signal = is_own and not isinstance(error, Exception | Cancelled)
+    return is_signal or isinstance(error, MemoryError | KeyboardInterrupt)
+
+
 class LiveInstance:
     """One instance, and the moves that it has made.  It is also the language's `Run`.
 
@@ -219,17 +233,14 @@ class LiveInstance:
         try:
             self.begin(call, move, random)
             self.run(self.method(move.action), call.arguments)
-            reader = values.Reader()
-            objects = map(self.field, self.module.spec.fields)
-            self.fields, self.parts = tuple(map(reader.read_field, objects)), reader.parts
+            self._read_fields()
         except Disabled:
             call.is_enabled = False
-        except MemoryError:
-            raise
-        except (Exception, SystemExit) as error:  # noqa: BLE001  # user code may raise anything
+        except BaseException as error:  # user code may raise anything
+            if _ends_the_walk(error):
+                raise
             call.error = error if isinstance(error, Exception) else RuntimeError(repr(error))
         else:
-            rules.drop_zero_counts(obj for _, obj in self.parts)
             self.moves.append(call.move)
             return call
         finally:
@@ -239,9 +250,19 @@ class LiveInstance:
             self.root, self.parts = earlier.root, earlier.parts
         return call
 
+    def _read_fields(self) -> None:
+        reader, fields = values.Reader(), list[values.Plain]()
+        for name in self.module.spec.fields:
+            start = len(reader.parts)
+            fields.append(reader.read_field(self.field(name)))
+            if all(name != layout.name for layout in self.module.spec.layouts):
+                rules.drop_zero_counts(obj for _, obj in reader.parts[start:])
+        self.fields, self.parts = tuple(fields), reader.parts
+
     def begin(self, call: Call, move: Move, random: Random | None = None) -> None:
         """Give `call` the arguments of a move, and record its choices from now on."""
         self._call, self._wanted, self._random = call, [*move.picks], random
+        self.module.unwinding.uncaught = call.uncaught
         call.arguments = [*map(self.argument, move.arguments)]
         call.chosen.clear()
 

@@ -417,8 +417,7 @@ def _match(
     for live, call in calls:
         steps = [*_equal_steps(live, call, expected, fields)]
         if len({step.target for step in steps}) > 1:  # they differ in what values do not show
-            chosen = [pick.value for pick in call.move.picks]
-            steps = [s for s in steps if [pick.value for pick in s.move.picks] == chosen]
+            steps = [s for s in steps if call.began_with(pick.value for pick in s.move.picks)]
             if len({step.target for step in steps}) != 1:
                 raise Undecidable
         if steps:
@@ -433,13 +432,12 @@ def _match(
 def _equal_steps(
     live: LiveInstance, call: Call, steps: Iterable[EngineStep], fields: _Fields
 ) -> Iterator[EngineStep]:
-    if call.is_enabled:
-        for step in steps:
-            if step.target is None:
-                if call.error is not None:
-                    yield step
-            elif call.error is None and are_same(fields(step.target), live.fields):
+    for step in steps:
+        if step.target is None:
+            if call.error is not None or call.uncaught:
                 yield step
+        elif call.is_enabled and call.error is None and are_same(fields(step.target), live.fields):
+            yield step
 
 
 def _mismatch(

@@ -2,7 +2,7 @@
 
 1. `-p` replaces the literals of parameters.  The caller's `Executor` does that.
 2. Each instance gets a copy of each field's default.
-3. A `Counter` loses its zero counts after each step.
+3. A `Counter` in a field loses its zero counts after each step.
 4. Sets and `Map`s are iterated in canonical order.  Dicts never are.
 5. A `while` loop that does not end is an error.
 """

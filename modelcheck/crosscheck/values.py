@@ -20,6 +20,10 @@ Plain: TypeAlias = Hashable
 PyObject: TypeAlias = Any  # an object of the user's program, known only at run time
 
 
+class Undecidable(BaseException):
+    """The live instance cannot say, as when an argument has no counterpart in its module."""
+
+
 class Element(NamedTuple):
     """An element of a sort, or a member of an enum."""
 
@@ -52,6 +56,13 @@ class NamedItems(tuple[Plain, ...]):  # noqa: SLOT001  # a tuple cannot have slo
     type_name: str
 
 
+class PartialFrame:
+    """Base class of the dataclasses that have only the observable slots of a process's frame."""
+
+
+UNASSIGNED: Final = "<unassigned>"
+"""The value of a saved local that has none."""
+
 OPAQUE: Final = Element("", "...")
 """An object that has no plain value, such as a function.  A field with one is not compared."""
 
@@ -65,6 +76,11 @@ def named_items(type_name: str, items: Iterable[Plain]) -> NamedItems:
     value = NamedItems(items)
     value.type_name = type_name
     return value
+
+
+def exception_value(type_name: str) -> Element:
+    """Return the plain value of an exception, of which only the class is compared."""
+    return Element("", f"{type_name}(...)")
 
 
 def are_same(first: Iterable[Plain], second: Iterable[Plain]) -> bool:
@@ -120,6 +136,8 @@ class Reader:
         return self._read_instance(obj, cls)
 
     def _read_instance(self, obj: PyObject, cls: type[PyObject]) -> Plain:
+        if issubclass(cls, BaseException):
+            return exception_value(cls.__name__)
         is_native = any(not base.__flags__ & _HEAP_TYPE for base in cls.__mro__[:-1])
         if is_native or issubclass(cls, Spec | Component) or cls is object:
             return OPAQUE

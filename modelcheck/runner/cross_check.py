@@ -8,13 +8,15 @@ import sys
 from contextlib import contextmanager, redirect_stderr, redirect_stdout, suppress
 from dataclasses import replace
 from functools import cached_property
+from itertools import islice
 from math import inf, prod
-from typing import TYPE_CHECKING, Final, cast
+from os.path import realpath
+from typing import TYPE_CHECKING, Final
 
-from modelcheck.crosscheck import instance, lockstep
+from modelcheck.crosscheck import instance, lockstep, processes
 from modelcheck.crosscheck.interface import Difference, EngineStep, Verdicts, Violation
 from modelcheck.crosscheck.sampling import Budget, Sampler
-from modelcheck.crosscheck.values import format_plain
+from modelcheck.crosscheck.values import are_same, format_plain
 from modelcheck.engines.options import ALL_TRANSITIONS
 from modelcheck.engines.python.choice_enumeration import use_context
 from modelcheck.engines.python.value_conversion import describe_exception, to_declared_value
@@ -28,6 +30,9 @@ from modelcheck.loader.syntax.canonical_iteration import Instrumentation
 from modelcheck.runner.drivers.cross_check_views import CodeView, EngineView, VisitedView, to_plain
 from modelcheck.runner.progress_log import StageProgress
 from modelcheck.semantics import trace as traces
+from modelcheck.semantics.interpreter import transition_system as interpreter
+from modelcheck.semantics.interpreter.environment import Env
+from modelcheck.semantics.interpreter.evaluation import execute as execute_body
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
@@ -37,10 +42,12 @@ if TYPE_CHECKING:
 
     from modelcheck.crosscheck.rules import Namespace
     from modelcheck.engines.python.loaded_spec import Program
+    from modelcheck.ir.module import Module
     from modelcheck.ir.stmt import Parameter
     from modelcheck.ir.types import Type
     from modelcheck.ir.values import Value
     from modelcheck.limits import ProgressObserver
+    from modelcheck.loader.execution import ExecutedModule
     from modelcheck.runner.drivers.searched import Searched
     from modelcheck.runner.spec_loading import PreparedSpec
     from modelcheck.semantics.results.verdict import Result
@@ -133,20 +140,29 @@ def spec_file(spec: PreparedSpec) -> instance.SpecFile:
     """Return what the cross-check needs in order to execute a spec with its parameters."""
     loaded, executed = spec.loaded, spec.loaded.file.executed
     name, layouts = loaded.module.name, processes_of(loaded.spec_class)
+    sites = (site for layout in layouts for location in layout.locations for site in location.chain)
+    files = {site.file for site in sites if site.file}
 
     def execute(rewrite: Callable[[ast.Module], ast.Module], hooks: Namespace) -> list[Namespace]:
+        external = Instrumentation(processes.rewrite_generators, hooks, expands=False)
+        unexpanded = Instrumentation(rewrite, hooks, external if files else None, expands=False)
         try:
-            fresh = executed.run_instrumented(Instrumentation(rewrite, hooks, expands=False))
-            if layouts and processes_of(cast("type", fresh.namespace[name])):
-                # A base class is expanded already, in a module that can run only once.
-                fresh = executed.run_instrumented(Instrumentation(rewrite, hooks))
+            fresh = _namespaces(executed.run_instrumented(unexpanded))
+            rewritten = (realpath(x["__file__"]) for x in fresh if processes.Loop.NAME in x)
+            if layouts and (processes_of(fresh[0][name]) or files.difference(rewritten)):
+                # A base class or a generator is in a module that can run only once.
+                fresh = _namespaces(executed.run_instrumented(Instrumentation(rewrite, hooks)))
         except (SpecError, ConfigError):  # it registers something, so it can run only once
-            fresh = executed
-        imported = (module.namespace for module in fresh.imported.values())
-        return [fresh.namespace, *imported, *fresh.external.values()]
+            return _namespaces(executed)
+        return fresh
 
     fields = tuple(field.name for field in loaded.module.fields)
     return instance.SpecFile(execute, name, fields, not loaded.module.has_bodies, layouts)
+
+
+def _namespaces(executed: ExecutedModule) -> list[Namespace]:
+    imported = (module.namespace for module in executed.imported.values())
+    return [executed.namespace, *imported, *executed.external.values()]
 
 
 def to_move(step: traces.Step, classes: Mapping[str, type]) -> instance.Move:
@@ -159,6 +175,36 @@ def to_move(step: traces.Step, classes: Mapping[str, type]) -> instance.Move:
 def live_state(program: Program, live: instance.LiveInstance) -> traces.State:
     """Return the fields of a live instance as the state of a trace."""
     return tuple(_to_value(program, live.field(f.name), f.type) for f in program.module.fields)
+
+
+def is_live_state(state: traces.State, live: instance.LiveInstance) -> bool:
+    """Return whether a state agrees with all that a live instance shows."""
+    return are_same((to_plain(value, live.module.classes) for value in state), live.fields)
+
+
+def interpret_call(
+    module: Module,
+    before: traces.State,
+    binding: traces.Binding,
+    call: instance.Call,
+    classes: Mapping[str, type],
+) -> traces.Step | None:
+    """Return the IR's step for a call of an action, or `None` if it has none with its choices.
+
+    Its state has the temporaries and copies of locations that real generators do not show.
+    Raises: `Undecidable` if there are too many choices.
+    """
+    action = module.action(call.move.action or "")
+    start = Env(interpreter.named_fields(module, before), dict(binding))
+    steps = interpreter.enumerate_choices(
+        module, action.name, binding, start, lambda env: execute_body(action.function.body, env)[0]
+    )
+    for step in islice(steps, _MAX_RUNS):
+        if call.began_with(to_plain(choice, classes) for choice in step.choices):
+            return step
+    if next(steps, None) is not None:
+        raise instance.Undecidable
+    return None
 
 
 def _to_value(program: Program, obj: object, type_: Type) -> Value:
@@ -374,7 +420,9 @@ class _CrossCheck:
         """Make what the live instance did the counterexample of its claim."""
         live = instance.LiveInstance(instance.LiveModule(self._live.spec))
         error, raiser = violation.error, violation.claim
-        steps = [self._trace_step(live, move) for move in violation.moves]
+        steps: list[traces.Step] = []
+        for move in violation.moves:
+            steps.append(self._trace_step(live, move, steps[-1].state if steps else None))
         name = "evaluation" if error is not None or raiser is None else raiser
         claim = next((claim for claim in self._module.claims if claim.name == raiser), None)
         arguments = map(live.argument, violation.arguments)
@@ -390,13 +438,20 @@ class _CrossCheck:
         self.result = replace(self.result, properties=tuple(updated))
         self.summary = replace(self.summary, refuted=name)
 
-    def _trace_step(self, live: instance.LiveInstance, move: instance.Move) -> traces.Step:
+    def _trace_step(
+        self, live: instance.LiveInstance, move: instance.Move, before: traces.State | None
+    ) -> traces.Step:
         call = live.call(move)
         binding = self._binding(self._parameters(move.action), call.arguments)
         choices = tuple(_to_value(self._spec.program, obj, OPAQUE) for obj in call.chosen)
         if call.error is not None:
             message = describe_exception(call.error, live.method(move.action))
             return traces.Step(move.action, binding, choices, None, message)
+        if before and self._module.has_bodies and live.module.processes.is_partial(live.root):
+            with suppress(instance.Undecidable):
+                step = interpret_call(self._module, before, binding, call, live.module.classes)
+                if step and step.state and is_live_state(step.state, live):
+                    return step
         return traces.Step(move.action, binding, choices, live_state(self._spec.program, live))
 
     def _parameters(self, action: str | None) -> tuple[Parameter, ...]:

@@ -275,6 +275,8 @@ class _Comparison:
                     return
                 if not goes_on or taken == max_steps:
                     break
+            if walk.difference is not None and walk.steps:  # it has ended the walk
+                self._record(walk.moves[-1].action, *walk.difference)
             taken += not walk.steps
 
     def _check_step(self, step: Step, *, compares: bool, judges: bool) -> bool:

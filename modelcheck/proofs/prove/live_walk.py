@@ -18,7 +18,7 @@ from random import Random
 from typing import Final, cast
 
 from modelcheck.crosscheck.instance import Call, LiveInstance, LiveModule, Move, Undecidable
-from modelcheck.crosscheck.values import OPAQUE, format_plain
+from modelcheck.crosscheck.values import OPAQUE, are_same, format_plain
 from modelcheck.crosscheck.work_limit import NO_VALUE, WorkMeter
 from modelcheck.engines.python.value_conversion import (
     describe_exception,
@@ -31,7 +31,7 @@ from modelcheck.ir.module import Action, Claim
 from modelcheck.ir.stmt import Parameter
 from modelcheck.ir.types import IntType, RecordType, SetType, Type, UnionType
 from modelcheck.ir.values import Record, Value, format_value
-from modelcheck.runner.cross_check import spec_file
+from modelcheck.runner.cross_check import interpret_call, spec_file
 from modelcheck.runner.drivers.cross_check_views import to_plain
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.interpreter import domains
@@ -70,7 +70,7 @@ class LiveWalk:
         self._list_form = None if file is None else LiveModule(file)
         self._follower: LiveInstance | None = None
         self.difference: tuple[str, str, str] | None = None
-        """The first thing in which the forms differ, and its value in the relation and the list."""
+        """What differs, and its two values: in the relation and the list, or the IR and CPython."""
         self._values = cache(domains.enumerate_type)
         self._to_plain = lru_cache(None, typed=True)(partial(to_plain, classes=self._live.classes))
         self._taken = Counter[str]()
@@ -116,12 +116,33 @@ class LiveWalk:
         if call.error is not None:
             message = describe_exception(call.error, live.method(move.action))
             return Step(move.action, binding, _choices(call.chosen), None, message)
+        if self.steps and (call.uncaught or self._live.processes.is_partial(live.root)):
+            return self._interpret(live, call, binding)
         state, error = [*(self._state or [None] * len(fields))], None
         for n, field in enumerate(fields):
             if not old or old[n] != live.fields[n] or old[n] == OPAQUE:
                 state[n] = to_declared_value(live.field(field.name), field.type)
                 error = error or domains.bounds_violation(state[n], field.type, field.name)
         return Step(move.action, binding, _choices(call.chosen), tuple(state), error)
+
+    def _interpret(self, live: LiveInstance, call: Call, binding: Binding) -> Step:
+        """Return the IR's step, compared with what the generators show.  Raises: `Undecidable`."""
+        if self._is_large and call.chosen:  # the interpreter would list every option
+            raise Undecidable
+        step = interpret_call(self.module, self._state, binding, call, self._live.classes)
+        if step is None or (step.state is None and not call.uncaught):
+            outcome = "no such step" if step is None else f"fails: {step.error}"
+            self.moves.append(call.move)
+            self.difference = "the last step", outcome, "enabled"
+            raise Undecidable
+        for field, value, shown in zip(
+            self.module.fields, step.state or (), live.fields, strict=False
+        ):
+            if not are_same([expected := self._to_plain(value)], [shown]):
+                self.moves.append(call.move)
+                self.difference = field.name, format_plain(expected), format_plain(shown)
+                raise Undecidable
+        return step
 
     def _follow(self, call: Call) -> None:
         """Make the same move in the list form, and compare the fields that both forms have."""

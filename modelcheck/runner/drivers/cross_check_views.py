@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import builtins
 import ctypes
 from ast import literal_eval
 from bisect import bisect_right
@@ -61,6 +62,10 @@ class _Opaque(Exception):
 def to_plain(value: Value, classes: Mapping[str, type]) -> plain.Plain:
     """Return what the cross-check reads off the object of a value, given the user's classes."""
 
+    def is_named(name: str, base: type) -> bool:
+        cls = classes.get(name) or getattr(builtins, name, None)
+        return isinstance(cls, type) and issubclass(cls, base)
+
     def convert(value: Value) -> plain.Plain:
         match value:
             case values.Atom("float", text) if text != "nan":
@@ -73,6 +78,14 @@ def to_plain(value: Value, classes: Mapping[str, type]) -> plain.Plain:
                 return tuple(map(convert, parts))
             case values.Record(name, keys, parts) if values.is_dict_name(name):
                 return plain.DictEntries(frozenset(zip(keys, map(convert, parts), strict=True)))
+            case values.Record(name) if name.startswith("_Unassigned") and name not in classes:
+                return plain.UNASSIGNED
+            case values.Record(name) if is_named(name, BaseException):
+                return plain.exception_value(name)
+            case values.Record(name, keys, parts) if is_named(name, plain.PartialFrame):
+                cls, slots = classes[name], zip(keys, parts, strict=True)
+                shown = ((key, convert(part)) for key, part in slots if key in cls.__annotations__)
+                return plain.Record(cls.__name__, frozenset(shown))
             case values.Record(name, keys, parts) if name in classes:
                 if issubclass(classes[name], tuple):
                     return plain.named_items(name, map(convert, parts))
