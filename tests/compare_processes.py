@@ -1,19 +1,25 @@
 """Fuzz processes against real generators: `python tests/compare_processes.py --seed K --specs N`.
 
 A seed gives the same programs on every machine. Each one that is rejected or disagrees is printed,
-followed by a tally. The exit code is 1 if there was one.
+followed by a tally. The exit code is 1 if there was one. With `--unwinding`, the programs have
+exceptions, `with` and faults, and `--reduce NUMBER` minimises one that fails.
 """
 
 from __future__ import annotations
 
 import argparse
 import gc
+import re
 import sys
 from collections import Counter
+from functools import partial
 from typing import Final
 
 from fuzz.processes import random_process_program
+from fuzz.reduction import reduce_source
 from fuzz.source.draw import RandomSource, seeded_randint
+from fuzz.unwinding import CATCH_ALL, random_unwinding_program
+from support.oracles.generator_tree import compare_with_generator_tree
 from support.oracles.process_comparison import compare_with_generators
 
 from modelcheck.source.diagnostic import SpecError
@@ -21,27 +27,75 @@ from modelcheck.source.diagnostic import SpecError
 PYTHON_TIER_INTERVAL: Final = 7
 NATIVE_INTERVAL: Final = 10
 """One program in so many also runs on the Python tier, or natively."""
+COMPILED_INTERVAL: Final = 10
+CHECKED_INTERVAL: Final = 20
+"""With `--unwinding`, one in so many is compiled, or also searched and cross-checked."""
 GC_THRESHOLD: Final = 100_000
+
+
+def compare_unwinding(text: str, number: int) -> Counter[str]:
+    return compare_with_generator_tree(
+        text, compiles=number % COMPILED_INTERVAL == 0, is_checked=number % CHECKED_INTERVAL == 0
+    )
+
+
+def reduce_failure(text: str, number: int) -> str:
+    """Return a smaller program whose failure begins with the same words, and that failure."""
+
+    def failure(candidate: str) -> str:
+        try:
+            compare_unwinding(candidate, number)
+        except Exception as error:  # noqa: BLE001  # any exception is a failure
+            return f"{type(error).__name__}: {error}"
+        return ""
+
+    def kind(candidate: str) -> list[str]:
+        return re.findall("[A-Za-z]+", failure(candidate))[:4]
+
+    # The oracle assumes that a process begins at "start", and that its last handler stays.
+    needed = (
+        r"-> Steps:\s+(try:\s+)?x = ",
+        r"def timer.*\s+require|\A(?![\s\S]*def timer)",
+        rf"except .*\s+{CATCH_ALL}",
+    )
+    patterns, expected = [each for each in needed if re.search(each, text)], kind(text)
+    text = reduce_source(
+        text, lambda new: all(re.search(each, new) for each in patterns) and kind(new) == expected
+    )
+    return f"{text}# {failure(text)}\n"
 
 
 def main(arguments: list[str]) -> int:
     parser = argparse.ArgumentParser(description="Compare processes with real generators.")
     parser.add_argument("--seed", type=int, required=True, help="seed of the program generator")
     parser.add_argument("--specs", type=int, default=1000, help="number of specs (default: 1000)")
+    parser.add_argument("--unwinding", action="store_true", help="generate exceptions and faults")
+    parser.add_argument("--reduce", type=int, metavar="NUMBER", help="minimise this such program")
     options = parser.parse_args(arguments)
     gc.set_threshold(GC_THRESHOLD)
+    if options.reduce is not None:
+        text = random_unwinding_program(RandomSource(seeded_randint(options.seed, options.reduce)))
+        sys.stdout.write(reduce_failure(text, options.reduce))
+        return 1
     tally: Counter[str] = Counter()
     for number in range(options.specs):
-        program = random_process_program(RandomSource(seeded_randint(options.seed, number)))
-        try:
-            tally += compare_with_generators(
+        draw = RandomSource(seeded_randint(options.seed, number))
+        if options.unwinding:
+            text = random_unwinding_program(draw)
+            compare = partial(compare_unwinding, text, number)
+        else:
+            text = (program := random_process_program(draw)).text
+            compare = partial(
+                compare_with_generators,
                 program,
                 on_python_tier=number % PYTHON_TIER_INTERVAL == 0,
                 natively=number % NATIVE_INTERVAL == 0,
             )
+        try:
+            tally += compare()
         except Exception as error:  # noqa: BLE001  # any exception is a failure to report
             tally["rejected" if isinstance(error, SpecError) else "different"] += 1
-            sys.stdout.write(f"{program.text}\nseed {options.seed}, spec {number}: {error!r}\n\n")
+            sys.stdout.write(f"{text}\nseed {options.seed}, spec {number}: {error!r}\n\n")
             sys.stdout.flush()
     summary = ", ".join(f"{count} {what}" for what, count in sorted(tally.items()))
     sys.stdout.write(f"seed {options.seed}: {summary}\n")
