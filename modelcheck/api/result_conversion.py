@@ -29,6 +29,7 @@ def to_check_result(outcome: Outcome, variants: Iterable[Outcome] = ()) -> publi
     remarks = [] if note is None else [note.text]
     remarks += [*notes.result_notes(outcome), *notes.cross_check_notes(result)]
     remarks += [caveat.text for caveat in outcome.history_notes]
+    remarks += [f"not run: {notes.stuck_skipped_text(result)}"] if result.stuck_skipped else []
     names = module.claim_names()
     vacuous = (entry for entry in result.untested if entry.is_vacuous_liveness)
     return public.CheckResult(
@@ -154,7 +155,7 @@ def to_public_value(ir_value: val.Value) -> public.Value:
         case val.Record(kind, _, values) if val.is_tuple(kind):
             return tuple(map(to_public_value, values))
         case val.Record(kind, names, values):
-            kind = val.frame_label(kind) or kind
+            kind = kind if (label := val.frame_label(kind)) is None else label
             return public.Record(kind, Map(zip(names, map(to_public_value, values), strict=True)))
         case frozenset():
             return frozenset(map(to_public_value, ir_value))

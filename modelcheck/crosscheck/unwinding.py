@@ -44,7 +44,7 @@ class Unwinding:
         if isinstance(error, GeneratorExit):
             return (GeneratorExit,) if frame.f_code in self.process_code else ()
         if isinstance(error, Disabled | Undecidable):
-            return (type(error),)
+            return () if _is_caught(error, handlers, frame) else (type(error),)
         if not isinstance(error, Cancelled) and not _is_caught(error, handlers, frame):
             self.uncaught.append(error)
         return ()
@@ -73,7 +73,9 @@ def _is_caught(error: BaseException, handlers: _Handlers, frame: FrameType) -> b
     def matches(name: str) -> bool:
         scope = SimpleNamespace(**frame.f_builtins | frame.f_globals | {**frame.f_locals})
         try:
-            return isinstance(error, attrgetter(name)(scope))
+            cls = attrgetter(name)(scope)
+            is_signal = isinstance(error, Disabled | Undecidable)  # caught only by its name
+            return cls is type(error) if is_signal else isinstance(error, cls)
         except (AttributeError, TypeError):  # it is computed
             return False
 

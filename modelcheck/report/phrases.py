@@ -71,12 +71,16 @@ def location_text(span: Span) -> str:
 def located_action(module: Module, name: str) -> str:
     """Return an action's name; for the step of a process, its label and line."""
     instance = module.resumed(name)
-    return module.action_title(name) + (f" (line {instance.place.lines[-1]})" if instance else "")
+    return module.action_title(name) + (f" ({instance.short_location})" if instance else "")
 
 
 def failed_step_span(module: Module, error: Violated) -> Span:
     """Return the span of the action that raised; for a bundled one, the line of its callback."""
-    last = error.trace.steps[-1].action
+    steps = error.trace.steps
+    last = steps[-1].action
+    if last and (resumed := module.resumed(last, steps[-1].arguments, steps[-2].state)):
+        path, line = resumed.place.sites[-1]
+        return Span(path, line, 1, line, 1)
     span = module.init.span if last is None else module.action(last).function.span
     cited = re.search(r"\(line (\d+)\)$", error.message or "")
     if cited is None or error.raising_claim or not span.path.startswith("modelcheck/"):
@@ -228,6 +232,8 @@ def claim_description(outcome: Outcome, claim_result: PropertyResult) -> str:
     match claim_result.kind:
         case ClaimKind.DEADLOCK:
             return "Deadlock: no action is enabled."
+        case ClaimKind.STUCK:
+            return "No instance of a process is blocked forever."
         case ClaimKind.EVALUATION:
             return "Evaluation error: an action or a claim fails to evaluate."
         case ClaimKind.REFINEMENT:

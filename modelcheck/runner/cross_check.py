@@ -6,6 +6,7 @@ import io
 import logging
 import sys
 from contextlib import contextmanager, redirect_stderr, redirect_stdout, suppress
+from copy import copy
 from dataclasses import replace
 from functools import cached_property
 from itertools import islice
@@ -144,8 +145,11 @@ def spec_file(spec: PreparedSpec) -> instance.SpecFile:
     files = {site.file for site in sites if site.file}
 
     def execute(rewrite: Callable[[ast.Module], ast.Module], hooks: Namespace) -> list[Namespace]:
-        external = Instrumentation(processes.rewrite_generators, hooks, expands=False)
-        unexpanded = Instrumentation(rewrite, hooks, external if files else None, expands=False)
+        # Code in other folders may have generators, or on the Python tier a failed `require`.
+        external = None
+        if files or not loaded.module.has_bodies:
+            external = Instrumentation(processes.rewrite_generators if files else copy, hooks, expands=False)
+        unexpanded = Instrumentation(rewrite, hooks, external, expands=False)
         try:
             fresh = _namespaces(executed.run_instrumented(unexpanded))
             rewritten = (realpath(x["__file__"]) for x in fresh if processes.Loop.NAME in x)

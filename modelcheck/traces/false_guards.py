@@ -9,20 +9,23 @@ from __future__ import annotations
 import ast
 import inspect
 import linecache
+import re
 import warnings
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import lru_cache
 from itertools import islice
+from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 from modelcheck.engines.python.choice_enumeration import ActionContext
+from modelcheck.ir.processes import BUNDLED_COMPONENTS
 from modelcheck.lang.intrinsics import Disabled, require
 from modelcheck.lang.order import in_order, place_of
 from modelcheck.logs.events import ANY, matches
 from modelcheck.semantics.results.state_analysis import Clause, FalseGuard
 from modelcheck.source.quoting import escape_controls
-from modelcheck.source.span import is_generated
+from modelcheck.source.span import SourceFile, is_generated, origin_of, text_at
 
 if TYPE_CHECKING:
     from types import CodeType, TracebackType
@@ -37,6 +40,12 @@ _Scope: TypeAlias = dict[str, "PyObject"]
 
 _MAX_CLAUSES: Final = 6
 _MAX_CALL_DEPTH: Final = 3
+_PURE_CALL: Final = re.compile(
+    r"abs|all|any|bool|count|dict|divmod|endswith|enumerate|frozenset|get|getattr|index|int|items"
+    r"|is(disjoint|instance|subset|superset)|join|keys|len|list|max|min|range|reversed|set|sorted"
+    r"|startswith|str|sum|the|total|tuple|type|values|zip|[A-Z]\w*"
+)
+"""The builtins, methods of containers and constructors that change nothing."""
 _OPERATORS: Final[dict[type[ast.cmpop], str]] = {
     ast.Eq: "==",
     ast.NotEq: "!=",
@@ -65,7 +74,62 @@ def explain_disabled(error: Disabled, show: ObjectFormatter, parse: _Parser) -> 
         if _evaluate(call.func, scope) is require and not _evaluate(call.args[0], scope):
             explainer = _ClauseExplainer(show, parse, path)
             clauses += islice(explainer.deciding_clauses(call.args[0], scope), _MAX_CLAUSES)
+    if (origin := origin_of(call)) and not origin.path.startswith(BUNDLED_COMPONENTS):
+        return FalseGuard(origin.path, origin.line, source_text(call, path), tuple(clauses))
     return FalseGuard(path, call.lineno, source_text(call, path), tuple(clauses))
+
+
+def explain_assertion(
+    error: AssertionError, show: ObjectFormatter, parse: _Parser
+) -> FalseGuard | None:
+    """Return the `assert` that raised `error`; it has no clauses if it may have had an effect."""
+    entry = _spec_entries(error)[-1]
+    frame, end = entry.tb_frame, _end_position(entry)
+    path, scope = frame.f_code.co_filename, {**frame.f_globals, **frame.f_locals}
+    functions = [x for x in ast.walk(parse(path)) if isinstance(x, ast.FunctionDef)]
+    copies = [
+        node
+        for function in functions
+        if function.name == frame.f_code.co_name
+        for node in ast.walk(function)
+        if isinstance(node, ast.Assert) and end in map(_node_end, ast.walk(node))
+    ]
+    if not copies:
+        return None
+    clauses: tuple[Clause, ...] = ()
+    for copy in copies:  # Each inlined copy of a helper has its own names for the locals.
+        with suppress(Exception):
+            if _is_pure(copy, functions) and not _evaluate(copy.test, scope):
+                found = _ClauseExplainer(show, parse, path).deciding_clauses(copy.test, scope)
+                clauses = tuple(islice(found, _MAX_CLAUSES))
+    return FalseGuard(path, entry.tb_lineno, source_text(copies[0].test, path), clauses)
+
+
+def _is_pure(statement: ast.Assert, functions: Sequence[ast.FunctionDef]) -> bool:
+    """Return whether a statement, and the `functions` that it names, are known to only read."""
+    pending: list[ast.AST] = [statement]
+    for node in (node for root in pending for node in ast.walk(root)):
+        if isinstance(node, ast.Call):
+            name = ast.unparse(node.func).rpartition(".")[2]
+            bodies = [part for x in functions if x.name == name for part in x.body]
+            if not (bodies or _PURE_CALL.fullmatch(name)):
+                return False
+            pending += [part for part in bodies if part not in pending]
+        elif isinstance(node, ast.NamedExpr | ast.AugAssign) or (
+            isinstance(node, ast.Attribute | ast.Subscript) and not isinstance(node.ctx, ast.Load)
+        ):
+            return False
+    return True
+
+
+def _node_end(node: ast.AST) -> tuple[int | None, int | None]:
+    return getattr(node, "end_lineno", 0), getattr(node, "end_col_offset", 0)
+
+
+def _end_position(entry: TracebackType) -> tuple[int | None, int | None]:
+    positions = entry.tb_frame.f_code.co_positions()
+    _, line, _, column = next(islice(positions, entry.tb_lasti // 2, None))
+    return line, column
 
 
 def guard_progress(error: Disabled, parse: _Parser) -> tuple[int, ...]:
@@ -84,7 +148,7 @@ def guard_progress(error: Disabled, parse: _Parser) -> tuple[int, ...]:
     return *(entry.tb_lineno for entry in entries), passed
 
 
-def _spec_entries(error: Disabled) -> list[TracebackType]:
+def _spec_entries(error: BaseException) -> list[TracebackType]:
     """Return the traceback without the frames of `require` and `oneof`, outermost first."""
     entry, entries = error.__traceback__, list["TracebackType"]()
     while entry is not None:
@@ -96,7 +160,7 @@ def _spec_entries(error: Disabled) -> list[TracebackType]:
 
 def _running_call(entry: TracebackType, parse: _Parser) -> ast.Call | None:
     code = entry.tb_frame.f_code
-    _, line, _, column = next(islice(code.co_positions(), entry.tb_lasti // 2, None))
+    line, column = _end_position(entry)
     index = _index(parse(code.co_filename))
     # Each inlined copy of a helper has its own names for the locals.
     for copy in index.copies.get((code.co_name, line, column), ()):
@@ -141,9 +205,9 @@ class _ClauseExplainer:
         """Yield the atomic clauses that decide the truth of `node`."""
         is_true = bool(_evaluate(node, scope))
         match node:
-            case ast.BoolOp(values=[ast.Call() as call, *_]) if is_generated(call):
+            case ast.BoolOp(values=[ast.Call() as call, *_]) if _is_query(call):
                 yield self._query_clause(node, call, scope)
-            case ast.Call(function) if is_generated(function):
+            case ast.Call(function) if _is_query(function):
                 yield self._query_clause(node, node, scope)
             case ast.BoolOp(op, operands):
                 if is_true == isinstance(op, ast.Or):  # short circuit
@@ -211,8 +275,9 @@ class _ClauseExplainer:
             if isinstance(child, (ast.Name, ast.Attribute, ast.Subscript)):
                 with suppress(Exception):  # it may have a variable of a comprehension
                     value = _evaluate(child, scope)
-                    if not callable(value) and value is not scope.get("self", scope):
-                        values[source_text(child, self._path)] = self._show(value)
+                    text = source_text(child, self._path)  # Generated code has none.
+                    if text and not callable(value) and value is not scope.get("self", scope):
+                        values[text] = self._show(value)
                         continue
             pending += ast.iter_child_nodes(child)
         return ", ".join(f"{name} = {value}" for name, value in values.items())
@@ -258,6 +323,10 @@ class _ClauseExplainer:
             names += found
             sides += [definitions.pop(name) for name in found if name in definitions]
         return tuple(dict.fromkeys(names))
+
+
+def _is_query(node: ast.expr) -> bool:
+    return is_generated(node) and origin_of(node) is None
 
 
 def _definitions(module: ast.Module) -> Iterator[tuple[str, ast.expr]]:
@@ -340,6 +409,11 @@ def _parse(text: str) -> ast.Module:
 
 def source_text(node: ast.expr, path: str) -> str:
     """Return an expression of a file on one line, as it is written if it has only one."""
+    if origin := origin_of(node):  # A bundled file's path starts at the package.
+        lines = linecache.getlines(str(Path(__file__).parents[2] / origin.path))
+        if len(lines) >= origin.end_line:
+            text = text_at(SourceFile(origin.path, "".join(lines)), origin)
+            return escape_controls(ast.unparse(ast.parse(f"({text})")) if "\n" in text else text)
     if node.lineno != node.end_lineno:  # The node itself may have generated parts.
         text = ast.get_source_segment("".join(linecache.getlines(path)), node)
         return escape_controls(ast.unparse(ast.parse(f"({text})")))

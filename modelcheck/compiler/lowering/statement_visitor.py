@@ -7,6 +7,7 @@ from typing import Final
 
 from modelcheck.compiler.lowering.calls.call_expressions import lower_call_allowing_effects
 from modelcheck.compiler.lowering.calls.closures import define_closure
+from modelcheck.compiler.lowering.calls.process_checks import lower_expect_method
 from modelcheck.compiler.lowering.calls.sequential import desugar_outcome_loop
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.arguments import match_arguments
@@ -30,16 +31,18 @@ from modelcheck.compiler.lowering.statements.mutating_calls import (
 )
 from modelcheck.compiler.lowering.statements.pattern_matching import lower_match
 from modelcheck.compiler.lowering.statements.side_effect_hoisting import assignment, hoist
-from modelcheck.compiler.lowering.statements.try_statements import lower_try
+from modelcheck.compiler.lowering.statements.try_statements import lower_try, skip_omitted_handler
 from modelcheck.compiler.lowering.statements.while_loops import lower_while
 from modelcheck.compiler.lowering.variable_inference import observe_skipped_blocks, observe_stores
 from modelcheck.ir.expr import Call, Expr
 from modelcheck.ir.stmt import Break, CallStmt, Continue, If, Require, Return, Stmt
 from modelcheck.ir.types import NEVER, IterableType
 from modelcheck.lang import fail, require
+from modelcheck.lang.processes import expect_method
 from modelcheck.loader.errors import expressions
 from modelcheck.loader.errors.typing import TypeMismatch
 from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.span import is_generated, is_in_source_order
 
 _UNSUPPORTED_STATEMENTS: Final[dict[type[ast.stmt], type[Diagnostic]]] = {
     ast.TryStar: expressions.TryStatement,
@@ -79,6 +82,12 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
             continue
         statements += lowered
         is_reachable = falls_through
+        if (
+            not is_reachable
+            and scope.context.omitted_handlers
+            and not is_in_source_order(scope.statements)
+        ):
+            break  # an omitted handler may reach the rest
         is_final_if = not is_reachable and isinstance(node, ast.If)
         if is_final_if and control_flow.fold_condition(node.test, scope) is not node.test:
             break  # with other constructor arguments, the rest is reachable
@@ -106,6 +115,8 @@ def _lower_without_hoisting(node: ast.stmt, scope: Scope) -> Block:
     span = scope.span(node)
     if define_closure(node, scope):
         return (), True
+    if (bound := messages.lower_exception_binding(node, scope)) is not None:
+        return bound, True
     observe_stores(node, scope)
     match node:
         case ast.Assign():
@@ -121,6 +132,8 @@ def _lower_without_hoisting(node: ast.stmt, scope: Scope) -> Block:
             return lower_block(stores, scope)
         case ast.Expr(value=value):
             return _lower_expression_statement(value, scope)
+        case ast.If() if skip_omitted_handler(node, scope):
+            return lower_block(node.orelse, scope)
         case ast.If():
             test = control_flow.fold_condition(node.test, scope)
             if isinstance(test, bool):
@@ -201,6 +214,8 @@ def _lower_expression_statement(value: ast.expr, scope: Scope) -> Block:
         scope.narrow(narrowing_maps(test)[0])
         is_always_disabled = isinstance(condition, ast.Constant) and condition.value is False
         return (Require(test, span=span),), not is_always_disabled
+    if callee is expect_method:
+        return lower_expect_method(value, scope), True
     if callee is fail:
         if len(value.args) != 1 or value.keywords:
             raise LoweringError(expressions.FailWithoutMessage(span=span))
@@ -218,7 +233,7 @@ def _lower_expression_statement(value: ast.expr, scope: Scope) -> Block:
         raise _unused_value_error(value, scope)
     if has_effect(call.function):
         scope.invalidate_field_narrowing()
-    elif call.function.result is not None:
+    elif call.function.result is not None and not is_generated(value):  # as for `__enter__`
         raise _unused_value_error(value, scope)
     return (CallStmt(call, None, span=span),), True
 

@@ -188,11 +188,14 @@ def _uncalled_methods(spec: SpecSource) -> Iterator[Diagnostic]:
     """Report the undecorated methods whose name no file mentions."""
     nodes = [node for file in (spec.file, *spec.files.values()) for node in walk(file.tree)]
     mentioned = {getattr(use, "attr", None) or getattr(use, "id", None) for use in nodes}
+    # `expect_method` names a method that a process has inlined.
+    mentioned |= {x.value for x in nodes if isinstance(x, ast.Constant) and is_generated(x)}
     if "getattr" in mentioned:
         return
     for method in spec.methods:
         node = method.node
         is_own = node in spec.node.body and not (node.name.startswith("__") or is_generated(node))
         if is_own and not node.decorator_list and node.name not in mentioned:
-            marks = "`@action`, `@invariant`, ..."
+            is_generator = any(isinstance(x, ast.Yield | ast.YieldFrom) for x in walk(node))
+            marks = "`@process`" if is_generator else "`@action`, `@invariant`, ..."
             yield UncalledMethod(node.name, marks, span=method.file.source.name_span(node))

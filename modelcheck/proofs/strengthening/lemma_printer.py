@@ -26,6 +26,7 @@ from modelcheck.ir.expr import Expr
 from modelcheck.ir.module import Claim, Module
 from modelcheck.ir.printer.document import render
 from modelcheck.ir.printer.expressions import expr_doc, show_expr
+from modelcheck.ir.processes import label_identifier
 from modelcheck.ir.stmt import Function, Parameter, Return
 from modelcheck.ir.traversal import rewrite, walk
 from modelcheck.ir.values import Atom, is_tuple, sorted_canonically
@@ -38,6 +39,7 @@ from modelcheck.proofs.strengthening.predicate_templates import (
 )
 from modelcheck.proofs.strengthening.process_queries import query_subject, with_queries
 from modelcheck.semantics.results.proof import InferredLemma
+from modelcheck.source.quoting import string_literal
 
 _Variable: TypeAlias = tuple[str, generalisation.VariableType]
 
@@ -111,7 +113,8 @@ def print_lemmas(
         taken.add(name)
         source = _format_method_template(name, rewrite(condition, _qualify_names), variables)
         claim = names.get(found.claim, found.claim)
-        cause = f"`{found.action}` could break" if found.action else "a state could break"
+        action = found.action and string_literal(module.action_title(found.action))[1:-1]
+        cause = f"`{action}` could break" if action else "a state could break"
         numbers = [name for name, type_ in all_variables if isinstance(type_, ty.IntType)]
         summary = _describe_clause(*_split_implication(operands), numbers)
         method = source.format(
@@ -391,7 +394,7 @@ def _name_keyword(condition: Expr) -> str:
     values = [node.value for node in nodes if isinstance(node, ex.Literal)]
     records = [node.type.name for node in nodes if isinstance(node, ex.MakeRecord)]
     named = [
-        *(word for node in reversed(nodes) for word in query_subject(node)),
+        *(label_identifier(word) for node in reversed(nodes) for word in query_subject(node)),
         *(value.name for value in values if isinstance(value, Atom)),
         *(name for name in records if not is_tuple(name)),
         *(node.name.rpartition(".")[2] for node in nodes if isinstance(node, ex.FieldRead)),

@@ -43,9 +43,19 @@ IS_SPECULATING: Final = ContextVar("IS_SPECULATING", default=False)
 class Misspeculation(BaseException):  # a spec's `except Exception` must not catch it
     """The compiler has presumed wrongly.  `text` shows the integers that a table lacks, if any."""
 
-    def __init__(self, text: str = "") -> None:
+    def __init__(self, text: str = "", site: tuple[str, int, int] | None = None) -> None:
         super().__init__(text)
+        self.site = site
+        """The `try` that has caught an exception, if that is the cause."""
         self.text = text
+
+
+PRESUMES_COPIES: Final = ContextVar("PRESUMES_COPIES", default=False)
+"""Whether the Python tier may store a saved local as a copy: the caller handles `HeldReference`."""
+
+
+class HeldReference(Misspeculation):
+    """A step of a spec with processes depends on sharing that its state does not record."""
 
 
 class ActionDisabled(Exception):  # a false guard is not an error

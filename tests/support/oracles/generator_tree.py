@@ -29,6 +29,7 @@ from modelcheck.components import sync
 from modelcheck.crosscheck.values import Reader
 from modelcheck.engines.options import ALL_TRANSITIONS, Engine, EngineOptions, Options
 from modelcheck.engines.python.spec_model import spec_model
+from modelcheck.lang.processes import processes_of
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.runner.drivers.cross_check_views import to_plain
 from modelcheck.runner.engine_selection import search_and_cross_check
@@ -86,7 +87,7 @@ class _Handle:
     def step(self, error: object = None) -> None:
         try:
             label = self.generators[-1].throw(error) if error else next(self.generators[-1])
-            self.label = re.sub(r"\W", "_", re.sub(r" \d$", " {x}", label))
+            self.label = re.sub(r" \d$", " {x}", label)
         except StopIteration:
             self.label = "done"
         except Cancelled:
@@ -155,7 +156,7 @@ class _Generators:
 
         for (name, key), handle in self._handles.items():
             if not handle.at("done", "stopped"):
-                actions[_Move(f"{name}_{handle.label}", key)] = handle.step
+                actions[_Move(re.sub(r"\W", "_", f"{name}_{handle.label}"), key)] = handle.step
                 for option, budget in self._processes[name].budgets.items():
                     if vars(spec)[counter := f"{name}_{option}"] < budget:
                         effect = partial(fault, counter, getattr(handle, _FAULTS[option]))
@@ -207,12 +208,14 @@ class _Generators:
 def _compare_trees(spec: PreparedSpec, real: _Generators, *, may_escape: bool) -> Counter[str]:
     model, fields = spec_model(spec.program), [field.name for field in spec.loaded.module.fields]
     classes = {name: cls for name, cls in real.namespace.items() if isinstance(cls, type)}
+    layouts = processes_of(spec.loaded.spec_class)
+    labels = {x.frame.__name__: x.label for layout in layouts for x in layout.locations}
 
     def observe(name: str, value: Any) -> object:
         if not isinstance(getattr(classes["Base"], name, None), _Process):
             return to_plain(value, classes)
         frames = dict(value.items).values() if hasattr(value, "items") else [value]
-        return [re.sub(r"^\w+?__at__|__\d+$", "", frame.type_name) for frame in frames]
+        return [labels[frame.type_name] for frame in frames]
 
     tally, random = Counter[str](), Random(0)  # noqa: S311  # to be repeatable
     with model.activate():

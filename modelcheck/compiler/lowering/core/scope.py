@@ -21,7 +21,7 @@ from modelcheck.ir.types import Type
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.syntax.traversal import child_nodes, walk
 from modelcheck.source.diagnostic import Diagnostic
-from modelcheck.source.span import HasLocation, Span
+from modelcheck.source.span import HasLocation, Span, is_generated
 
 _CACHE_SIZE: Final = 512
 """Number of functions cached. A function is lowered again for each spec that inherits it."""
@@ -90,6 +90,10 @@ class Scope:
     """The references whose narrowed types a mutation has invalidated so far."""
     breaks: list[set[str]] = field(default_factory=list[set[str]])
     """The locals that are assigned at each `break` of the innermost loop so far."""
+    false_flags: set[str] = field(default_factory=set[str])
+    """The locals that only an omitted handler would set."""
+    exceptions: dict[str, type] = field(default_factory=dict[str, type])
+    """The locals that hold a caught exception, which is not built and can only be displayed."""
     facts: LocalFacts = field(default_factory=LocalFacts)
     infers_result: bool = False
     """Whether `return_type` is the join of the results so far, not a declaration."""
@@ -170,6 +174,11 @@ class Scope:
         if isinstance(node, ast.Attribute) and (owner := self.resolve_instance(node.value)):
             return owner.components.get(node.attr)
         return None
+
+    def writable_instance(self, node: ast.expr) -> Instance | None:
+        """Return the instance for `self`, or for the path that replaces it in an inlined method."""
+        instance = self.resolve_instance(node)
+        return instance if instance and (self.is_self(node) or is_generated(node)) else None
 
     def is_helper_receiver(self, node: ast.expr) -> bool:
         """Return whether `node` is an instance or `super()`, whose methods are helpers."""

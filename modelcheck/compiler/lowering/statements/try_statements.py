@@ -7,22 +7,24 @@
     else:                              x = 0
         use(x)
 
-The body may contain only constructs whose exceptions are known, so no calls of helpers.
+The body may contain only constructs whose exceptions are known, so no calls of helpers.  Any
+other `try` that a process generates is presumed to catch nothing; see `runner.speculation`.
 """
 
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple, NoReturn
 
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.context import Block, LoweringError
 from modelcheck.compiler.lowering.core.effects import NeedsStatement
-from modelcheck.compiler.lowering.core.scope import Scope
+from modelcheck.compiler.lowering.core.scope import Scope, assigned_names
 from modelcheck.compiler.lowering.core.unions import Builtin, operand_class
 from modelcheck.compiler.lowering.resolution.name_resolution import MISSING, lookup_qualified
 from modelcheck.ir.expr import Call, Domain, Expr, Index, ListLiteral, Lookup
+from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.traversal import walk
 from modelcheck.ir.type_relations import union_members
 from modelcheck.ir.types import BagType, ListType, MapType, SetType, Type
@@ -30,7 +32,11 @@ from modelcheck.lang import require
 from modelcheck.loader.errors.expressions import TryStatement
 from modelcheck.loader.syntax.traversal import located
 from modelcheck.passes.expr_properties import is_total
+from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.span import is_generated, origin_of
 
+_FLAG_PREFIX: Final = "_caught"
+"""That of the local which a generated handler sets, and which no other statement does."""
 _CATCHABLE: Final = (KeyError, IndexError, LookupError)
 _SAFE_FUNCTIONS: Final = (abs, bool, frozenset, int, len, list, max, min, require, set, sorted, sum)
 _SAFE_METHODS: Final = frozenset(
@@ -45,12 +51,65 @@ def lower_try(node: ast.Try, scope: Scope) -> Block:
 
     Raises: `LoweringError` (MC124) if the exceptions that it catches cannot be tested for.
     """
+    if is_generated(node):
+        return _lower_generated_try(node, scope)
     statements, falls_through = dispatch.lower_block(_desugar(node, scope), scope)
     lines = range(node.lineno, node.handlers[0].lineno)
     calls = (child for child in walk(*statements) if isinstance(child, Call))
     if any(call.span.line in lines for call in calls):  # a property or a special method
         raise LoweringError(TryStatement(span=scope.span(node)))
     return statements, falls_through
+
+
+class _Remainder(ast.Try):
+    """What is left of a `try` that is being desugared."""
+
+
+def skip_omitted_handler(node: ast.If, scope: Scope) -> bool:
+    """Return whether `node` tests the flag of an omitted handler, so that only its `else` runs."""
+    is_omitted = getattr(node.test, "id", None) in scope.false_flags
+    if is_omitted:
+        _lower_on_trial(node.body, scope)  # the frames that it builds need types
+    return is_omitted
+
+
+def _lower_generated_try(node: ast.Try, scope: Scope) -> Block:
+    if isinstance(node, _Remainder) or _can_desugar(node, scope):
+        return dispatch.lower_block(_desugar(node, scope), scope)
+    context, span = scope.context, scope.span(node)
+    if node.finalbody or not (context.loaded.presumed_integers or context.loaded.omits_handlers):
+        raise LoweringError(TryStatement(span=span))
+    context.omitted_handlers[scope.unit.name, node.lineno, node.col_offset] = span
+    for last in (handler.body[-1] for handler in node.handlers):
+        if not origin_of(last):
+            scope.false_flags.update(x for x in assigned_names(last) if x.startswith(_FLAG_PREFIX))
+    body, falls_through = dispatch.lower_block(node.body, scope)
+    rest, falls_through = dispatch.lower_block(node.orelse, scope) if falls_through else ((), False)
+    return (*body, *rest), falls_through
+
+
+def _can_desugar(node: ast.Try, scope: Scope) -> bool:
+    """Return whether the body has only lookups that can be tested for, and calls nothing."""
+    handlers = [ast.ExceptHandler(x.type, x.name, [ast.Pass()]) for x in node.handlers]
+    bare = located(_Remainder(node.body, handlers, [], node.finalbody), node)
+    statements, diagnostics = _lower_on_trial([bare], scope)
+    return not any(isinstance(x, Call | TryStatement) for x in (*walk(*statements), *diagnostics))
+
+
+def _lower_on_trial(block: list[ast.stmt], scope: Scope) -> tuple[Sequence[Stmt], list[Diagnostic]]:
+    """Return the lowered block and its diagnostics, leaving behind only inferred types."""
+    context = scope.context
+    outer = context.diagnostics, context.functions, scope.breaks
+    # A helper with errors must not be cached, or they would never be reported.
+    context.functions = {**context.functions}
+    context.diagnostics, scope.breaks = list[Diagnostic](), list[set[str]]()
+    try:
+        with scope.nested_bindings({}):
+            return dispatch.lower_block(block, scope)[0], context.diagnostics
+    finally:
+        context.diagnostics, context.functions, scope.breaks = outer
+        if context.inference.unsettled:  # the static checks must not see this round's types
+            context.report(context.inference.unsettled)
 
 
 def _desugar(node: ast.Try, scope: Scope) -> list[ast.stmt]:
@@ -68,7 +127,7 @@ def _desugar(node: ast.Try, scope: Scope) -> list[ast.stmt]:
     }
 
     def protected(body: list[ast.stmt]) -> list[ast.stmt]:
-        remainder = ast.Try(body, node.handlers, node.orelse, [])
+        remainder = _Remainder(body, node.handlers, node.orelse, [])
         return [ast.copy_location(remainder, node)] if body else node.orelse
 
     first, *rest = node.body
