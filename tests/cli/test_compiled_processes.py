@@ -111,6 +111,36 @@ COMPILED = {
         if is_done:
             self.total += result
 """,
+    "cleanup where a local is still None": """
+    free: list[int] = [0]
+
+    @process(cancels=1)
+    def work(self) -> Steps:
+        item = None
+        try:
+            if oneof(bool):
+                return
+            yield "take"
+            item = self.free.pop()
+            yield "use"
+        finally:
+            if item is not None:
+                self.free.append(item + 1)
+""",
+    "cleanup under a flag": """
+    free: list[int] = [0]
+
+    @process(cancels=1)
+    def work(self) -> Steps:
+        item, has_item = None, False
+        try:
+            yield "take"
+            item, has_item = self.free.pop(), True
+            yield "use"
+        finally:
+            if has_item:
+                self.free.append(item)
+""",
     "a lock in a dict and a queue without a type": """
     locks: dict[int, Lock] = {0: Lock()}
     queue = Queue(1)

@@ -279,6 +279,14 @@ class Inference:
             return replace(declared, value=self.field_type(field_name, declared.value))
         return ty.TEXT if declared == ty.STR else declared
 
+    def widen_slot(self, frame: type, name: str, span: Span) -> None:
+        """Give a local that is only `None` in `frame` its type in another frame of the process."""
+        prefix = "".join(frame.__name__.partition("__at__")[:2])
+        for (cls, slot), type_ in [*self.record_fields.items()]:
+            is_same_local = slot == name and cls.__name__.startswith(prefix)
+            if is_same_local and self.record_fields.get((frame, name)) == ty.NONE:
+                self.observe_record_field(frame, name, type_, span)
+
     def observe_record_field(self, cls: type, name: str, type_: Type, span: Span) -> None:
         before = self.record_fields.get((cls, name), ty.NEVER)
         joined = assignable_join(erase_bounds(type_), before)

@@ -190,6 +190,8 @@ def _lower_record_attribute(operand: Expr, node: ast.Attribute, scope: Scope) ->
             if inference.forwards_slots and inference.unsettled and frame_label(name):
                 type_ = inference.record_fields.get((scope.context.classes[name], node.attr), type_)
                 scope.report(inference.unsettled)  # this round's frames are out of date
+            if type_ == ty.NONE and frame_label(name) and inference.needs_extensions():
+                inference.widen_slot(scope.context.classes[name], node.attr, span)
             if type_ != ty.NEVER:
                 return ex.Attribute(operand, node.attr, type_, span=span)
             names = [name for name, _ in fields]

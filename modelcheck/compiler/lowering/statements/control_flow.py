@@ -79,6 +79,12 @@ def lower_if(node: ast.If, condition: ast.expr, scope: Scope) -> Block:
     ends: list[tuple[FlowState, bool]] = []
     for block, types in zip((node.body, node.orelse), narrowing.narrowing_maps(test), strict=True):
         restore_flow_state(scope, before, types)
+        # A process copies cleanup such as `if x is not None:` to where `x` is always `None`.
+        is_dead = ty.NEVER in types.values() and not is_in_source_order(scope.statements)
+        if is_dead and scope.context.inference.needs_extensions():
+            branches.append(())
+            ends.append((before, True))
+            continue
         statements, falls_through = dispatch.lower_block(block, scope)
         branches.append(statements)
         ends.append((save_flow_state(scope), falls_through))
