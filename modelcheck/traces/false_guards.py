@@ -205,9 +205,9 @@ class _ClauseExplainer:
         """Yield the atomic clauses that decide the truth of `node`."""
         is_true = bool(_evaluate(node, scope))
         match node:
-            case ast.BoolOp(values=[ast.Call() as call, *_]) if _is_query(call):
+            case ast.BoolOp(values=[ast.Call() as call, *_]) if _has_no_text(call):
                 yield self._query_clause(node, call, scope)
-            case ast.Call(function) if _is_query(function):
+            case ast.Call(function) if _has_no_text(function):
                 yield self._query_clause(node, node, scope)
             case ast.BoolOp(op, operands):
                 if is_true == isinstance(op, ast.Or):  # short circuit
@@ -275,7 +275,7 @@ class _ClauseExplainer:
             if isinstance(child, (ast.Name, ast.Attribute, ast.Subscript)):
                 with suppress(Exception):  # it may have a variable of a comprehension
                     value = _evaluate(child, scope)
-                    text = source_text(child, self._path)  # Generated code has none.
+                    text = "" if _has_no_text(child) else source_text(child, self._path)
                     if text and not callable(value) and value is not scope.get("self", scope):
                         values[text] = self._show(value)
                         continue
@@ -325,7 +325,7 @@ class _ClauseExplainer:
         return tuple(dict.fromkeys(names))
 
 
-def _is_query(node: ast.expr) -> bool:
+def _has_no_text(node: ast.expr) -> bool:
     return is_generated(node) and origin_of(node) is None
 
 
@@ -414,6 +414,8 @@ def source_text(node: ast.expr, path: str) -> str:
         if len(lines) >= origin.end_line:
             text = text_at(SourceFile(origin.path, "".join(lines)), origin)
             return escape_controls(ast.unparse(ast.parse(f"({text})")) if "\n" in text else text)
+    if is_generated(node):  # It is inlined from outside the spec's folder.
+        return escape_controls(ast.unparse(node))
     if node.lineno != node.end_lineno:  # The node itself may have generated parts.
         text = ast.get_source_segment("".join(linecache.getlines(path)), node)
         return escape_controls(ast.unparse(ast.parse(f"({text})")))
