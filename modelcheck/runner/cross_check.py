@@ -148,14 +148,16 @@ def spec_file(spec: PreparedSpec) -> instance.SpecFile:
         # Code in other folders may have generators, or on the Python tier a failed `require`.
         external = None
         if files or not loaded.module.has_bodies:
-            external = Instrumentation(processes.rewrite_generators if files else copy, hooks, expands=False)
+            external = Instrumentation(
+                processes.rewrite_generators if files else copy, hooks, expands=False
+            )
         unexpanded = Instrumentation(rewrite, hooks, external, expands=False)
         try:
             fresh = _namespaces(executed.run_instrumented(unexpanded))
             rewritten = (realpath(x["__file__"]) for x in fresh if processes.Loop.NAME in x)
             if layouts and (processes_of(fresh[0][name]) or files.difference(rewritten)):
                 # A base class or a generator is in a module that can run only once.
-                fresh = _namespaces(executed.run_instrumented(Instrumentation(rewrite, hooks)))
+                fresh = _namespaces(executed.run_instrumented(unexpanded._replace(expands=True)))
         except (SpecError, ConfigError):  # it registers something, so it can run only once
             return _namespaces(executed)
         return fresh

@@ -83,8 +83,18 @@ _MEMBERS: Final = {
 
 _RAISED: Final = ("Timeout", "Timeout", "Refused", "Other", "Both", "Fault")
 _ODDS: Final = {
-    "expressions": 2, "with": 2, "fields": 3, "library": 4, "plain": 2, "faults": 2,
-    "throw": 3, "implicit": 4, "objects": 5, "references": 8, "rare": 4, "escapes": 5,
+    "expressions": 2,
+    "with": 2,
+    "fields": 3,
+    "library": 4,
+    "plain": 2,
+    "faults": 2,
+    "throw": 3,
+    "implicit": 4,
+    "objects": 5,
+    "references": 8,
+    "rare": 4,
+    "escapes": 5,
 }
 """One program in so many has each feature."""
 
@@ -278,7 +288,8 @@ class _Generator:
                 header = "except:"
             lines += self._block(header, inner) + ["    raise"] * draw.one_in(5)
         lines += self._block("else:", scope) if handlers and draw.one_in(4) else []
-        return lines + (self._block("finally:", scope) if not handlers or draw.one_in(3) else [])
+        cleanup = replace(scope, is_in_handler=False)  # a bare `raise` is refused there
+        return lines + (self._block("finally:", cleanup) if not handlers or draw.one_in(3) else [])
 
     def _with(self, scope: _Scope) -> Lines:
         items = (f"suppress({self._classes()})", "self.gates[(#) % 2]", "self.gates[0] as @")
