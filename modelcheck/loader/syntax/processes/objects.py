@@ -27,6 +27,7 @@ from modelcheck.loader.user_modules import is_component_file
 
 Sources: TypeAlias = Mapping[str, Sequence[ast.expr]]
 """The annotations and the assigned values of each local."""
+_Seen: TypeAlias = dict[tuple[ast.AST, Class], list[Class]]
 
 COLLECTION_METHODS: Final = frozenset(x for it in (list, set, Counter, deque) for x in dir(it))
 CONSTRUCTORS: Final = ("__new__", "__init__", "__post_init__")
@@ -83,17 +84,24 @@ class Objects:
 
     def methods(self, receiver: ast.expr, name: str, sources: Sources) -> dict[Function, Class]:
         """Return the methods that `receiver.name` may be, each with the class of the object."""
-        classes = self._classes(receiver, self.program.host, self.cls, sources, set())
+        if name not in self.functions:
+            return {}
+        classes = self._classes(receiver, self.program.host, self.cls, sources, {})
         return {method: cls for cls in classes if (method := cls.method(name))}
 
     def _classes(
-        self, node: ast.AST, editor: ModuleEditor, cls: Class, sources: Sources, seen: set[ast.AST]
+        self, node: ast.AST, editor: ModuleEditor, cls: Class, sources: Sources, seen: _Seen
     ) -> list[Class]:
         """Return the classes of a value or an annotation in a method of `cls`, and of its items."""
-        if node in seen:
-            return []
+        if (node, cls) not in seen:
+            seen[node, cls] = []  # for a value that depends on itself
+            seen[node, cls] = self._guess(node, editor, cls, sources, seen)
+        return seen[node, cls]
+
+    def _guess(
+        self, node: ast.AST, editor: ModuleEditor, cls: Class, sources: Sources, seen: _Seen
+    ) -> list[Class]:
         parts: Iterable[ast.AST] = ()
-        seen = seen | {node}
         match node, self.program.resolve(node, editor):
             case ast.Name("self" | "Self"), _:
                 return [cls]
@@ -112,6 +120,10 @@ class Objects:
             case ast.Constant(str(text)), _:
                 with suppress(SyntaxError, ValueError):
                     parts = [ast.parse(text, mode="eval")] if text[:1].isalpha() else ()
+            case ast.BinOp(op=op), _ if not isinstance(
+                op, ast.BitOr
+            ):  # keeps the recursion shallow
+                pass
             case ast.FunctionDef(returns=returns) as function, _:
                 parts = filter(None, [returns, *returned_values(function)])
             case _:
@@ -119,7 +131,7 @@ class Objects:
         found = [x for part in parts for x in self._classes(part, editor, cls, sources, seen)]
         return [*dict.fromkeys(found)]
 
-    def _member_classes(self, cls: Class, name: str, seen: set[ast.AST]) -> list[Class]:
+    def _member_classes(self, cls: Class, name: str, seen: _Seen) -> list[Class]:
         """Return the classes that the most derived declaration of an attribute names."""
         for owner in cls.mro:
             member = owner.members.get(name)
