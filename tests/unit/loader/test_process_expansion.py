@@ -143,17 +143,36 @@ def test_an_iterator_or_a_closure_may_be_used_within_a_step() -> None:
     assert answer(load(text)) == search(text, "S")
 
 
-@pytest.mark.parametrize(
-    ("members", "limit"),
-    [
-        ('def h7(self):; if self.a:;  if TOP:;   return; if self.a:;  yield "p"', "3,000"),
-        ('def h7(self):; yield from self.h8();def h8(self):; yield "p"', "200"),
-    ],
+DOUBLING: Final = ";".join(
+    f"def h{n}(self):" + f"; yield from self.h{n + 1}()" * 2 for n in range(7)
 )
-def test_a_process_that_expands_exponentially_is_rejected(members: str, limit: str) -> None:
-    calls = (f"def h{n}(self):" + f"; yield from self.h{n + 1}()" * 2 for n in range(7))
+NESTED_FINALLY: Final = "".join(
+    f"{' ' * n}try:;{' ' * n} if self.a: return;{' ' * n} if TOP: raise Cancelled;{' ' * n}finally:;"
+    for n in range(10)
+)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("text", "limit"),
+    [
+        (spec(f'{NESTED_FINALLY}{" " * 10}yield "p"'), "30,000"),
+        (spec("yield from self.h0()", f'{DOUBLING};def h7(self):; yield "p"'), "200"),
+    ],
+    ids=["finally", "calls"],
+)
+def test_a_process_that_expands_exponentially_is_rejected(text: str, limit: str) -> None:
     with pytest.raises(SpecError, match=limit):
-        load(spec(f"yield from self.h{0 if limit == '200' else 3}()", ";".join([*calls, members])))
+        load(f"from modelcheck import Cancelled\n{text}")
+
+
+@pytest.mark.thorough
+def test_a_step_whose_copies_would_be_exponential_behaves_as_its_generator() -> None:
+    leaf = (
+        'def h7(self):; if self.a:;  if self.a > 1:;   return; if self.a:;  yield "p"; self.a += 1'
+    )
+    text = spec("yield from self.h3()", f"{DOUBLING[DOUBLING.index('def h3') :]};{leaf}")
+    assert answer(load(text)) == search(text, "S")
 
 
 def test_the_bounds_of_a_long_range_are_found_without_listing_it() -> None:

@@ -30,8 +30,8 @@ from modelcheck.loader.syntax.processes.generators import (
 from modelcheck.loader.syntax.processes.templates import clone, edited, substitute
 from modelcheck.loader.syntax.traversal import bound_names, is_name, walk
 
-MAX_STATEMENTS: Final = 3000
-"""The most statements that one process may expand to, since copies can grow exponentially."""
+MAX_STATEMENTS: Final = 30_000
+"""The most statements that one process may expand to, since nested `finally`s multiply."""
 
 
 @dataclass(eq=False)
@@ -191,10 +191,7 @@ class ProcessGraph:
     def reject_size(self) -> NoReturn:
         function = self.process.function
         problem = f"`{function.node.name}` expands to more than {MAX_STATEMENTS:,} statements"
-        hint = (
-            "write repeated calls as a loop, and `if`/`else` in place of a nested `return`,"
-            " `break` or `continue`; move statements from a `try` to a method that does not yield"
-        )
+        hint = "write repeated calls as a loop, and move a `try` in a `finally` to a plain method"
         function.editor.reject(function.node, problem, hint)
 
     def _check_closures(self) -> None:
@@ -233,7 +230,7 @@ class ProcessGraph:
     def _block(self, block: Sequence[ast.stmt], follow: Node, context: _Context) -> Node:
         key = (*block, follow, context)  # an arm that split tests share has its locations once
         if key not in self._blocks:
-            if len(self._blocks) > 10 * MAX_STATEMENTS:
+            if len(self._blocks) > MAX_STATEMENTS:
                 self.reject_size()
             for statement in reversed(_merged(block)):
                 follow = self._statement(statement, follow, context)

@@ -33,6 +33,7 @@ _SAFE_METHODS: Final = frozenset(
     {"add", "append", "appendleft", "clear", "copy", "count", "discard", "extend", "get", "items"}
     | {"keys", "setdefault", "update", "values", "_replace", "at", "restart", "stop", "throw"}
 )
+_DIVISIONS: Final = (ast.Div, ast.FloorDiv, ast.Mod, ast.Pow)
 _CALLBACKS: Final = "<callbacks>"
 """In the call graph, all functions that are passed as values."""
 
@@ -219,8 +220,10 @@ class Exceptions:
                         implicit.add(AssertionError)
                     case ast.Subscript():
                         implicit.update((KeyError, IndexError, _OperandError))
-                    case ast.Div() | ast.FloorDiv() | ast.Mod() | ast.Pow():
-                        implicit.update((ZeroDivisionError, _OperandError))
+                    case ast.BinOp(_, operator, right) | ast.AugAssign(_, operator, right):
+                        is_nonzero = isinstance(right, ast.Constant) and right.value
+                        if isinstance(operator, _DIVISIONS) and not is_nonzero:
+                            implicit.add(ZeroDivisionError)
                     case ast.operator() | ast.Lt() | ast.LtE() | ast.Gt() | ast.GtE() | ast.USub():
                         implicit.add(_OperandError)
                     case ast.Tuple(ctx=ast.Store()) | ast.List(ctx=ast.Store()):

@@ -1,18 +1,27 @@
 """Turn a part of a control-flow graph back into structured code: the body of one step.
 
 A step runs the graph from a `yield` to the next ones. A jump is replaced by a copy of the code at
-its target, unless it closes a cycle or the enclosing block ends there.
+its target, unless it closes a cycle or the enclosing block ends there. Copies can grow
+exponentially, so a step with too many becomes a loop that dispatches on a block number instead.
 """
 
 from __future__ import annotations
 
 import ast
+from collections import Counter
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import cast
+from typing import Final, cast
 
 from modelcheck.loader.syntax.processes import control_flow as flow
 from modelcheck.loader.syntax.processes.templates import clone, edited
+
+_COPY_BUDGET: Final = 3000
+"""The statements that a process may have with copies; each step may always have a tenth of them."""
+
+
+class _TooManyCopies(Exception):
+    pass
 
 
 @dataclass
@@ -37,21 +46,51 @@ class StepEmitter:
         self.graph, self.editor = graph, graph.editor
         self._ends, self._unassigned = ends, unassigned
         self._reachable, self._emitted = {*graph.nodes}, 0
+        self._limit = _COPY_BUDGET
+        self._counter = ""
+        """The local with the number of the next block, while a dispatch loop is emitted."""
+        self._numbers: dict[flow.Node, int] = {}
+        self._in_degrees = Counter(x for node in graph.nodes for x in node.successors)
 
     def step(self, start: flow.Node) -> list[ast.stmt]:
         """Return the code from `start` on. Raises: `SpecError` (MC380) once there is too much."""
-        return self._block(start, None, [])[0]
+        before = self._emitted
+        self._limit = max(_COPY_BUDGET, before + _COPY_BUDGET // 10)
+        try:
+            return self._block(start, None, [])[0]
+        except _TooManyCopies:
+            self._emitted = before
+            return self._dispatch_loop(start)
+
+    def _dispatch_loop(self, start: flow.Node) -> list[ast.stmt]:
+        """Return the code from `start` on without copies: a block wherever paths join."""
+        editor, line = self.editor, self.graph.process.line
+        self._counter, self._numbers = editor.fresh("_block"), {start: 0}
+        blocks: list[ast.stmt] = []
+        while pending := [*self._numbers][len(blocks) :]:
+            for node in pending:
+                test = editor.statement(line, f"if {self._counter} == {len(blocks)}: pass")
+                blocks.append(edited(test, body=self._block(node, None, [], is_entry=True)[0]))
+        setup, loop = editor.statements(line, f"{self._counter} = 0\nwhile True: pass")
+        self._counter = ""
+        return [setup, edited(loop, body=blocks)]
 
     def _block(
-        self, node: flow.Node | None, stop: flow.Node | None, loops: list[_OpenLoop]
+        self,
+        node: flow.Node | None,
+        stop: flow.Node | None,
+        loops: list[_OpenLoop],
+        *,
+        is_entry: bool = False,
     ) -> tuple[list[ast.stmt], bool]:
         """Return the code from `node` on, and whether its end can be reached, which is `stop`."""
         code: list[ast.stmt] = []
         while node in self._reachable and node is not None:
             if node is stop:
                 return code, True
-            if jump := self._jump(node, loops):
+            if not is_entry and (jump := self._jump(node, loops)):
                 return code + jump, False
+            is_entry = False
             self._count(node)
             match node:
                 case flow.Region():
@@ -72,7 +111,7 @@ class StepEmitter:
                     if node.exits:
                         code += self._dispatch(node.exits, node.code[-1].lineno, loops)
                     node = node.follow
-                case flow.Loop() if _is_cyclic(node):
+                case flow.Loop() if not self._counter and _is_cyclic(node):
                     node = self._while(node, code, loops)
                 case flow.Loop(test=None):
                     node = node.successors[0]
@@ -92,6 +131,8 @@ class StepEmitter:
         )
         if self._emitted > flow.MAX_STATEMENTS:
             self.graph.reject_size()
+        if self._emitted > self._limit and not self._counter:
+            raise _TooManyCopies
 
     def _try(
         self, node: flow.Protected, stop: flow.Node | None, loops: list[_OpenLoop]
@@ -123,6 +164,10 @@ class StepEmitter:
         """Return the code that ends the step or an iteration at `node`, if one ends there."""
         if node in self._ends:
             return self.editor.statements(*self._ends[node])
+        if self._counter and self._in_degrees[node] > 1:
+            number = self._numbers.setdefault(node, len(self._numbers))
+            template = f"{self._counter} = {number}; continue"
+            return self.editor.statements(self.graph.process.line, template)
         if not loops:
             return []
         inner = loops[-1]
