@@ -22,9 +22,9 @@ from functools import partial
 from typing import Final
 
 from modelcheck.engines.options import EngineOptions, Options
+from modelcheck.ir.claims import ClaimKind
 from modelcheck.limits import Progress, ProgressObserver
 from modelcheck.loader.errors.expressions import TryStatement
-from modelcheck.proofs.induction.k_induction import EVALUATION
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.progress_log import PythonTierStart
 from modelcheck.runner.spec_loading import PreparedSpec
@@ -96,7 +96,9 @@ def check_omitted_handlers(spec: PreparedSpec, timeout_s: float | None = None) -
     """Raise `SpecError` (MC124) if a short search reaches a handler that the IR lacks."""
     if spec.loaded.omitted_handlers:
         limits = Limits(states=_MAX_SEARCHED_STATES, seconds=timeout_s)
-        options = Options(limits, keep_going=True, properties=frozenset({EVALUATION}))
+        options = Options(
+            limits, keep_going=True, properties=frozenset({ClaimKind.EVALUATION.value})
+        )
         with refusing_omitted_handlers(spec):
             result = search_and_cross_check(spec, options, EngineOptions(cross_check=0))
         if result.stopped is Reason.INTERRUPTED:

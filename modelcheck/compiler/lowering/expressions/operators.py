@@ -54,6 +54,7 @@ from modelcheck.loader.errors import typing
 from modelcheck.loader.errors.expressions import IdentityTest, UnsupportedOperator
 from modelcheck.loader.syntax.traversal import walk
 from modelcheck.passes.expr_properties import is_total, may_choose, strip_narrowing
+from modelcheck.source.span import is_in_source_order
 
 ARITH_OPS: Final[Mapping[type[ast.operator], ex.ArithOp]] = {
     ast.Add: ex.ArithOp.ADD,
@@ -314,7 +315,10 @@ def _build_comparison(
                 unnarrowed = (
                     scope.unnarrowed_types.get(left.name) if isinstance(left, ex.Local) else None
                 )
-                if unnarrowed is not None and is_comparable(unnarrowed, ty.NONE):
+                is_optional = unnarrowed is not None and is_comparable(unnarrowed, ty.NONE)
+                # A local of a process may be `None` in another copy of this test.
+                is_copied = isinstance(left, ex.Local) and not is_in_source_order(scope.statements)
+                if is_optional or (is_copied and scope.context.inference.needs_extensions()):
                     return ex.Literal(isinstance(op, ast.IsNot), ty.BOOL, span=span)
                 types = format_type(left.type), format_type(right.type)
                 raise LoweringError(
