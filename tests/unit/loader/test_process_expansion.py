@@ -148,7 +148,7 @@ DOUBLING: Final = ";".join(
 )
 NESTED_FINALLY: Final = "".join(
     f"{' ' * n}try:;{' ' * n} if self.a: return;{' ' * n} if TOP: raise Cancelled;{' ' * n}finally:;"
-    for n in range(10)
+    for n in range(15)
 )
 
 
@@ -156,7 +156,7 @@ NESTED_FINALLY: Final = "".join(
 @pytest.mark.parametrize(
     ("text", "limit"),
     [
-        (spec(f'{NESTED_FINALLY}{" " * 10}yield "p"'), "30,000"),
+        (spec(f'{NESTED_FINALLY}{" " * 15}yield "p"'), "30,000"),
         (spec("yield from self.h0()", f'{DOUBLING};def h7(self):; yield "p"'), "200"),
     ],
     ids=["finally", "calls"],

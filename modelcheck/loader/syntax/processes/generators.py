@@ -242,7 +242,9 @@ def lasting_closures(function: ast.FunctionDef) -> Iterator[ast.expr]:
         elif isinstance(node, ast.For):
             consumed.add(node.iter)
         elif isinstance(node, ast.Lambda | ast.GeneratorExp) and node not in consumed:
-            yield from [node] * any(name.id in names for name in free_names(node))
+            eager = walk(node.args if isinstance(node, ast.Lambda) else node.generators[0].iter)
+            if any(name.id in names and name not in eager for name in free_names(node)):
+                yield node
 
 
 def is_endless(node: ast.AST) -> TypeGuard[ast.While]:

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterable, Iterator, Mapping
-from typing import NamedTuple, cast
+from typing import Final, NamedTuple, cast
 from zlib import crc32
 
 from modelcheck.ir.processes import frame_name, label_identifier
@@ -26,6 +26,9 @@ from modelcheck.loader.syntax.processes.templates import edited, literal, substi
 from modelcheck.loader.syntax.traversal import bound_names, unqualified_name, walk
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.quoting import did_you_mean, quote_names
+
+_MAX_ELIFS: Final = 128
+"""A longer chain would exceed the recursion limit of later passes."""
 
 
 def query_name(process: str, *words: str) -> str:
@@ -323,7 +326,8 @@ class ProcessEmitter:
         self, targets: list[tuple[_Frame, flow.Node]], body: list[ast.stmt]
     ) -> list[ast.stmt]:
         """Return the code that loads the current frame and runs from its target; else `body`."""
-        editor, slots, is_chain = self.editor, self.process.slots, not body
+        editor, slots = self.editor, self.process.slots
+        is_chain = not body and len(targets) <= _MAX_ELIFS
         for frame, target in reversed(targets):
             live = (x for x in frame.saved if x in target.live)
             code = editor.statements(
