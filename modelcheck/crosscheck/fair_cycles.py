@@ -18,6 +18,7 @@ from modelcheck.crosscheck.interface import Engine, State
 from modelcheck.crosscheck.values import OPAQUE, Plain, PyObject, Reader, are_same
 from modelcheck.lang.formulas import Formula
 from modelcheck.lang.marks import Role, member_name
+from modelcheck.lang.processes import processes_of
 
 _T = TypeVar("_T")
 
@@ -198,12 +199,18 @@ class LivenessChecker:
 
     @cached_property
     def _fair_steps(self) -> list[tuple[bool, set[_Position]]]:
-        """Whether each fairness set is strong, and its steps."""
+        """Whether each fairness set is strong, and its steps.  Only a resumption may stutter."""
+        layouts = processes_of(self._module.cls) or self._module.spec.layouts
+        resumptions = {location.action for layout in layouts for location in layout.locations}
         marks = self._instance(self._steps[0].state).marks()
         sets = defaultdict[tuple[str, tuple[Plain, ...]], set[_Position]](set)
         for source, edges in self._graph.edges.items():
             for (name, arguments, _), target, is_excluded in edges:
-                if name is not None and marks[name].fair and target != source:
+                if (
+                    name is not None
+                    and marks[name].fair
+                    and (target != source or name in resumptions)
+                ):
                     if OPAQUE in arguments:
                         raise Undecidable
                     sets[name, arguments].add(_Position(source, target, is_excluded))
@@ -216,8 +223,8 @@ class LivenessChecker:
 
     @cached_property
     def _positions(self) -> list[_Position]:
-        """All positions.  A fair behaviour can end only where no fairness set is enabled."""
-        busy = {step.source for _, steps in self._fair_steps for step in steps}
+        """All positions.  A fair behaviour can end only where each enabled set can stutter."""
+        busy = {s for _, steps in self._fair_steps for s in _sources(steps) - _stuttering(steps)}
         return [*self._steps, *(_Position(s, s) for s in self._entering if s not in busy)]
 
     @cached_property
@@ -230,7 +237,10 @@ class LivenessChecker:
         return [
             _FairnessSet(
                 is_strong,
-                frozenset(numbers[step] for step in steps),
+                # A behaviour can take a step that stutters whenever it is in that state.
+                frozenset(numbers[step] for step in steps if step in numbers).union(
+                    *(self._entering[state] for state in _stuttering(steps))
+                ),
                 frozenset(n for step in steps for n in self._entering[step.source]),
             )
             for is_strong, steps in self._fair_steps
@@ -268,6 +278,14 @@ class LivenessChecker:
             if not step.is_read:
                 by_state[position.state] = results[position]
         return results
+
+
+def _sources(steps: Iterable[_Position]) -> set[State | None]:
+    return {step.source for step in steps}
+
+
+def _stuttering(steps: Iterable[_Position]) -> set[State]:
+    return {step.state for step in steps if step.source == step.state}
 
 
 def _call(name: str, arguments: Sequence[Plain], live: LiveInstance) -> object:

@@ -663,11 +663,14 @@ class Happened(Located):
     """True if `action` leads from the previous state to the current one.
 
     `arguments` are a prefix of the action's arguments.  If `action` is `None`, any step matches.
+    With `or_spins`, it may also lead from the previous state, or the only one, to itself.  Only the
+    fairness predicates of the native engine have that form.
     """
 
     action: str | None
     arguments: tuple[Expr, ...]
     type: ty.BoolType = ty.BOOL
+    or_spins: bool = ty.added_field(False)
 
 
 @dataclass(frozen=True, slots=True)

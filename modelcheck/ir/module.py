@@ -57,6 +57,13 @@ class Action:
 
     Such a step meets their fairness constraint.
     """
+    may_spin: bool = field(default=False, kw_only=True, compare=False, repr=False)
+    """Whether it resumes a process, which may come back to the same label.
+
+    A resumption that leads to the same state is a *spin*, and a step for fairness.  So where an
+    instance can spin, its constraint counts as disabled, and as taken by every step from there.
+    The digest omits this, since no state or step depends on it.
+    """
 
     @property
     def is_ordinary(self) -> bool:

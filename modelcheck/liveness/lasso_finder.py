@@ -25,7 +25,7 @@ from modelcheck.liveness.automata.emptiness import EmptinessCheck
 from modelcheck.liveness.automata.graph import FairnessMasks, StateLasso, fairness_masks
 from modelcheck.liveness.automata.lasso import StemDag
 from modelcheck.semantics.ltl import GroundFormula, atom_holds_at
-from modelcheck.semantics.results.verdict import FairnessWitness, LassoLoop, Violated
+from modelcheck.semantics.results.verdict import FairnessWitness, LassoLoop, Spin, Violated
 from modelcheck.semantics.trace import Binding, Trace
 from modelcheck.source.diagnostic import InternalError
 
@@ -373,19 +373,47 @@ def lasso_counterexample(
     def witness(constraint: FairnessConstraint) -> FairnessWitness:
         name, arguments = constraint.name, fairness.binding(constraint)
         for number, step in enumerate(taken, loop + 1):
-            if fairness.contains_step(constraint, *step):
+            if fairness.is_taken(constraint, *step):
                 return FairnessWitness(name, arguments, number)
+        for number, state in enumerate(cycle, loop):
+            if fairness.can_spin(constraint, state):
+                spin = _describe_spin(system, constraint, state, cycle)
+                return FairnessWitness(name, arguments, None, number, spin)
         # The lasso is fair, so a constraint that it never takes is disabled somewhere.
         states = enumerate(cycle, loop)
         disabled_at = next(n for n, state in states if not fairness.is_enabled(constraint, state))
         return FairnessWitness(name, arguments, None, disabled_at)
 
-    notes = tuple(witness(constraint) for constraint in fairness.enabled_constraints(cycle))
+    spinning = (each for state in cycle for each in fairness.spinning_constraints(state))
+    notes = tuple(map(witness, dict.fromkeys((*fairness.enabled_constraints(cycle), *spinning))))
     if steps is None:
         trace = trace_through(system, lasso_states if is_stuttering else [*lasso_states, cycle[0]])
     else:
         trace = Trace(tuple(map(system.to_step, steps)))
     return Violated(trace, binding, loop=LassoLoop(loop, notes))
+
+
+def _describe_spin(
+    system: TransitionSystem,
+    constraint: FairnessConstraint,
+    state: InternedState,
+    cycle: Sequence[InternedState],
+) -> Spin:
+    name, to_values = constraint.name, system.instances.to_values
+    binding = system.to_binding(
+        system.program.module.action(name).function.parameters, constraint.arguments
+    )
+    loops = [system.to_step(step) for step in [*system.successors(state)] if step.target == state]
+    choices = next(x.choices for x in loops if (x.action, x.arguments) == (name, binding))
+    exits = [
+        (source, target)
+        for source in cycle
+        for arguments, target in system.predicates.steps_by_action(source).get(name, ())
+        if arguments == constraint.arguments and target != source
+    ]
+    if constraint.kind == "weak" and {*cycle} != {source for source, _ in exits}:
+        return Spin(choices)
+    return Spin(choices, tuple((to_values(source), to_values(target)) for source, target in exits))
 
 
 def trace_through(system: TransitionSystem, states: Sequence[InternedState]) -> Trace:

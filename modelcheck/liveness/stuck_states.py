@@ -6,11 +6,12 @@ of stuttering there, the path to it is usually a counterexample, which needs no 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Sequence
 from contextlib import suppress
 from typing import Final
 
 from modelcheck.engines.python.choice_enumeration import InternedState
+from modelcheck.engines.python.fairness import FairnessEvaluator
 from modelcheck.engines.python.parameter_domains import claim_bindings
 from modelcheck.engines.python.temporal_claims import PropositionError, TemporalInstance
 from modelcheck.engines.python.transition_system import TransitionSystem
@@ -28,16 +29,19 @@ class StuckStates:
         self._system, self._claims = system, module.liveness_claims(names)
         # Any step may belong to a `@fair` set.
         self._is_fair = [bool(action.fair or module.fair) for action in module.actions]
+        self._may_spin = [action.may_spin for action in module.actions]
+        self._fairness = FairnessEvaluator(system, system.predicates)
         self._unstuck: set[int] = set()
         self._scanned = self._evaluations = 0
         self._suspects: dict[str, int] = {}
 
     def record_steps(
-        self, state_id: int, state: InternedState, edges: Iterable[tuple[int, InternedState]]
+        self, state_id: int, state: InternedState, edges: Collection[tuple[int, InternedState]]
     ) -> None:
         """Record the actions and targets of a state that has successors."""
         for action, after in edges:
-            if self._is_fair[action] and after != state:
+            is_fair_step = self._is_fair[action] and after != state
+            if is_fair_step and not (self._may_spin[action] and (action, state) in edges):
                 self._unstuck.add(state_id)
                 return
 
@@ -55,11 +59,15 @@ class StuckStates:
                     self._evaluations += 1
                     with suppress(PropositionError):  # the check of the graph reports it
                         instance = TemporalInstance(system, claim, arguments, states[0])
-                        if lasso_violates(instance, [state], 0):
+                        if lasso_violates(instance, [state], 0) and self._is_stuck(state):
                             self._suspects[claim.name] = state_id
                             break
             self._claims = [claim for claim in self._claims if claim.name not in self._suspects]
         return bool(self._suspects)
+
+    def _is_stuck(self, state: InternedState) -> bool:
+        # `record_steps` cannot tell the instances at one label apart.
+        return self._fairness.first_enabled_name(state) is None
 
     def take_suspect(self) -> tuple[str, int] | None:
         """Remove and return the name of a claim and the id of its suspect state."""

@@ -277,15 +277,25 @@ def taken_predicates(module: Module, actions: Sequence[str]) -> tuple[Claim, ...
 
 def _taken_predicate(action: Action) -> Function:
     parameters = action.function.parameters
-    happened = ex.Happened(action.name, _parameter_references(parameters))
+    happened = ex.Happened(action.name, _parameter_references(parameters), or_spins=action.may_spin)
     taken = happened if action.expiry is None else ex.Or((action.expiry, happened))
     return replace(_make_predicate(action.name, taken), parameters=_without_domains(parameters))
 
 
-def enabled_predicates(actions: Sequence[str]) -> tuple[Claim, ...]:
+def enabled_predicates(module: Module, actions: Sequence[str]) -> tuple[Claim, ...]:
     """Return, for each action, a state predicate that is true when it is enabled."""
-    possible = (_make_predicate(action, ex.Possible(action, ())) for action in actions)
+    possible = (_enabled_predicate(module.action(action)) for action in actions)
     return tuple(_make_cover_claim(predicate, over_steps=False) for predicate in possible)
+
+
+def _enabled_predicate(action: Action) -> Function:
+    if not action.may_spin:
+        return _make_predicate(action.name, ex.Possible(action.name, ()))
+    parameters = action.function.parameters
+    arguments = _parameter_references(parameters)
+    spins = ex.Happened(action.name, arguments, or_spins=True)
+    enabled = ex.And((ex.Possible(action.name, arguments), ex.Not(spins)))
+    return replace(_make_predicate(action.name, enabled), parameters=parameters)
 
 
 def _state_predicates_in(formula: temporal.Formula, names: Collection[str]) -> Iterator[Function]:

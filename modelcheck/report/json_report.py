@@ -264,6 +264,7 @@ def _fairness_witness_json(witness: verdicts.FairnessWitness) -> Json:
         "binding": binding_json(witness.binding),
         "taken": witness.taken,
         "impossible": witness.disabled_after,
+        **({"spin": [*map(encode, witness.spin.choices)]} if witness.spin else {}),
     }
 
 

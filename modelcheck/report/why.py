@@ -15,7 +15,11 @@ from modelcheck.report.explanations.violations import explain_violation
 from modelcheck.report.json_diagnostics import json_line
 from modelcheck.report.json_report import SCHEMA, binding_json, call_json, explanation_json
 from modelcheck.report.terminal import LabeledRows, RenderOptions, Style, table_lines
-from modelcheck.report.text.counterexamples import add_blocked_rows, add_deadlock_rows
+from modelcheck.report.text.counterexamples import (
+    add_blocked_rows,
+    add_deadlock_rows,
+    add_spin_advice,
+)
 from modelcheck.report.traces.choice_labels import ChoiceLabeler, choice_lines
 from modelcheck.report.traces.events import event_lines
 from modelcheck.report.traces.step_table import format_step
@@ -69,6 +73,7 @@ def why_text(
     if isinstance(verdict := claim_result.verdict, Violated) and verdict.loop is not None:
         is_lasso = True
         add_blocked_rows(footer, verdict.blocked, options)
+        add_spin_advice(footer, module, verdict.loop)
     _add_starved_actions(footer, module, analysis.starved)
     is_fairness = claim_result.kind is ClaimKind.REFINEMENT and is_lasso
     if claim_result.kind is ClaimKind.TEMPORAL and not is_lasso:  # a bad prefix

@@ -159,7 +159,8 @@ def fairness_definitions(context: ExportContext) -> Iterator[Definition]:
     for action, step in zip(context.module.actions, context.normal.actions, strict=True):
         if action.fair is not None:
             names = context.parameter_terms(step.parameters)
-            body = _fairness(action.fair, syntax.apply_operator(context.name(action.name), *names))
+            call = syntax.apply_operator(context.name(action.name), *names)
+            body = (_resumption_fairness if action.may_spin else _fairness)(action.fair, call)
             terms.append(_for_all_bindings(step, 0, context.scope_with(step.parameters), body))
     for constraint in context.module.fair:
         parameters = constraint.function.parameters
@@ -176,6 +177,16 @@ def fairness_definitions(context: ExportContext) -> Iterator[Definition]:
 
 def _fairness(kind: FairKind, action: Term) -> Term:
     return syntax.apply_operator("WF_vars" if kind == "weak" else "SF_vars", action)
+
+
+def _resumption_fairness(kind: FairKind, action: Term) -> Term:
+    """Return fairness that a spin also meets; see `Action.may_spin`."""
+    spin = syntax.junction("/\\", [action, Term("vars' = vars")]).text
+    if kind == "weak":  # Each disjunction would double the cases that TLC checks.
+        cannot_spin = Term(syntax.concat("~ENABLED (", spin, ")"), syntax.Precedence.NOT)
+        return _fairness(kind, syntax.junction("/\\", [action, cannot_spin]))
+    spins_often = Term(syntax.concat("[]<>(ENABLED (", spin, "))"))
+    return syntax.junction("\\/", [_fairness(kind, action), spins_often])
 
 
 def _starts_with_action(condition: Expr) -> bool:

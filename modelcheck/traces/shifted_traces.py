@@ -26,7 +26,13 @@ from modelcheck.passes.parameter_tracking import (
 from modelcheck.passes.shift_normalisation import normalise_shifts, shift_fields
 from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.results.analyses import TraceAnalysis
-from modelcheck.semantics.results.verdict import Future, LassoLoop, RefinementViolation, Violated
+from modelcheck.semantics.results.verdict import (
+    Future,
+    LassoLoop,
+    RefinementViolation,
+    Spin,
+    Violated,
+)
 from modelcheck.semantics.shifts import binding_sorts, cycle_shift, shift_binding, shift_state
 from modelcheck.semantics.trace import Binding, Step, Trace
 from modelcheck.source.diagnostic import InternalError
@@ -162,8 +168,15 @@ class NormalisedProgram:
 
     def _real_loop(self, loop: LassoLoop, trace: Trace, base: _Base) -> LassoLoop:
         rises = cycle_shift(self.real.module, trace, loop.start)
+
+        def real_spin(spin: Spin | None) -> Spin | None:
+            """Drop choices that may hold normalised numbers."""
+            if spin is None or all(isinstance(choice, bool | str) for choice in spin.choices):
+                return spin
+            return replace(spin, choices=())
+
         witnesses = (
-            replace(witness, binding=binding)
+            replace(witness, binding=binding, spin=real_spin(witness.spin))
             for witness in loop.fair
             if (binding := self.cycle_binding(witness.name, witness.binding, base, rises))
             is not None

@@ -70,6 +70,7 @@ class FairnessEvaluator:
         self._faults = {action.name for action in module.actions if action.fault}
         self.kinds = module.fairness() if kinds is None else kinds
         self._actions = [action.name for action in module.actions if action.name in self.kinds]
+        self._spinners = [x.name for x in module.actions if x.may_spin and x.name in self.kinds]
         self._methods: dict[str, tuple[Function, PyObject]] = {
             method.name: (method.function, system.program.method(method.name))
             for method in module.fair
@@ -136,7 +137,24 @@ class FairnessEvaluator:
 
         Raises: `PropositionError` if its method raises.
         """
+        return self.can_spin(constraint, before) or self.is_taken(constraint, before, after)
+
+    def is_taken(
+        self, constraint: FairnessConstraint, before: InternedState, after: InternedState
+    ) -> bool:
+        """Return `contains_step`, without counting a spin in the state `before`."""
         return self._expires(constraint, before) or self._selects(constraint, before, after)
+
+    def can_spin(self, constraint: FairnessConstraint, state: InternedState) -> bool:
+        """Return whether a resumption meets the constraint without leaving the state."""
+        return constraint.name in self._spinners and self._selects(constraint, state, state)
+
+    def spinning_constraints(self, state: InternedState) -> Iterator[FairnessConstraint]:
+        """Yield the constraint of each spin in the state; see `Action.may_spin`."""
+        for name in self._spinners:
+            for arguments, target in self._predicates.steps_by_action(state).get(name, ()):
+                if target == state:
+                    yield FairnessConstraint(name, arguments, self.kinds[name])
 
     def _expires(self, constraint: FairnessConstraint, before: InternedState) -> bool:
         """Evaluate `Action.expiry`."""
@@ -174,8 +192,8 @@ class FairnessEvaluator:
         return not any(target == after for steps in others for _, target in steps)
 
     def is_enabled(self, constraint: FairnessConstraint, state: InternedState) -> bool:
-        """Return whether some step of the constraint is enabled in the state."""
-        return any(
+        """Return whether some step of the constraint is enabled in the state, and no spin."""
+        return not self.can_spin(constraint, state) and any(
             self._selects(constraint, state, target) for target in self.proper_successors(state)
         )
 
@@ -184,11 +202,7 @@ class FairnessEvaluator:
 
         If there is none, a fair behaviour may stutter there forever.
         """
-        for name in self._actions:
-            steps = self._predicates.steps_by_action(state).get(name, ())
-            if any(target != state for _, target in steps):
-                return name
-        return next((taken.name for taken in self._method_constraints_taken(state)), None)
+        return next((constraint.name for constraint in self._enabled_in_state(state)), None)
 
     def proper_successors(self, state: InternedState) -> list[InternedState]:
         """Return the distinct successors other than `state`, including excluded ones."""
@@ -233,12 +247,9 @@ class FairnessEvaluator:
     def _enabled_in_state(self, state: InternedState) -> Iterator[FairnessConstraint]:
         for name in self._actions:
             for arguments, target in self._predicates.steps_by_action(state).get(name, ()):
-                if target != state:
-                    yield FairnessConstraint(name, arguments, self.kinds[name])
-        yield from dict.fromkeys(self._method_constraints_taken(state))
-
-    def _method_constraints_taken(self, state: InternedState) -> Iterator[FairnessConstraint]:
-        """Yield the constraints of `@fair` methods that contain each step from the state."""
+                constraint = FairnessConstraint(name, arguments, self.kinds[name])
+                if target != state and not self.can_spin(constraint, state):
+                    yield constraint
         for target in self.proper_successors(state):
             for name in self._methods:
                 for constraint in self.method_constraints(name):

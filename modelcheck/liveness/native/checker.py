@@ -339,6 +339,10 @@ class NativeLassoFinder:
         self._graph.set_fairness(
             self._table_entries(constraints), names, excludes_faults=fairness.excludes_faults
         )
+        methods = {method.name for method in self._module.fair}
+        self._graph.context[LivenessField.ACTION_MASK] = sum(
+            1 << bit for bit, constraint in enumerate(constraints) if constraint.name not in methods
+        )
         kinds: tuple[FairKind, ...] = tuple(constraint.kind for constraint in constraints)
         return fairness_masks(kinds, self._graph)
 

@@ -170,7 +170,8 @@ class CsrStateGraph:
         taken = self.kernel.taken(self.context.address, first, then)
         if taken >> RAISED:
             raise NeedsPythonEngine
-        return 0 if self._is_excluded_fault(before, after) else taken
+        is_excluded = self._is_excluded_fault(before, after)
+        return taken & self.context[LivenessField.ACTION_MASK] if is_excluded else taken
 
     def enabled(self, state: int) -> int:
         return self.kernel.enabled(*self._contexts, state)

@@ -139,7 +139,7 @@ def compile_predicates(
     step_atoms = tuple(condition.after_step for condition in conditions)
     size = entry_words(step_atoms)
     predicates = LivenessPredicates(
-        temporal_analysis.enabled_predicates(actions),
+        temporal_analysis.enabled_predicates(module, actions),
         taken,
         TableLocation(
             LivenessField.FAIRNESS_TABLE, LivenessField.FAIRNESS_COUNT, entry_words(taken)

@@ -156,6 +156,8 @@ class LivenessField(IntEnum):
     LEVEL_END = auto()
     FAULT_EDGES = auto()
     """For each edge whether its action is a fault; null unless faults are in no fairness set."""
+    ACTION_MASK = auto()
+    """The active constraints of actions.  A fault takes those that can spin in its source."""
 
 
 @dataclass(frozen=True)

@@ -17,7 +17,7 @@ from modelcheck.liveness.native.kernel_struct import (
     LivenessField,
 )
 from modelcheck.liveness.native.product import ProductEdges
-from modelcheck.liveness.native.state_graph import fair_bits
+from modelcheck.liveness.native.state_graph import taken_bits
 
 
 def define_tarjan(module: LLVMObject, id_format: StateIdFormat) -> None:
@@ -236,8 +236,8 @@ def _define_summarise_scc(module: LLVMObject, words: int, id_format: StateIdForm
                 after = edges.edge_targets[edge]
                 edge_constraints = code.variable(0)
                 with code.when(active.differs(0)):
-                    taken_here = code.call("taken", context, here, store.offset(after * words))
-                    edge_constraints.set(fair_bits(code, context, edge, taken_here) & active)
+                    taken_here = taken_bits(code, context, edge, here, store.offset(after * words))
+                    edge_constraints.set(taken_here & active)
                 # An edge that leaves the explored graph still enables its constraints.
                 enabled.set(enabled.get() | edge_constraints.get())
                 with (

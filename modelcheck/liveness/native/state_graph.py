@@ -126,13 +126,21 @@ def define_check_bailout(module: LLVMObject) -> None:
     define_function(module, "lassos.noted", (64, 0), emit_body)
 
 
-def fair_bits(code: FunctionBuilder, context: Array, edge: U64, bits: U64) -> U64:
-    """Emit the fairness bits of an edge: `bits`, or 0 for a fault while faults are excluded."""
+def _fair_bits(
+    code: FunctionBuilder, context: Array, edge: U64, bits: U64, kept: U64 | int = 0
+) -> U64:
+    """Emit the fairness bits of an edge: `bits`, but of an excluded fault only those `kept`."""
     result = code.variable(code.call("lassos.noted", context, bits))
     with code.when(context[LivenessField.FAULT_EDGES].differs(0)):
         is_fault = context.load_array(LivenessField.FAULT_EDGES, 8)[edge].differs(0)
-        result.set(code.select(is_fault, 0, result.get()))
+        result.set(code.select(is_fault, result.get() & kept, result.get()))
     return result.get()
+
+
+def taken_bits(code: FunctionBuilder, context: Array, edge: U64, here: Array, after: Array) -> U64:
+    """Emit the mask of the active constraints that an edge takes."""
+    bits = code.call("taken", context, here, after)
+    return _fair_bits(code, context, edge, bits, context[LivenessField.ACTION_MASK])
 
 
 def define_enabled_sets(module: LLVMObject, words: int, id_format: StateIdFormat) -> None:
@@ -149,7 +157,7 @@ def define_enabled_sets(module: LLVMObject, words: int, id_format: StateIdFormat
             edge = cursor.get()
             loop.break_if((edge >= end) | enabled.get().equals(active))
             after = graph.store.offset(graph.edge_targets[edge] * words)
-            taken = fair_bits(code, context, edge, code.call("taken", context, here, after))
+            taken = taken_bits(code, context, edge, here, after)
             enabled.set(enabled.get() | taken & active)
             cursor.set(edge + 1)
         code.ret(enabled.get())
@@ -176,7 +184,7 @@ def define_enabled_actions(module: LLVMObject, words: int, id_format: StateIdFor
             edge = cursor.get()
             loop.break_if((edge >= end) | enabled.get().differs(0))
             after = graph.store.offset(graph.edge_targets[edge] * words)
-            taken = fair_bits(code, context, edge, code.call("stirred", here, after))
+            taken = _fair_bits(code, context, edge, code.call("stirred", here, after))
             enabled.set(enabled.get() | taken & names)
             cursor.set(edge + 1)
         code.ret(enabled.get())

@@ -195,7 +195,8 @@ class FairnessTerms:
         if (before, after) not in self._taken:
             contains, enabled = self.evaluator.contains_step, self.enabled(before).items()
             self._taken[before, after] = [
-                t for t, constraint in enabled if contains(constraint, before, after)
+                *(t for t, constraint in enabled if contains(constraint, before, after)),
+                *map(self.term, self.evaluator.spinning_constraints(before)),
             ]
         return self._taken[before, after]
 
@@ -244,7 +245,8 @@ class _Threads:
             for arc in product.arcs[node]:
                 if arc.target not in scc:
                     continue
-                self._taken.update(names[term] for term in fair.taken(state, arc.edge.after))
+                for term in fair.taken(state, arc.edge.after):  # one that spins is not enabled
+                    self._taken.add(names.get(term) or terms.rename(term, to_root[node]))
                 forward = terms.compose(from_root, arc.edge.renaming)
                 if arc.target in to_root:
                     self._generators.add(terms.compose(forward, to_root[arc.target]))

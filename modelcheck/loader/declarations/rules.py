@@ -19,7 +19,7 @@ from modelcheck.ir.types import SortType
 from modelcheck.lang import Spec
 from modelcheck.lang.marks import Role
 from modelcheck.lang.order import is_a
-from modelcheck.lang.processes import processes_of
+from modelcheck.lang.processes import own_layouts, processes_of
 from modelcheck.loader.abstract_spec import check_parameters_match, load_abstract_module
 from modelcheck.loader.declarations.classes import Method, with_role
 from modelcheck.loader.errors import classes
@@ -195,7 +195,25 @@ def build_action(method: Method, function: Function) -> Action:
         actor = None
     sorts = (x.name for x in function.parameters if isinstance(x.type, SortType))
     parameter = None if actor else mark.by or next(sorts, None)
-    return Action(function, mark.fair, parameter, mark.fault, actor, mark.hears, mark.timeout)
+    action = Action(function, mark.fair, parameter, mark.fault, actor, mark.hears, mark.timeout)
+    return replace(action, may_spin=_may_spin(method))
+
+
+def _may_spin(method: Method) -> bool:
+    """Return whether an action resumes a process, and does not evidently leave its label."""
+    for layout in own_layouts(method.owner):
+        stays = {x.frame.__name__: x.action == method.name for x in layout.locations}
+        if any(stays.values()):
+            # Each path through the action ends with `self.process = Frame(...); return`.
+            nodes = [*ast.walk(method.definition)]
+            callees = (node.func for node in nodes if isinstance(node, ast.Call))
+            ends = [stays[x.id] for x in callees if isinstance(x, ast.Name) and x.id in stays]
+            return (
+                any(ends)
+                or not ends
+                or len(ends) != sum(isinstance(node, ast.Return) for node in nodes)
+            )
+    return False
 
 
 def names_actor(by: str, parameters: Iterable[str]) -> bool:

@@ -147,6 +147,7 @@ class LassoSearch:
         self._system = system = steps.build_system(normalise(Typed(bare)))
         encoded = system.claims[len(constraints) :]
         self._kinds = module.fairness()
+        self._spinners = {action.name for action in module.actions if action.may_spin}
         self._methods = {
             (claim.claim.name, tuple(value for _, value in instance.binding)): instance.holds
             for claim in encoded[: len(methods)]
@@ -192,10 +193,13 @@ class LassoSearch:
             taken = smt.conj(taken, self._may_be_fair)
             return EncodedFairness(self._kinds[name], taken, self._steps.is_enabled(taken))
         symbolic_arguments = tuple(map(lift, arguments))
+        spins = name in self._spinners and self._steps.has_self_loop(name, symbolic_arguments)
         return EncodedFairness(
             self._kinds[name],
-            self._steps.happened(name, symbolic_arguments),
-            self._steps.possible(name, symbolic_arguments, is_after=False),
+            smt.disj(spins, self._steps.happened(name, symbolic_arguments)),
+            smt.conj(
+                smt.neg(spins), self._steps.possible(name, symbolic_arguments, is_after=False)
+            ),
         )
 
     def find_lasso(self, queries: Sequence[LtlQuery]) -> CandidateLasso | Unknown | None:

@@ -51,6 +51,13 @@ class ActionPredicates:
         pairs = [(variable.current, variable.primed) for variable in self.variables]
         return Substitution(pairs)(enabled)
 
+    def has_self_loop(self, action: str, leading_args: Sequence[Symbolic]) -> Formula:
+        """Encode that `action` can lead from the current state to itself."""
+        return disj_all(
+            self._exists(step, conj(matches, step.enabled, neg(self.changes_state(step))))
+            for step, matches in self._matching_transitions(action, leading_args)
+        )
+
     def is_enabled(self, steps: Formula) -> Formula:
         """Encode that some non-stuttering step from the current state satisfies `steps`."""
         cases = (

@@ -8,20 +8,23 @@ self.holder == c
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import starmap
+from operator import ne
 from typing import Final
 
 from modelcheck.ir.module import Module
 from modelcheck.ir.monotonic import sorts_in
-from modelcheck.ir.values import format_value
+from modelcheck.ir.processes import Instance, label_identifier
+from modelcheck.ir.values import Atom, MapValue, format_value
 from modelcheck.report.explanations.source_text import source_text, truncate
 from modelcheck.report.phrases import state_text, steps_text
 from modelcheck.semantics import ltl
 from modelcheck.semantics.interpreter.environment import EvaluationError
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.shifts import cycle_shift
-from modelcheck.semantics.trace import Binding, Trace, format_binding
+from modelcheck.semantics.trace import Binding, State, Trace, format_binding
 from modelcheck.source.span import SourceFile
 
 
@@ -172,7 +175,9 @@ def fairness_lines(module: Module, loop: verdicts.LassoLoop, trace: Trace) -> It
             title = module.action_title(action.name)
             yield f"{title}: eventually disabled for each {risen.name}, which is left behind"
     if loop.start == trace.depth:
-        if module.fairness():
+        if any(witness.spin for witness in loop.fair):
+            yield "stuttering: no other fair action is enabled in the last state"
+        elif module.fairness():
             yield "stuttering: no fair action is enabled in the last state"
         else:
             yield "stuttering: no action has a fairness condition"
@@ -228,4 +233,61 @@ def _fairness_condition_name(witness: verdicts.FairnessWitness) -> str:
 def _fairness_evidence_text(witness: verdicts.FairnessWitness) -> str:
     if witness.taken is not None:
         return f"taken in step {witness.taken}"
-    return f"disabled in {state_text(witness.disabled_after or 0)}"
+    state = state_text(witness.disabled_after or 0)
+    if witness.spin is None:
+        return f"disabled in {state}"
+    chosen = truncate(", ".join(map(format_value, witness.spin.choices)), 60)
+    how = f"chooses {chosen} and " if chosen else ""
+    return f"resumed again and again in {state}; it {how}returns to that state"
+
+
+def spin_advice(module: Module, loop: verdicts.LassoLoop) -> Iterator[tuple[str, list[str]]]:
+    """Yield advice, and the lines of a `@fair` method, for each spin on which the lasso relies."""
+    seen: set[str] = set()
+    for witness in loop.fair:
+        instance = module.resumed(witness.name, witness.binding)
+        if instance is None or witness.spin is None or not witness.spin.exits:
+            continue
+        name, handle, parameter, key = f"{witness.name}_succeeds", instance.process.name, "", ""
+        if isinstance(identifier := instance.identifier, Atom):
+            key = f"[{instance.process.parameter}]"
+            parameter = f", {instance.process.parameter}: {identifier.type_name}"
+        elif instance.process.parameter is not None:
+            key = f"[{format_value(identifier)}]"
+            name += f"_{label_identifier(format_value(identifier)).strip('_')}"
+        if name in seen:
+            continue
+        seen.add(name)
+        advice = f"fairness resumes {instance}, but does not make it succeed. If it must in the end"
+        test = _success_test(module, instance, key, witness.spin.exits)
+        if test is None:
+            yield f'{advice}, let it yield a new label then, which `@fair("strong")` can name', []
+        else:
+            method = [
+                '@fair("strong")',
+                f"def {name}(self{parameter}) -> bool:",
+                f"    return old(self).{handle}{key}.at({format_value(instance.place.label)})"
+                f" and {test}",
+            ]
+            yield f"{advice}, import `fair` and `old`, and add:", method
+
+
+def _success_test(
+    module: Module, instance: Instance, key: str, exits: Sequence[tuple[State, State]]
+) -> str | None:
+    """Return a condition on the label that an instance reaches, or on a field that it changes."""
+    after = (x for _, state in exits for x in module.instances(state) if x.name == instance.name)
+    if labels := sorted({x.place.label for x in after} - {instance.place.label}):
+        return f"self.{instance.process.name}{key}.at({', '.join(map(format_value, labels))})"
+    processes, own = {process.name for process in module.processes}, instance.identifier
+    for index, field in enumerate(module.fields):
+        path, pairs = field.name, [(before[index], after[index]) for before, after in exits]
+        entries = [dict(x.items) for pair in pairs for x in pair if isinstance(x, MapValue)]
+        if key and entries and all(own in entry for entry in entries):
+            values = [entry[own] for entry in entries]
+            path, pairs = path + key, [*zip(values[::2], values[1::2], strict=False)]
+        # A field that the cycle itself changes would not rule it out.
+        is_steady = len({before for before, _ in pairs}) == 1
+        if field.name not in processes and is_steady and any(starmap(ne, pairs)):
+            return f"self.{path} != old(self).{path}"
+    return None

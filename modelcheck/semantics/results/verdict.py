@@ -154,17 +154,29 @@ class RefinementViolation:
 
 
 @dataclass(frozen=True, slots=True)
+class Spin:
+    """A resumption that returns to the same state by these `choices`.
+
+    If the lasso is fair only because it counts, `exits` has the instance's steps that it avoids.
+    """
+
+    choices: tuple[Value, ...]
+    exits: tuple[tuple[State, State], ...] = field(default=(), compare=False, repr=False)
+
+
+@dataclass(frozen=True, slots=True)
 class FairnessWitness:
     """Why a lasso satisfies the fairness constraint of method or action `name` for `binding`.
 
     Either step `taken` of the loop belongs to it or, if that is `None`, it is disabled after step
-    `disabled_after`.
+    `disabled_after`, or has a `spin` there.
     """
 
     name: str
     binding: Binding
     taken: int | None
     disabled_after: int | None = None
+    spin: Spin | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -162,12 +162,15 @@ class LivenessOracle(Oracle):
             if isinstance(state, StepError):
                 continue
             for taken in list(system.successors(state)):
-                if taken.target != state and not system.is_fault(taken) and call(taken) not in done:
+                if taken.target == state and system.program.module.action(call(taken)[0]).may_spin:
+                    done.add(call(taken))
+                elif taken.target != state and not system.is_fault(taken):
                     enabled_at.setdefault(call(taken), set()).add(numbers[position])
         starved: list[StarvedAction] = []
         for (name, binding), enabled in enabled_at.items():
             disabled = next((numbers[at] for at in positions if numbers[at] not in enabled), None)
-            starved.append(StarvedAction(name, binding, min(enabled), disabled))
+            if (name, binding) not in done:
+                starved.append(StarvedAction(name, binding, min(enabled), disabled))
         return tuple(starved)
 
 

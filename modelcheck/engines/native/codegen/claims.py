@@ -334,7 +334,8 @@ def _emit_action_predicate(
     # In a helper called on `old(self)`, enabledness refers to the pre-state.
     current = states[0] if scope.fields is scope.before else states[-1]
     target = current if tests_enabled else states[-1]
-    fields = scope.fields if tests_enabled else scope.before
+    or_spins = isinstance(predicate, Happened) and predicate.or_spins
+    fields = scope.fields if tests_enabled or (or_spins and len(states) == 1) else scope.before
     if not isinstance(fields, StateFields):
         raise Unsupported(predicate)
     out = emitter.alloca_array(unit.layout.words)
@@ -345,6 +346,8 @@ def _emit_action_predicate(
         status = actions.emit_call(emitter, action, fields, [out, choices, *arguments])
         with emitter.if_then(is_taken(emitter, status)):
             same = states_equal(emitter, unit.layout, out, target)
+            if or_spins:
+                same = builder.or_(same, states_equal(emitter, unit.layout, out, states[0]))
             with emitter.if_then(builder.not_(same) if tests_enabled else same):
                 builder.store(emitter.true(), result)
                 if not unit.is_thorough:

@@ -24,7 +24,7 @@ from modelcheck.engines.native.llvm.dsl import U64, Array, FunctionBuilder, defi
 from modelcheck.engines.native.llvm.emitter import LLVMObject
 from modelcheck.ir.module import Module
 from modelcheck.passes.liveness_to_safety import obligations
-from modelcheck.passes.temporal_analysis import taken_predicates
+from modelcheck.passes.temporal_analysis import enabled_predicates, taken_predicates
 
 _PARAMETERS: Final = (64, 64, 64, ACTION_ID_BITS, 0)
 
@@ -41,6 +41,10 @@ def compile_monitor(spec: Module, names: Collection[str]) -> LLVMObject:
         emit("monitor.escapes", [x.as_cover(x.escapes) for x in parts], over_steps=True)
         first = len(spec.fairness()) - len(spec.fair)
         emit("monitor.taken", taken_predicates(spec, ()), over_steps=True, first=first)
+        for action in spec.actions:
+            if action.fair and action.may_spin:
+                enabled = enabled_predicates(spec, [action.name])
+                emit(f"monitor.enabled.{action.name}", enabled, over_steps=False)
         emit_body = partial(_emit_monitor, unit, len(parts))
     except Unsupported:
         module, emit_body = llvm.Module("monitor"), _emit_miss
@@ -102,11 +106,24 @@ def _emit_monitor(
         is_ordinary = look_up(faults, action).equals(0)
         without_faults.set(without_faults.get() | code.select(is_ordinary, fairness, 0))
 
-    with code.for_range(0, count) as step, code.when(is_proper(step).differs(0)):
-        fairness = look_up(fair_bits, actions[step])
-        enabled.set(enabled.get() | fairness)
-        enable(fairness, actions[step])
-        record(Fact.ESCAPED, evaluate("escapes", state, successors.offset(step * words)))
+    spinning = code.variable(0)
+    with code.for_range(0, count) as step:
+        fairness, is_change = look_up(fair_bits, actions[step]), is_proper(step).differs(0)
+        spinning.set(spinning.get() | code.select(is_change, 0, fairness))
+        with code.when(is_change):
+            enabled.set(enabled.get() | fairness)
+            enable(fairness, actions[step])
+            record(Fact.ESCAPED, evaluate("escapes", state, successors.offset(step * words)))
+    # If one instance spins at a label, another may still have to leave it.
+    for index, action in numbered.items():
+        if action.fair and action.may_spin:
+            is_in_doubt = (spinning.get() & enabled.get() & fair_bits[index]).differs(0)
+            with (
+                code.when(is_in_doubt),
+                code.when(evaluate(f"enabled.{action.name}", state).equals(0)),
+            ):
+                for mask in (enabled, without_faults):
+                    mask.set(mask.get() ^ fair_bits[index])
     # A `@fair` method is enabled by a step that it contains, whichever action takes that step.
     with code.for_range(0, count if methods else 0) as step:
         is_needed = without_faults.get().equals(0) | facts.load_acquire(Fact.TAKEN).differs(methods)

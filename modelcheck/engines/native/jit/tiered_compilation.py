@@ -112,7 +112,9 @@ def compile_spec(
         IRModule((digest, repr(group), "claims"), partial(text, "claims"), OptLevel.FULL),
     )
     if monitored:
-        monitor = IRModule((digest, "monitor", *monitored), partial(text, "monitor"), OptLevel.FULL)
+        spinners = (action.name for action in module.actions if action.may_spin)
+        key = (digest, "monitor", *monitored, *spinners)
+        monitor = IRModule(key, partial(text, "monitor"), OptLevel.FULL)
         ir_units += (monitor,)
     optimised = first_optimised_level(layout)
     first_tier = compile_tiered(
