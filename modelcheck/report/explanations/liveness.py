@@ -263,11 +263,11 @@ def spin_advice(module: Module, loop: verdicts.LassoLoop) -> Iterator[tuple[str,
         if test is None:
             yield f'{advice}, let it yield a new label then, which `@fair("strong")` can name', []
         else:
+            waits = f"old(self).{handle}{key}.at({format_value(instance.place.label)})"
             method = [
                 '@fair("strong")',
                 f"def {name}(self{parameter}) -> bool:",
-                f"    return old(self).{handle}{key}.at({format_value(instance.place.label)})"
-                f" and {test}",
+                f"    return {waits} and {test}",
             ]
             yield f"{advice}, import `fair` and `old`, and add:", method
 

@@ -17,6 +17,7 @@ from support.fuzzing import fuzz_spec_count
 from support.oracles.tlc import needs_tlc, run_tlc
 
 from modelcheck.cli.main import run
+from modelcheck.liveness.native import checker as native_checker
 from modelcheck.liveness.quotient import selection
 from modelcheck.semantics.results.verdict import Holds, Violated
 
@@ -84,7 +85,7 @@ def verdicts(mc, text: str, *command: str) -> dict[str, str]:
 
 @pytest.mark.parametrize("seed", range(fuzz_spec_count(3)))
 def test_the_engines_agree_with_a_toggling_bit(seed: int, mc, monkeypatch) -> None:
-    choice = Random(seed).choice
+    choice = Random(seed).choice  # noqa: S311  # reproducible
     loops = (
         f'while True:\n  yield "{label}"\n  #\n  {choice(EFFECTS)}\n  if {choice(TESTS)}: break\n'
         for label in "ab"
@@ -100,6 +101,7 @@ def test_the_engines_agree_with_a_toggling_bit(seed: int, mc, monkeypatch) -> No
     assert verdicts(mc, tier, "check") == expected
     monkeypatch.setattr(selection, "_MIN_ORBIT_SIZE", 0)
     monkeypatch.setattr(selection, "_NODE_COST", 1e-9)
+    monkeypatch.delattr(native_checker, "_search_all_states")  # so only the quotient is left
     assert verdicts(mc, text, "check", "--engine", "native") == expected
 
 
@@ -115,7 +117,7 @@ KNOWN = {
 @pytest.mark.parametrize("name", KNOWN)
 def test_bmc_counts_spins(name: str, mc) -> None:
     text, verdict = KNOWN[name]
-    assert verdicts(mc, text, "bmc", "--depth", "5") == {"progress": verdict}
+    assert verdicts(mc, text, "bmc", "--max-depth", "5") == {"progress": verdict}
 
 
 @pytest.mark.parametrize("name", ["retry", "other_spins"])

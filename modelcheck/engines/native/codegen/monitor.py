@@ -85,28 +85,16 @@ def _emit_monitor(
         with code.when((new & facts.load_acquire(index).inverted()).differs(0)):
             facts.atomic_or(index, new)
 
-    def look_up(table: Mapping[int, int], action: U64) -> U64:
-        value = code.u64(0)
-        for key, entry in table.items():
-            value = code.select(action.equals(key), entry, value)
-        return value
-
-    def is_proper(step: U64) -> U64:
-        difference, after = code.variable(0), successors.offset(step * words)
-        with code.for_range(0, words) as word:
-            difference.set(difference.get() | state[word] ^ after[word])
-        return difference.get()
-
+    look_up, is_proper = partial(_look_up, code), partial(_change, code, words, state, successors)
     with code.when(facts.load_acquire(Fact.MISSED).differs(0)):
         code.ret(0)
     pending = evaluate("pending", state)
-    enabled, without_faults = code.variable(0), code.variable(0)
+    enabled, without_faults, spinning = code.variable(0), code.variable(0), code.variable(0)
 
     def enable(fairness: U64, action: U64) -> None:
         is_ordinary = look_up(faults, action).equals(0)
         without_faults.set(without_faults.get() | code.select(is_ordinary, fairness, 0))
 
-    spinning = code.variable(0)
     with code.for_range(0, count) as step:
         fairness, is_change = look_up(fair_bits, actions[step]), is_proper(step).differs(0)
         spinning.set(spinning.get() | code.select(is_change, 0, fairness))
@@ -145,3 +133,17 @@ def _emit_monitor(
     stuck = code.select(is_terminal, pending, 0)
     record(Fact.STUCK, stuck)
     code.ret(stuck)
+
+
+def _look_up(code: FunctionBuilder, table: Mapping[int, int], action: U64) -> U64:
+    value = code.u64(0)
+    for key, entry in table.items():
+        value = code.select(action.equals(key), entry, value)
+    return value
+
+
+def _change(code: FunctionBuilder, words: int, state: Array, successors: Array, step: U64) -> U64:
+    difference, after = code.variable(0), successors.offset(step * words)
+    with code.for_range(0, words) as word:
+        difference.set(difference.get() | state[word] ^ after[word])
+    return difference.get()
