@@ -19,6 +19,7 @@ from support.oracles.tlc import needs_tlc, run_tlc
 from modelcheck.cli.main import run
 from modelcheck.liveness.native import checker as native_checker
 from modelcheck.liveness.quotient import selection
+from modelcheck.runner.drivers import native
 from modelcheck.semantics.results.verdict import Holds, Violated
 
 pytestmark = pytest.mark.thorough
@@ -99,6 +100,7 @@ def test_the_engines_agree_with_a_toggling_bit(seed: int, mc, monkeypatch) -> No
     assert verdicts(mc, text, "check", "--engine", "native") == expected
     tier = text.replace("    bit:", "    ratio: float = 0.5\n    bit:")
     assert verdicts(mc, tier, "check") == expected
+    monkeypatch.setattr(native, "_MIN_QUOTIENT_ORDER", 1)
     monkeypatch.setattr(selection, "_MIN_ORBIT_SIZE", 0)
     monkeypatch.setattr(selection, "_NODE_COST", 1e-9)
     monkeypatch.delattr(native_checker, "_search_all_states")  # so only the quotient is left
