@@ -12,31 +12,40 @@ import gc
 import re
 import sys
 from collections import Counter
+from contextlib import nullcontext
 from functools import partial
 from typing import Final
+from unittest.mock import patch
 
 from fuzz.processes import random_process_program
 from fuzz.reduction import reduce_source
 from fuzz.source.draw import RandomSource, seeded_randint
 from fuzz.unwinding import CATCH_ALL, random_unwinding_program
-from support.oracles.generator_tree import compare_with_generator_tree
+from support.oracles.generator_tree import compare_engine, compare_expansion
 from support.oracles.process_comparison import compare_with_generators
 
+from modelcheck.loader.syntax.processes import steps
 from modelcheck.source.diagnostic import SpecError
 
 PYTHON_TIER_INTERVAL: Final = 7
 NATIVE_INTERVAL: Final = 10
 """One program in so many also runs on the Python tier, or natively."""
-COMPILED_INTERVAL: Final = 10
-CHECKED_INTERVAL: Final = 20
-"""With `--unwinding`, one in so many is compiled, or also searched and cross-checked."""
+ENGINE_INTERVAL: Final = 20
+CHECKED_INTERVAL: Final = 40
+"""With `--unwinding`, one in so many runs on an engine, or is also cross-checked."""
 GC_THRESHOLD: Final = 100_000
 
 
 def compare_unwinding(text: str, number: int) -> Counter[str]:
-    return compare_with_generator_tree(
-        text, compiles=number % COMPILED_INTERVAL == 0, is_checked=number % CHECKED_INTERVAL == 0
-    )
+    """Compare a program as its number says; every third one is expanded into dispatch loops."""
+    with patch.object(steps, "_COPY_BUDGET", 0) if number % 3 == 2 else nullcontext():
+        return _compare_unwinding(text, number)
+
+
+def _compare_unwinding(text: str, number: int) -> Counter[str]:
+    if number % ENGINE_INTERVAL:
+        return compare_expansion(text)
+    return compare_engine(text, is_checked=number % CHECKED_INTERVAL == 0)
 
 
 def reduce_failure(text: str, number: int) -> str:

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import ast
+import gc
 import io
 import json
 import re
 import sys
 from pathlib import Path
+from textwrap import indent
 
 import pytest
 
@@ -283,3 +285,152 @@ def test_the_debugger_stops_in_the_generator_that_a_log_contradicts(mc):
     _, text = mc("debug s.py --log a.jsonl", SPEC, "p w, self.lock\nc\n")
     assert stops(text) == [(12, "acquire")]
     assert "(bob, ann)" in text
+
+
+# --- Exceptions, faults and the generators of other objects
+
+UNWINDING = """\
+from collections import Counter
+from modelcheck import Cancelled, Spec, Steps, eventually, invariant, oneof, process
+from modelcheck import Formula, require, temporal
+from modelcheck.components import Lock
+
+class Timeout(Exception): ...
+
+def fetch() -> Steps[int]:
+    yield "fetch"
+    return 1
+
+class Cleanup(Spec):
+    lock: Lock = Lock()
+    count: int = 0
+
+    @invariant
+    def is_small(self) -> bool:
+        return self.count < 50
+
+    @process({})
+    def work(self) -> Steps:
+"""
+FORMS = {
+    "discarded": (
+        "cancels=1, crashes=1, restarts=1",
+        'with (yield from self.lock.acquire()):; try:;  yield "run"'
+        '; finally:;  self.count += 1;  yield "clean up"',
+    ),
+    "disabled": (
+        "crashes=1",
+        'try:; yield "run"; require(oneof(bool));except BaseException:; self.count = 50'
+        '; yield "caught";finally:; yield "clean up"',
+    ),
+    "copies": (
+        'fair="weak"',
+        'n = oneof((1, 2));try:; if oneof(bool):;  return;finally:; yield f"close {n}"'
+        ";self.count += n",
+    ),
+    "temporaries": ('fair="weak"', "self.count = oneof((1, 2)) + (yield from fetch())"),
+    "unassigned": ("", 'if is_set := oneof(bool):; n = 1;yield "run";if is_set:; self.count = n'),
+    "exception": (
+        "",
+        'try:; raise Timeout(2);except Timeout as error:; yield "log"; self.count = error.args[0]',
+    ),
+    "reference": (
+        "",
+        'lock = self.lock;yield "a";self.lock = Lock();yield "b";lock.is_held = True',
+    ),
+    "zeros": ("", 'seen = Counter("a");seen["a"] -= 1;yield "run";self.count = len(seen)'),
+    "labels": ("cancels=1", 'yield "start";yield "done";label = "a b";yield label;yield "stopped"'),
+}
+"""The options of a process, and its body; `;` ends a line and a space indents it."""
+ENDS = """
+    @temporal
+    def ends(self) -> Formula:
+        return eventually(lambda: self.work.at("done"))
+"""
+UNCAUGHT = (
+    'try:; yield "run"; if oneof(bool):;  raise Timeout;finally:; require(oneof(bool)); yield "z"'
+)
+
+
+def unwinding(options, body):
+    return UNWINDING.format(options) + indent(body.replace(";", "\n"), " " * 8) + "\n"
+
+
+@THOROUGH
+@pytest.mark.parametrize("form", FORMS)
+def test_real_generators_take_every_transition_of_each_form(mc, form):
+    is_fair = "fair" in FORMS[form][0]
+    command = "check s.py --engine python --keep-going --cross-check all"
+    code, summary = cross_checked(mc, command, unwinding(*FORMS[form]) + ENDS * is_fair)
+    gc.collect()  # a generator that ignores `GeneratorExit` fails the test
+    assert (code, summary["disagreement"]) == (11 if form == "discarded" else 0, None)
+    assert summary["transitions"]["complete"]
+    assert "expanded" not in summary
+    assert not is_fair or "ends" in summary["liveness"]
+
+
+@THOROUGH
+@pytest.mark.parametrize("form", ["copies", "temporaries"])
+def test_a_solver_is_cross_checked_where_a_generator_hides_part_of_the_state(mc, form):
+    code, summary = cross_checked(mc, "prove s.py --cross-check 30", unwinding(*FORMS[form]))
+    assert (code, summary["disagreement"], summary["steps"]) == (0, None, 30)
+
+
+@THOROUGH
+@pytest.mark.parametrize("command", ["check s.py --engine python", "prove s.py"])
+def test_a_fault_of_the_pass_is_found_at_a_copy_of_a_location(mc, monkeypatch, command):
+    options, body = FORMS["copies"]
+    seed(monkeypatch, "self.count = 7", "self.count = 8")
+    code, summary = cross_checked(mc, command, unwinding(options, f"self.count = 7;{body}"))
+    assert (code, summary["disagreement"]["python"]) == (20, "7")
+
+
+@THOROUGH
+def test_a_claim_is_refuted_by_a_trace_through_a_temporary(mc, monkeypatch):
+    seed(monkeypatch, "self.count < 50", "self.count < 60")
+    code, text = mc("check s.py --engine python", unwinding("", FORMS["temporaries"][1] + " + 50"))
+    assert (code, "is_small" in text) == (12, True)
+
+
+@THOROUGH
+@pytest.mark.parametrize(
+    "command", ["check s.py --engine python --keep-going", "bmc s.py --max-depth 4"]
+)
+def test_an_error_that_is_reported_before_its_cleanup_replays(mc, command):
+    code, summary = cross_checked(mc, command, unwinding("", UNCAUGHT))
+    assert (code, summary["disagreement"]) == (75, None)
+    assert summary["traces"]
+
+
+@THOROUGH
+def test_an_error_does_not_replay_if_a_handler_catches_it_after_the_cleanup(mc, monkeypatch):
+    body = 'try:; try:;  if self.count == 0:;   raise Timeout; finally:;  yield "z";except Timeout:; pass'
+    seed(monkeypatch, "self.count == 0", "1 // self.count == 0")
+    assert mc("check s.py --engine python", unwinding("", body))[0] == 20
+
+
+@THOROUGH
+def test_a_generator_of_another_folder_is_observed(mc, monkeypatch, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("elsewhere")
+    source = 'def twice():\n try:\n  for _ in range(2):\n   yield "a"\n finally:\n  yield "b"\n'
+    (folder / "repeating.py").write_text(source, encoding="utf-8")
+    monkeypatch.syspath_prepend(folder)
+    text = "from repeating import twice\n" + unwinding("crashes=1", "yield from twice()")
+    code, summary = cross_checked(mc, "check s.py --engine python", text)
+    assert (code, summary["transitions"]["complete"], "expanded" in summary) == (0, True, False)
+
+
+@THOROUGH
+def test_the_debugger_follows_a_cancellation_into_its_handler(mc):
+    body = 'try:; yield "run";except Cancelled:; self.count = 50;finally:; yield "z"'
+    _, text = mc(
+        "debug s.py --engine python", unwinding("cancels=1", body), "n\nn\np self.count\nc\n"
+    )
+    assert stops(text) == [(24, "work"), (25, "work"), (27, "work")]
+    assert "step completed" in text
+
+
+@THOROUGH
+def test_the_debugger_reports_an_error_whose_cleanup_blocks(mc):
+    _, text = mc("debug s.py --engine python", unwinding("", UNCAUGHT), "c\n")
+    assert "the step raised Timeout" in text
