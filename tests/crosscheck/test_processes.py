@@ -363,7 +363,7 @@ def test_real_generators_take_every_transition_of_each_form(mc, form):
     command = "check s.py --engine python --keep-going --cross-check all"
     code, summary = cross_checked(mc, command, unwinding(*FORMS[form]) + ENDS * is_fair)
     gc.collect()  # a generator that ignores `GeneratorExit` fails the test
-    assert (code, summary["disagreement"]) == (11 if form == "discarded" else 0, None)
+    assert (code, summary["disagreement"]) == (0, None)
     assert summary["transitions"]["complete"]
     assert "expanded" not in summary
     assert not is_fair or "ends" in summary["liveness"]
@@ -424,9 +424,9 @@ def test_a_generator_of_another_folder_is_observed(mc, monkeypatch, tmp_path_fac
 def test_the_debugger_follows_a_cancellation_into_its_handler(mc):
     body = 'try:; yield "run";except Cancelled:; self.count = 50;finally:; yield "z"'
     _, text = mc(
-        "debug s.py --engine python", unwinding("cancels=1", body), "n\nn\np self.count\nc\n"
+        "debug s.py --engine python", unwinding("cancels=1", body), "n\nn\nn\nc\n"
     )
-    assert stops(text) == [(24, "work"), (25, "work"), (27, "work")]
+    assert stops(text) == [(line, "work") for line in (23, 24, 25, 27)]
     assert "step completed" in text
 
 

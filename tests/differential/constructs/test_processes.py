@@ -10,9 +10,11 @@ from typing import Final
 import pytest
 from fuzz.processes import HEADER, ProcessProgram, random_process_program
 from fuzz.source.draw import RandomSource, seeded_randint
+from fuzz.unwinding import random_unwinding_program
 from support.engines import explore_native, load_program
 from support.fuzzing import IS_FUZZING, fuzz_spec_count
 from support.oracles.generator_replay import Answer, search
+from support.oracles.generator_tree import compare_engine, compare_expansion
 from support.oracles.process_comparison import answer_of, compare_with_generators
 
 from modelcheck.engines.options import Options, OptLevel
@@ -122,3 +124,12 @@ def test_the_generated_programs_contain_each_construct() -> None:
 @pytest.mark.parametrize("number", range(fuzz_spec_count(12)))
 def test_a_generated_program_agrees_with_its_generators(number: int) -> None:
     compare(number, natively=number % 5 == 0)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("number", range(fuzz_spec_count(20)))
+def test_a_generated_program_with_exceptions_has_the_steps_of_its_generators(number: int) -> None:
+    text = random_unwinding_program(RandomSource(seeded_randint(1, number)))
+    print(text)  # noqa: T201  # shown if the test fails
+    tally = compare_expansion(text) if number % 10 else compare_engine(text, is_checked=True)
+    assert tally["paths"]

@@ -211,11 +211,12 @@ class _Generators:
                 self._replay(path)
 
     def raised(self, path: _Path, move: _Move) -> set[str]:
-        """Return the classes of the exceptions that occur in a step, even if it does not fail."""
+        """Return the classes and bases of the exceptions in a step, even if it does not fail."""
         classes, previous = set[str](), sys.gettrace()
 
         def trace(_frame: object, event: str, argument: Any) -> Any:
-            classes.update([argument[0].__name__] if event == "exception" else [])
+            if event == "exception" and argument[0] not in (Cancelled, lang.Disabled, StopIteration):
+                classes.update(cls.__name__ for cls in argument[0].__mro__)
             return trace
 
         self._replay(path)
@@ -223,7 +224,7 @@ class _Generators:
         with suppress(Exception, lang.Disabled):
             self._take(move)
         sys.settrace(previous)
-        return classes - {"Cancelled", "Disabled", "StopIteration"}
+        return classes
 
 
 _Steps: TypeAlias = Iterator[tuple[_Move, dict[str, object] | str, Any]]
