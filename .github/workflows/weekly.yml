@@ -26,6 +26,7 @@ jobs:
       - run: python tests/compare_with_cpython.py --library 5000
         if: always()
       - run: python tests/compare_processes.py --seed "$GITHUB_RUN_NUMBER" --specs 2000 --unwinding
+        if: always()
       - run: python tests/compare_processes.py --seed "$GITHUB_RUN_NUMBER" --specs 2000
         if: always()
       - run: python -m pyright # finds a few errors that pyrefly misses, but is ten times slower

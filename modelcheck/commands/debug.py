@@ -10,7 +10,7 @@ from operator import attrgetter
 from typing import TYPE_CHECKING
 
 from modelcheck.crosscheck.instance import Call, LiveModule, Move, Pick, Undecidable
-from modelcheck.crosscheck.values import OPAQUE
+from modelcheck.crosscheck.values import OPAQUE, Reader
 from modelcheck.engines.model import INIT_ACTION
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.value_conversion import to_value
@@ -94,9 +94,12 @@ def _prepare_on_generators(loaded: LoadedTrace, number: int, claim: str | None) 
         with suppress(AttributeError):  # `@init` has not assigned a field
             shown = live_state(loaded.spec.program, live)
             # The trace also has what a generator does not show, such as its temporaries.
-            pairs = zip(shown, loaded.trace.steps[number].state or shown, strict=False)
-            plain = partial(to_plain, classes=module.classes)
-            return tuple(b if plain(a) == plain(b) != OPAQUE else a for a, b in pairs)
+            stored = loaded.trace.steps[number].state or shown
+            fields = (Reader().read_field(live.field(name)) for name in module.spec.fields)
+            return tuple(
+                value if to_plain(value, module.classes) == plain != OPAQUE else own
+                for own, value, plain in zip(shown, stored, fields, strict=False)
+            )
 
     return DebugCall(live.root, method, tuple(arguments), context, state)
 

@@ -20,7 +20,7 @@ from modelcheck.crosscheck.sampling import Budget, Sampler
 from modelcheck.crosscheck.values import are_same, format_plain
 from modelcheck.engines.options import ALL_TRANSITIONS
 from modelcheck.engines.python.choice_enumeration import use_context
-from modelcheck.engines.python.value_conversion import describe_exception, to_declared_value
+from modelcheck.engines.python.value_conversion import describe_exception, to_declared_value, to_value
 from modelcheck.host.interrupts import current_latch
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, INVARIANT_KINDS, ClaimKind
 from modelcheck.ir.module import OPAQUE
@@ -218,6 +218,8 @@ def _to_value(program: Program, obj: object, type_: Type) -> Value:
     try:
         return to_declared_value(obj, type_) if runtime is None else runtime.value(obj)
     except Exception:  # noqa: BLE001  # the engine never had to show this object
+        with suppress(TypeError, RecursionError):  # a frame without its temporaries has no type
+            return to_value(obj)
         return Atom(type(obj).__name__, f"a {type(obj).__name__}", 0)
 
 

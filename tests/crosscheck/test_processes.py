@@ -434,3 +434,18 @@ def test_the_debugger_follows_a_cancellation_into_its_handler(mc):
 def test_the_debugger_reports_an_error_whose_cleanup_blocks(mc):
     _, text = mc("debug s.py --engine python", unwinding("", UNCAUGHT), "c\n")
     assert "the step raised Timeout" in text
+
+
+@THOROUGH
+def test_the_debugger_shows_the_state_after_a_step_that_saves_a_temporary(mc):
+    spec = unwinding("", FORMS["temporaries"][1] + " + 50")
+    _, text = mc("debug s.py --engine python --step 1", spec, "c\n")
+    assert "work: start -> fetch is_small is true" in text
+
+
+@THOROUGH
+def test_a_claim_is_refuted_in_a_state_that_the_expansion_lacks(mc, monkeypatch):
+    seed(monkeypatch, "self.count = 50", "self.count = 7")
+    spec = unwinding("", "self.count = 50;" + FORMS["temporaries"][1])
+    code, text = mc("check s.py --engine python", spec)
+    assert (code, "__at__" in text) == (12, False), text
