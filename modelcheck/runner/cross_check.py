@@ -20,7 +20,11 @@ from modelcheck.crosscheck.sampling import Budget, Sampler
 from modelcheck.crosscheck.values import are_same, format_plain
 from modelcheck.engines.options import ALL_TRANSITIONS
 from modelcheck.engines.python.choice_enumeration import use_context
-from modelcheck.engines.python.value_conversion import describe_exception, to_declared_value, to_value
+from modelcheck.engines.python.value_conversion import (
+    describe_exception,
+    to_declared_value,
+    to_value,
+)
 from modelcheck.host.interrupts import current_latch
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, INVARIANT_KINDS, ClaimKind
 from modelcheck.ir.module import OPAQUE

@@ -315,18 +315,24 @@ class Cleanup(Spec):
 FORMS = {
     "discarded": (
         "cancels=1, crashes=1, restarts=1",
-        'with (yield from self.lock.acquire()):; try:;  yield "run"'
-        '; finally:;  self.count += 1;  yield "clean up"',
+        (
+            'with (yield from self.lock.acquire()):; try:;  yield "run"'
+            '; finally:;  self.count += 1;  yield "clean up"'
+        ),
     ),
     "disabled": (
         "crashes=1",
-        'try:; yield "run"; require(oneof(bool));except BaseException:; self.count = 50'
-        '; yield "caught";finally:; yield "clean up"',
+        (
+            'try:; yield "run"; require(oneof(bool));except BaseException:; self.count = 50'
+            '; yield "caught";finally:; yield "clean up"'
+        ),
     ),
     "copies": (
         'fair="weak"',
-        'n = oneof((1, 2));try:; if oneof(bool):;  return;finally:; yield f"close {n}"'
-        ";self.count += n",
+        (
+            'n = oneof((1, 2));try:; if oneof(bool):;  return;finally:; yield f"close {n}"'
+            ";self.count += n"
+        ),
     ),
     "temporaries": ('fair="weak"', "self.count = oneof((1, 2)) + (yield from fetch())"),
     "unassigned": ("", 'if is_set := oneof(bool):; n = 1;yield "run";if is_set:; self.count = n'),
@@ -404,7 +410,8 @@ def test_an_error_that_is_reported_before_its_cleanup_replays(mc, command):
 
 @THOROUGH
 def test_an_error_does_not_replay_if_a_handler_catches_it_after_the_cleanup(mc, monkeypatch):
-    body = 'try:; try:;  if self.count == 0:;   raise Timeout; finally:;  yield "z";except Timeout:; pass'
+    body = 'try:; try:;  if self.count == 0:;   raise Timeout; finally:;  yield "z"'
+    body += ";except Timeout:; pass"
     seed(monkeypatch, "self.count == 0", "1 // self.count == 0")
     assert mc("check s.py --engine python", unwinding("", body))[0] == 20
 
@@ -423,9 +430,7 @@ def test_a_generator_of_another_folder_is_observed(mc, monkeypatch, tmp_path_fac
 @THOROUGH
 def test_the_debugger_follows_a_cancellation_into_its_handler(mc):
     body = 'try:; yield "run";except Cancelled:; self.count = 50;finally:; yield "z"'
-    _, text = mc(
-        "debug s.py --engine python", unwinding("cancels=1", body), "n\nn\nn\nc\n"
-    )
+    _, text = mc("debug s.py --engine python", unwinding("cancels=1", body), "n\nn\nn\nc\n")
     assert stops(text) == [(line, "work") for line in (23, 24, 25, 27)]
     assert "step completed" in text
 

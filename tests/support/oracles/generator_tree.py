@@ -215,8 +215,9 @@ class _Generators:
         classes, previous = set[str](), sys.gettrace()
 
         def trace(_frame: object, event: str, argument: Any) -> Any:
-            if event == "exception" and argument[0] not in (Cancelled, lang.Disabled, StopIteration):
-                classes.update(cls.__name__ for cls in argument[0].__mro__)
+            raised = (argument if event == "exception" else sys.exc_info())[0]  # a bare `raise`
+            if raised not in (None, Cancelled, lang.Disabled, StopIteration):
+                classes.update(cls.__name__ for cls in raised.__mro__)
             return trace
 
         self._replay(path)
