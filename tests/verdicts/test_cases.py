@@ -70,6 +70,35 @@ ANSWERS = [
     ("stored_none_is_an_error", CHECK, ""),
     ("stored_none_is_an_error", PYTHON, ""),
 ]
+PROCESS_ANSWERS = {
+    "bare_raise_in_generator": "MC380",
+    "bare_raise_in_method": "ok violated",
+    "default_named_like_parameter": "ok violated",
+    "default_of_its_own_name": "ok violated",
+    "exit_replaces_exception": "",
+    "exit_tests_traceback": "ok violated",
+    "exit_with_star_parameter": "",
+    "final_field_is_snapshotted": "MC380",
+    "finally_replaces_exception": "",
+    "inherited_private_name": "",
+    "local_named_like_global": "ok violated",
+    "message_raises": "evaluation violated",
+    "operand_changed_by_pattern": "ok violated",
+    "operand_is_fault_counter": "ok violated",
+    "operand_is_property": "ok violated",
+    "os_error_with_errno": "ok violated",
+    "receiver_rebound_by_argument": "ok violated",
+    "replace_runs_post_init": "",
+    "replaced_helper_is_ignored": "MC380",
+    "reusable_lock": "deadlock violated",
+    "stop_iteration_in_helper": "evaluation violated",
+    "try_finally": "no_leak violated",
+    "yield_inside_try": "",
+}
+ANSWERS += [
+    pytest.param(f"processes/{name}", CHECK, answer, marks=pytest.mark.thorough)
+    for name, answer in PROCESS_ANSWERS.items()
+]
 
 
 @pytest.mark.parametrize("flags", [(), ("--cross-check", "off")], ids=["default", "off"])

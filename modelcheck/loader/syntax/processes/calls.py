@@ -100,7 +100,8 @@ class CallResolver:
         has_closure = any(generators.lasting_closures(function.node))
         if function.node.decorator_list or has_yield(function.node) or has_closure:
             return None
-        is_supported = not any(generators.unsupported_forms(function, self.objects.cls))
+        checks = (generators.unsupported_forms, generators.private_names)
+        is_supported = not any(x for check in checks for x in check(function, self.objects.cls))
         return found[0] if is_supported and self.arguments(call, function) is not None else None
 
     def check_is_no_generator(self, call: ast.Call, caller: Callee) -> None:

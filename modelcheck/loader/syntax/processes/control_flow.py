@@ -427,7 +427,8 @@ class ProcessGraph:
         def catch(error: Error) -> Node:
             for handler, clause in zip(node.handlers, node.block.clauses, strict=True):
                 if issubclass(error, clause.classes):
-                    is_copied = _raises_again(handler, node.variable)
+                    throws = (x for x in walk(handler) if isinstance(x, flat.Throw))
+                    is_copied = any(is_name(x.value, node.variable) for x in throws)
                     return handle(handler, error if is_copied else BaseException)
             return self._reraise(error, node.variable, node.lineno, context)
 
@@ -496,14 +497,6 @@ def _merged(block: Sequence[ast.stmt]) -> list[ast.stmt]:
             case _:
                 merged.append(node)
     return merged
-
-
-def _raises_again(root: ast.AST, variable: str) -> bool:
-    return any(
-        (isinstance(node, flat.Throw) and is_name(node.value, variable))
-        or (isinstance(node, flat.Inlined) and any(_raises_again(x, variable) for x in node.code))
-        for node in walk(root)
-    )
 
 
 def is_irrefutable(pattern: ast.pattern) -> bool:

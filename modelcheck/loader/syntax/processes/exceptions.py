@@ -27,13 +27,16 @@ Error: TypeAlias = type[BaseException]
 _SAFE_FUNCTIONS: Final = frozenset(
     {"abs", "all", "any", "bool", "dict", "enumerate", "frozenset", "isinstance", "len", "list"}
     | {"print", "range", "reversed", "set", "sorted", "str", "sum", "super", "tuple", "type"}
-    | {"Counter", "copy", "deepcopy", "deque", "expect_method", "oneof", "replace", "require"}
+    | {"Counter", "copy", "deepcopy", "deque", "expect_method", "oneof", "require"}
 )
 _SAFE_METHODS: Final = frozenset(
     {"add", "append", "appendleft", "clear", "copy", "count", "discard", "extend", "get", "items"}
     | {"keys", "setdefault", "update", "values", "_replace", "at", "restart", "stop", "throw"}
 )
 _DIVISIONS: Final = (ast.Div, ast.FloorDiv, ast.Mod, ast.Pow)
+_TRACEBACK_WORDS: Final = frozenset(
+    {"__cause__", "__context__", "__traceback__", "exc_info", "exception", "format_exc"}
+)
 _CALLBACKS: Final = "<callbacks>"
 """In the call graph, all functions that are passed as values."""
 
@@ -101,7 +104,13 @@ class Exceptions:
 
     def resolve(self, node: ast.expr, editor: ModuleEditor) -> Error | None:
         """Return the class of `C` or `C(...)`, if `C` is certainly an exception class."""
-        node = node.func if isinstance(node, ast.Call) else node
+        if isinstance(node, ast.Call):
+            error = self.resolve(node.func, editor) if type(node.func) is not ast.Call else None
+            # `OSError(errno, text)` and a `__new__` may create an instance of a subclass.
+            has_errno = node.args[1:] or any(isinstance(x, ast.Starred) for x in node.args)
+            owners = self._definitions[error].mro if error in self._definitions else ()
+            is_factory = any("__new__" in owner.members for owner in owners)
+            return None if is_factory or (error is OSError and has_errno) else error
         if isinstance(name := self.program.resolve(node, editor), str):
             with suppress(ImportError, AttributeError, ValueError):
                 cls = resolve_name(":".join(name.rsplit(".", 1)))
@@ -146,10 +155,53 @@ class Exceptions:
 
     # --- What code may raise.
 
-    def raises_caught(self, function: generators.Function, blocks: Sequence[TryBlock]) -> bool:
-        """Return whether a handler may catch a `raise` in a function or in its callees."""
-        explicit = self._closure(self._effects([(function.editor, function.node)])).explicit
+    def raises_caught(
+        self, code: Sequence[ast.AST], editor: ModuleEditor, blocks: Sequence[TryBlock]
+    ) -> bool:
+        """Return whether a handler may catch a `raise` in some code or in its callees."""
+        explicit = self._closure(self._effects((editor, node) for node in code)).explicit
         return any(is_caught(error, blocks) for error in explicit)
+
+    def may_raise(self, node: ast.AST, error: Error) -> bool:
+        effects = self._closure(self._effects([(self.program.host, node)]))
+        return any(issubclass(x, error) for x in effects.explicit | effects.implicit)
+
+    def check_is_self_contained(self, code: Sequence[ast.stmt | ast.ExceptHandler]) -> None:
+        """Raise `SpecError` (MC380) if cleanup code could ask CPython for the current exception.
+
+        After a jump there is none, so only the bare `raise` of a handler itself is supported.
+        """
+        host = self.program.host
+        for node in code:
+            callees = self._closure(self._effects([(host, node)])).callees
+            bodies = [(host, node), *(x for name in sorted(callees) for x in self._functions(name))]
+            for editor, body in bodies:
+                for again in (
+                    () if type(body) is ast.ExceptHandler else generators.bare_raises(body)
+                ):
+                    problem = (
+                        "in a process, a bare `raise` must be in an `except` of its own function"
+                    )
+                    editor.reject(again, problem, "move it there, or raise the name after `as`")
+        for editor, word in self._traceback_uses:
+            problem = f"a process does not keep the `{unqualified_name(word)}` of an exception"
+            editor.reject(word, problem, "catch it with `as`, and pass a cause as an argument")
+
+    @cached_property
+    def _traceback_uses(self) -> list[tuple[ModuleEditor, ast.expr]]:
+        return [
+            (editor, node)
+            for editor, node in self.objects.code
+            if isinstance(node, ast.Name | ast.Attribute)
+            and (name := unqualified_name(node)) in _TRACEBACK_WORDS
+            and (
+                name.startswith("__")
+                or self.program.resolve(node, editor) in (f"sys.{name}", f"traceback.{name}")
+            )
+        ]
+
+    def _functions(self, name: str) -> list[tuple[ModuleEditor, ast.stmt]]:
+        return [(x.editor, x.node) for x in self.objects.functions.get(name, ())]
 
     def to_catch(self, node: ast.AST, blocks: Sequence[TryBlock]) -> tuple[Error, ...]:
         """Return the classes that a real `try` around code must tell apart, subclasses first."""
@@ -188,6 +240,7 @@ class Exceptions:
             effects.explicit.update(explicit)
             effects.implicit.update(implicit)
             names += callees.difference(names)
+        effects.callees.update(names)
         return effects
 
     @cached_property
@@ -198,9 +251,8 @@ class Exceptions:
 
     def _bodies(self, name: str) -> Iterator[tuple[ModuleEditor, ast.AST]]:
         objects = self.objects
-        for function in objects.functions.get(name, ()):
-            node, editor, _ = function
-            if not (generators.returns_steps(node) or generators.process_decorator(node, editor)):
+        for editor, node in self._functions(name):
+            if not generators.process_decorator(node, editor):
                 yield editor, node
         for editor, node in objects.code if name == _CALLBACKS else ():
             is_function = type(node) is ast.Lambda or unqualified_name(node) in objects.functions
@@ -211,11 +263,15 @@ class Exceptions:
         explicit, implicit, callees = effects = _Effects(set(), set(), set())
         for editor, root in code:
             for node in _evaluated_nodes(root):
-                if (name := unqualified_name(node)) in self.objects.functions:
+                found = self.objects.functions.get(name := unqualified_name(node), ())
+                # `table.get(key)` does not run the generator of a queue.
+                if not all(generators.returns_steps(x.node) for x in found):
                     callees.add(name)
                 match node:
                     case ast.Raise(ast.expr() as value):
                         explicit.add(self.resolve(value, editor) or _UnknownError)
+                    case ast.YieldFrom(ast.Call(callee)):
+                        callees.add(unqualified_name(callee))
                     case ast.Assert():
                         implicit.add(AssertionError)
                     case ast.Subscript():
@@ -248,6 +304,10 @@ class Exceptions:
         name = unqualified_name(call.func)
         implicit.add(_OperandError)
         match self.program.resolve(call.func, editor):
+            case "dataclasses.replace":
+                callees.update(CONSTRUCTORS)
+            case "builtins.next":
+                implicit.add(StopIteration)
             case "modelcheck.lang.fail":
                 implicit.add(Failure)
             case str(full) if full.rpartition(".")[2] in _SAFE_FUNCTIONS or self.resolve(
@@ -255,7 +315,7 @@ class Exceptions:
             ):
                 pass
             case str(full) if full.startswith("builtins."):
-                implicit.update((ValueError, StopIteration, ZeroDivisionError, AttributeError))
+                implicit.update((ValueError, ZeroDivisionError, AttributeError))
             case Definition(home, ast.FunctionDef(defined)) if home in self.program.modules:
                 callees.add(defined)
             case Definition(home, ast.ClassDef() as node) if home in self.program.modules:

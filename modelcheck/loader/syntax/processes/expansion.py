@@ -182,6 +182,9 @@ class _Expander:
             with editor.recovering():
                 if self._expands(cls, name):
                     graph, versions = self._graph(cls, name), self.versions(cls, name)
+                    for function in (graph.process.function, *graph.process.helpers):
+                        for problem in generators.private_names(function, cls):
+                            function.editor.reject(*problem)
                     emitter = ProcessEmitter(graph, known_labels(versions), known_locals(versions))
                     emitters[versions[0].function.node] = emitter
         body: list[ast.stmt] = []

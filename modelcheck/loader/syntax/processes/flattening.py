@@ -41,7 +41,6 @@ from modelcheck.loader.syntax.traversal import (
     bound_names,
     is_name,
     returned_values,
-    unqualified_name,
     walk,
 )
 from modelcheck.source.diagnostic import SpecError
@@ -52,7 +51,6 @@ STOPS_IF_CANCELLED: Final = TryBlock((Clause((Cancelled,), handles=True),))
 """The block around the body of a process."""
 
 _MAX_CALLS: Final = 200
-_TRACEBACK_WORDS: Final = ("exc_info", "__cause__", "__context__", "__traceback__")
 
 
 @dataclass(frozen=True)
@@ -122,13 +120,15 @@ class FlatProcess:
 
     def _global_names(self) -> Iterator[str]:
         """Yield the globals that inlined code may read, which no local may hide."""
-        has_raise = "raise" in self.editor.source.text
+        has_raise = any(isinstance(node, ast.Raise) for _, node in self.objects.code)
         for function, home, _ in (x for it in self.objects.functions.values() for x in it):
             if home is self.editor and (has_raise or has_yield(function)):
                 used = {name.id for statement in function.body for name in free_names(statement)}
                 own = (*generators.assigned_names(function), *bound_names(walk(function.args)))
                 yield from used.difference(own)
-                yield from (name.id for x in function.decorator_list for name in free_names(x))
+                defaults = filter(None, (*function.args.defaults, *function.args.kw_defaults))
+                outside = (*function.decorator_list, *defaults)
+                yield from (name.id for x in outside for name in free_names(x))
 
     def _local(self, name: str) -> str:
         unique = self.editor.fresh(name) if name in self._taken else name
@@ -207,10 +207,20 @@ class FlatProcess:
             self._sources[renamed[local]].append(annotation)
         self._record_sources(code)
         self._guard_own_ends(code)
+        if scope.callers[1:] and has_yield(code) and self._may_see_stop_iteration(code, scope):
+            convert = "except $StopIteration: raise $RuntimeError('generator raised StopIteration')"
+            code.body = [edited(editor.statement(line, f"try: pass\n{convert}"), body=code.body)]
         end = (function.editor is editor and function.node.end_lineno) or line
         body = [*code.body, editor.statement(end, "return")]
         # A call starts with unassigned locals, whatever an earlier call has left.
         return [flat.Unbind(line, (*own.values(),)), *self._block(body, replace(scope, body=body))]
+
+    def _may_see_stop_iteration(self, code: ast.AST, scope: _Scope) -> bool:
+        """Return whether a caller could notice that a generator converts it, as PEP 479 says."""
+        if not any(is_caught(x, scope.blocks) for x in (StopIteration, RuntimeError)):
+            return False
+        is_named = any(StopIteration in x.classes for it in scope.blocks for x in it.clauses)
+        return is_named or self.exceptions.may_raise(code, StopIteration)
 
     def _without_annotations(
         self, function: Function, line: int
@@ -277,7 +287,8 @@ class FlatProcess:
         callee = self._resolver.plain(call, scope.callers[-1])
         if callee is None or any(x.function == callee.function for x in scope.callers):
             return None
-        return callee if self.exceptions.raises_caught(callee.function, scope.blocks) else None
+        node, home, _ = callee.function
+        return callee if self.exceptions.raises_caught([node], home, scope.blocks) else None
 
     def _call(self, node: ast.expr, target: ast.expr | None, scope: _Scope) -> list[ast.stmt]:
         """Inline a `yield from`, or a plain call that raises."""
@@ -309,9 +320,9 @@ class FlatProcess:
             after = self._block(editor.statements(line, f"$0 = {result}", target), scope)
             target = editor.statement(line, f"{result} = None").targets[0]
         rebound = {*bound_names(x for statement in function.node.body for x in walk(statement))}
-        hoister = self._hoister(line, rebound, scope)
+        hoister = self._hoister(line, {*rebound, *bound_names(walk(call))}, scope)
         if callee.receiver is not None:
-            callee = callee._replace(receiver=hoister.pin(callee.receiver))
+            callee = callee._replace(receiver=hoister.pin(callee.receiver, is_owner=True))
         code = self._block(hoister.code, scope)
         # The generators of the spec itself are removed from its class.
         is_removed = function.owner in self.cls.mro and chain != scope.chain
@@ -331,7 +342,9 @@ class FlatProcess:
             if (text := _text(value, scope)) is not None and parameter.arg not in rebound:
                 texts[local] = text
             code += self._block(editor.statements(line, f"{local} = $0", value), scope)
-        inner = replace(scope, callers=(*scope.callers, callee), chain=chain, texts=texts)
+        inner = replace(
+            scope, callers=(*scope.callers, callee), chain=chain, texts=texts, handled=None
+        )
         body = self._function(names, line, inner)
         return [*code, flat.Inlined(line, function, body, target), *after]
 
@@ -407,7 +420,7 @@ class FlatProcess:
         """Return whether a statement has a `finally`, or a `raise` that can become a jump."""
         nodes = [*eager_nodes(root)]
         try:
-            blocks = [self._try_block(x) for x in nodes if isinstance(x, ast.Try)]
+            blocks = [self._try_block(x, scope) for x in nodes if isinstance(x, ast.Try)]
         except SpecError:  # CPython can still run it
             return False
         scope = replace(scope, blocks=(*scope.blocks, *blocks))
@@ -532,12 +545,9 @@ class FlatProcess:
             hoister.evaluate(node.cause)
         return [*self._block(hoister.code, scope), flat.Throw(line, error, value)]
 
-    def _try_block(self, node: ast.Try) -> TryBlock:
+    def _try_block(self, node: ast.Try, scope: _Scope) -> TryBlock:
         """Return what a `try` catches. Raises: `SpecError` (MC380) if that is not certain."""
-        for _, word in self.objects.code if node.handlers else ():
-            if (name := unqualified_name(word)) in _TRACEBACK_WORDS:
-                problem = f"the spec uses `{name}`, which a process does not keep"
-                self.editor.reject(node.handlers[0], problem, "pass the cause as an argument")
+        self.exceptions.check_is_self_contained([*node.handlers, *node.finalbody])
         clauses: list[Clause] = []
         for handler in node.handlers:
             classes = self.exceptions.caught_by(handler.type, self.editor)
@@ -554,7 +564,8 @@ class FlatProcess:
                 problem = "this does not catch what `cancels=` throws"
                 hint = "catch `Cancelled`, with `from modelcheck import Cancelled`"
                 self.editor.reject(handler.type or handler, problem, hint)
-            clauses.append(Clause(classes, not only_cleans_up(handler)))
+            replaces = self.exceptions.raises_caught(handler.body, self.editor, scope.blocks)
+            clauses.append(Clause(classes, replaces or not only_cleans_up(handler)))
         inner = (x for it in node.handlers for x in walk(it)[1:] if type(x) is ast.ExceptHandler)
         nested = (x for it in inner for x in self.exceptions.caught_by(it.type, self.editor) or ())
         is_named = any(TypeError in clause.classes for clause in clauses)
@@ -564,19 +575,16 @@ class FlatProcess:
         line, variable = node.lineno, self._temporary()
         if node.finalbody:
             discards = any(x for statement in node.finalbody for x in escapes(statement))
+            discards |= self.exceptions.raises_caught(node.finalbody, self.editor, scope.blocks)
             block = TryBlock((Clause((BaseException,), discards),))
+            self.exceptions.check_is_self_contained(node.finalbody)
             rest = [edited(node, finalbody=[])] if node.handlers else node.body
             body = self._block(rest, replace(scope, blocks=(*scope.blocks, block)))
-            for again in (x for it in node.finalbody for x in generators.bare_raises(it)):
-                hint = "remove it: an exception continues after the `finally`"
-                self.editor.reject(
-                    again, "a `finally` in a process cannot have a bare `raise`", hint
-                )
             final = self._block(node.finalbody, replace(scope, handled=None))
             return [flat.Cleanup(line, body, block, variable, final, self._temporary())]
         block = TryBlock((Clause((), handles=False),) * len(node.handlers))
         with self.editor.recovering():
-            block = self._try_block(node)
+            block = self._try_block(node, scope)
         body = self._block(node.body, replace(scope, blocks=(*scope.blocks, block)))
         handlers = [self._handler(x, replace(scope, handled=variable)) for x in node.handlers]
         return [flat.Catch(line, body, block, variable, handlers, self._block(node.orelse, scope))]
@@ -623,12 +631,11 @@ class FlatProcess:
         manager = self._manager(item.context_expr, hoister, scope)
         exits = self._resolver.candidates(ast.Attribute(manager, "__exit__"), scope.callers[-1])
         template = _GENERAL_WITH
-        if len(exits) == 1 and not (method := exits[0].function.node).decorator_list:
-            if all(getattr(x, "value", None) is False for x in returned_values(method)):
-                hoister.code += self._expect(exits[0], line)
-                self.helpers[exits[0].function] = None
-                read = {*bound_names(walk(method.args))} & {*all_names(*method.body)}
-                template = _PLAIN_WITH if read <= {"self"} else _OBSERVING_WITH
+        if len(exits) == 1 and _never_suppresses(method := exits[0].function.node):
+            hoister.code += self._expect(exits[0], line)
+            self.helpers[exits[0].function] = None
+            read = {*bound_names(walk(method.args))} & {*all_names(*method.body)}
+            template = _PLAIN_WITH if read <= {"self"} else _OBSERVING_WITH
         enter = "$0.__enter__()"
         if item.optional_vars is not None:
             entered = self._temporary(editor.expression(line, enter, manager))
@@ -645,7 +652,7 @@ class FlatProcess:
             case ast.YieldFrom(ast.Call(ast.Attribute(receiver) as method) as call):
                 callee, _ = self._resolver.generator(node, scope.callers[-1])
                 if callee.receiver is receiver and returns_receiver(callee.function.node):
-                    manager = hoister.pin(hoister.value(receiver))
+                    manager = hoister.pin(hoister.value(receiver), is_owner=True)
                     call = edited(call, func=edited(method, value=manager))
                     hoister.code += self.editor.statements(
                         node.lineno, "$0", edited(node, value=call)
@@ -660,7 +667,7 @@ class FlatProcess:
                     self.editor.reject(node, "a process cannot yield in a `@contextmanager`", hint)
             case _:
                 pass
-        return hoister.pin(hoister.value(node))
+        return hoister.pin(hoister.value(node), is_owner=True)
 
 
 _PLAIN_WITH: Final = "try: pass\nfinally: $0.__exit__(None, None, None)"
@@ -668,10 +675,15 @@ _GENERAL_WITH: Final = """{is_normal} = True
 try: pass
 except $BaseException as {error}:
     {is_normal} = False
-    if not $0.__exit__($type({error}), {error}, None): raise
+    if not $0.__exit__($type({error}), {error}, ...): raise
 finally:
     if {is_normal}: $0.__exit__(None, None, None)"""
 _OBSERVING_WITH: Final = _GENERAL_WITH.replace("if not $0", "$0").replace(": raise", "; raise")
+
+
+def _never_suppresses(method: ast.FunctionDef) -> bool:
+    results = (getattr(x, "value", None) for x in returned_values(method))
+    return not method.decorator_list and all(result is False for result in results)
 
 
 def _text(node: ast.expr, scope: _Scope) -> str | None:

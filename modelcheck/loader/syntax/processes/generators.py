@@ -302,14 +302,17 @@ def unsupported_forms(function: Function, cls: Class) -> Iterator[Problem]:
             case ast.Call(ast.Name("super")) if function.owner is not cls:
                 problem = f"`super()` would change its meaning in `{cls.node.name}`"
                 yield Problem(node, problem, "move the call to a method that does not yield")
-            case ast.Name(word) | ast.Attribute(attr=word) if function.owner is not cls:
-                # Python mangles such a name with that of the class in which it stands.
-                if word.startswith("__") and not word.endswith("__"):
-                    problem = f"`{word}` would change its meaning in `{cls.node.name}`"
-                    yield Problem(node, problem, f"rename it `{word[1:]}`")
             case ast.stmt() | ast.expr() if type(node) in _UNSUPPORTED:
                 what, hint = _UNSUPPORTED[type(node)]
                 yield Problem(node, f"a process cannot contain {what}", hint)
                 accepted.update(walk(node))
             case _:
                 pass
+
+
+def private_names(function: Function, cls: Class) -> Iterator[Problem]:
+    """Yield each `__name` that Python would mangle differently if it stood in `cls`."""
+    for node in walk(function.node) if function.owner is not cls else ():
+        if (word := unqualified_name(node)).startswith("__") and not word.endswith("__"):
+            problem = f"`{word}` would change its meaning in `{cls.node.name}`"
+            yield Problem(cast("ast.expr", node), problem, f"rename it `{word[1:]}`")

@@ -151,7 +151,7 @@ class Hoister:
         match test:
             case ast.UnaryOp(ast.Not(), operand):
                 self.code.append(self._if(operand, orelse, body))
-            case ast.BoolOp(operator, [first, *others]):
+            case ast.BoolOp(operator, [first, *others]) if self.needs(test):
                 rest = [
                     self._if(edited(test, values=others) if others[1:] else others[0], body, orelse)
                 ]
@@ -200,8 +200,11 @@ class Hoister:
         self.code += self._new(f"{name} = $0", node)
         return self._name(name)
 
-    def pin(self, node: ast.expr) -> ast.expr:
-        """Return an expression that keeps the value which `node` has now: a path, or a local."""
+    def pin(self, node: ast.expr, *, is_owner: bool = False) -> ast.expr:
+        """Return an expression that keeps the value which `node` has now.
+
+        That is a local, but the owner of a method, attribute or item may stay a path.
+        """
         match node:
             case ast.Name(name) if name in self._assigned:
                 return self.save(node)
@@ -217,7 +220,7 @@ class Hoister:
                 return edited(node, value=self.save(items))
             case ast.Attribute(ast.Name(module)) if module in self._objects.program.aliases:
                 return node
-            case _ if self._is_fixed(node):
+            case _ if is_owner and self._is_fixed(node):
                 path = self._pinned_parts(node)
                 if isinstance(path, ast.Subscript) and not self._is_handle(path):
                     self.save(path)  # a missing key raises here
@@ -230,7 +233,9 @@ class Hoister:
 
     def _pinned_parts(self, node: ast.expr) -> ast.expr:
         parts = {name: x for name, x in ast.iter_fields(node) if isinstance(x, ast.expr)}
-        return edited(node, **{name: self.pin(part) for name, part in parts.items()})
+        return edited(
+            node, **{name: self.pin(part, is_owner=name == "value") for name, part in parts.items()}
+        )
 
     def _with_operands(self, node: _N) -> _N:
         """Return `node` with its operands hoisted; those before the last such one are pinned."""
@@ -243,7 +248,8 @@ class Hoister:
             value = self.value(operand)
             if index < last and operand in unpacked:
                 value = self._editor.expression(self._line, "{**$0}", value)
-            results[operand] = self.pin(value) if index < last else value
+            is_owner = index == 0 and isinstance(node, ast.Call | ast.YieldFrom | ast.Subscript)
+            results[operand] = self.pin(value, is_owner=is_owner) if index < last else value
         substitute(node, results)
         return node
 
@@ -254,10 +260,10 @@ class Hoister:
                 return node
             case ast.JoinedStr(parts):
                 return edited(node, values=[*map(self.evaluate, parts)])
-            case ast.FormattedValue(value) | ast.Starred(value):
+            case ast.FormattedValue(value, format_spec=None):
                 return edited(node, value=self.evaluate(value))
-            case ast.BinOp(left, ast.Add() | ast.Mod(), right) if is_text(node):
-                return edited(node, left=self.evaluate(left), right=self.evaluate(right))
+            case ast.FormattedValue() | ast.Starred():
+                return self.pin(node)
             case _:
                 return self.save(node)
 

@@ -32,6 +32,7 @@ _Seen: TypeAlias = dict[tuple[ast.AST, Class], list[Class]]
 COLLECTION_METHODS: Final = frozenset(x for it in (list, set, Counter, deque) for x in dir(it))
 CONSTRUCTORS: Final = ("__new__", "__init__", "__post_init__")
 _REFLECTION: Final = frozenset({"setattr", "delattr", "getattr", "vars", "__dict__", "__setattr__"})
+_GETTERS: Final = ("__get__", "__getattr__", "__getattribute__")
 _READERS: Final = ("len", "sorted", "list", "tuple", "set", "enumerate", "oneof")
 
 
@@ -172,7 +173,7 @@ class Objects:
             if path.attr in self.cls.processes:
                 return True
             is_property = self.cls.method(path.attr) is not None
-        if is_property or self._has_reflection or (depth and "__getitem__" in self.functions):
+        if is_property or self._has_reflection or (depth and self._has_hidden_items(path)):
             return False
         return self.is_fixed(path.value) and all(
             self._keeps(x, depth) for x in self._uses[path.attr]
@@ -181,7 +182,17 @@ class Objects:
     @cached_property
     def _has_reflection(self) -> bool:
         uses = (editor for editor, node in self.code if unqualified_name(node) in _REFLECTION)
-        return not all(is_component_file(editor.path) for editor in uses)
+        callees = {unqualified_name(x.func) for _, x in self.code if isinstance(x, ast.Call)}
+        has_descriptors = "property" in callees or not self.functions.keys().isdisjoint(_GETTERS)
+        return has_descriptors or not all(is_component_file(editor.path) for editor in uses)
+
+    def _has_hidden_items(self, container: ast.Attribute) -> bool:
+        """Return whether code may reach the items of a container without naming the attribute."""
+        patterns = [node for _, node in self.code if isinstance(node, ast.MatchClass)]
+        if "__getitem__" in self.functions or any(container.attr in x.kwd_attrs for x in patterns):
+            return True
+        has_tuples = any(unqualified_name(node).lower() == "namedtuple" for _, node in self.code)
+        return not is_name(container.value, "self") and (has_tuples or bool(patterns))
 
     def _keeps(self, use: ast.Attribute, depth: int) -> bool:
         """Return whether a use leaves the attribute as it is, and its items down to `depth`."""

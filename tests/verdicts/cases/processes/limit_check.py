@@ -1,0 +1,6 @@
+"""A function that raises, for another case."""
+
+
+def check(n):
+    if n > 1:
+        raise ValueError
