@@ -30,9 +30,11 @@ from modelcheck.source.diagnostic import SpecError
 PYTHON_TIER_INTERVAL: Final = 7
 NATIVE_INTERVAL: Final = 10
 """One program in so many also runs on the Python tier, or natively."""
-ENGINE_INTERVAL: Final = 20
-CHECKED_INTERVAL: Final = 40
+ENGINE_INTERVAL: Final = 10
+CHECKED_INTERVAL: Final = 20
 """With `--unwinding`, one in so many runs on an engine, or is also cross-checked."""
+MAX_ENGINE_LINES: Final = 90
+"""A longer program can take many seconds to load."""
 GC_THRESHOLD: Final = 100_000
 
 
@@ -43,7 +45,7 @@ def compare_unwinding(text: str, number: int) -> Counter[str]:
 
 
 def _compare_unwinding(text: str, number: int) -> Counter[str]:
-    if number % ENGINE_INTERVAL:
+    if number % ENGINE_INTERVAL or text.count("\n") > MAX_ENGINE_LINES:
         return compare_expansion(text)
     return compare_engine(text, is_checked=number % CHECKED_INTERVAL == 0)
 

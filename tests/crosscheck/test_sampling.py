@@ -127,7 +127,6 @@ class S(Spec):
         return eventually(lambda: p in self.joined)
 """
 LIVENESS = ["ends", "answers", "recurs", "settles", "stays_on", "can_end", "can_restart"]
-PROCESS_CASES = Path(__file__).parent / "specs" / "rare"
 
 
 @pytest.fixture
@@ -189,13 +188,6 @@ def test_the_deepest_state_of_a_large_model_is_compared(mc):
         "self.x += 1", "self.x += 1 + (DIFFERS and self.x + self.y == 2 * N - 1)"
     )
     assert mc(source, "-p N=40 --engine python --cross-check 20")[0] == 20
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize("path", sorted(PROCESS_CASES.glob("*.py")), ids=lambda path: path.stem)
-def test_a_rare_fault_of_the_process_pass_is_noticed(path):
-    assert check(path, cross_check="off")  # once the pass is right, move the case to `verdicts/`
-    assert not check(path)
 
 
 def forget_states(monkeypatch):

@@ -257,7 +257,8 @@ class _Generator:
 
     def _branch(self, scope: _Scope) -> Lines:
         if self._draw.one_in(4):
-            first = self._draw.pick(("case 0:", "case 0 | 1 if ?:"))
+            guard = self._fill("?", replace(scope, calls=()))  # `yield from` is refused there
+            first = self._draw.pick(("case 0:", f"case 0 | 1 if {guard}:"))
             cases = self._block(first, scope) + self._block("case _:", scope)
             return [self._fill("match #:", scope), *indented(cases)]
         return self._block("if ?:", scope) + self._block(
