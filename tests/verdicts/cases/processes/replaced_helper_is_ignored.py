@@ -1,4 +1,4 @@
-"""The generator helper is replaced by a racy one, which runs after eight missed heartbeats."""
+"""An assignment replaces a helper that a process has inlined."""
 
 from modelcheck import Spec, Steps, action, final, invariant, process, require
 

@@ -1,4 +1,4 @@
-"""Evicting a subscriber after five missed heartbeats makes the waiting loop skip another."""
+"""A `Final` field is no constant: it may change while a loop over it waits."""
 
 from typing import Final
 
