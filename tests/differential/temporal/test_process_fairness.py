@@ -81,6 +81,7 @@ def mc(tmp_path: Path, capsys):
 
 def verdicts(mc, text: str, *command: str) -> dict[str, str]:
     report = json.loads(mc(text, *command, "--keep-going", "--json"))
+    assert "properties" in report, str(report)
     return {x["name"]: x["verdict"] for x in report["properties"] if x["kind"] == "temporal"}
 
 
@@ -102,7 +103,7 @@ def test_the_engines_agree_with_a_toggling_bit(seed: int, mc, monkeypatch) -> No
     assert verdicts(mc, tier, "check") == expected
     monkeypatch.setattr(native, "_MIN_QUOTIENT_ORDER", 1)
     monkeypatch.setattr(selection, "_MIN_ORBIT_SIZE", 0)
-    monkeypatch.setattr(selection, "_NODE_COST", 1e-9)
+    monkeypatch.setattr(selection.Quotient, "count_node", lambda _: None)
     monkeypatch.delattr(native_checker, "_search_all_states")  # so only the quotient is left
     assert verdicts(mc, text, "check", "--engine", "native") == expected
 
