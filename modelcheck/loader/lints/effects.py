@@ -70,7 +70,7 @@ def _qualified_name(node: ast.AST, function: source_index.Function) -> str:
         return ""
     (name, *attributes), file = chain, function.file
     if name in function.locals:
-        root = source_index.qualified_imports(function.nodes).get(name)
+        root = function.imports.get(name)
     elif name in file.variables or name in file.definitions:
         root = None
     else:

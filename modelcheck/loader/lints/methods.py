@@ -12,6 +12,7 @@ from modelcheck.lang.marks import Role
 from modelcheck.loader.errors import checks, expressions
 from modelcheck.loader.errors.classes import ReservedMethod, UncalledMethod, WrongSignature
 from modelcheck.loader.lints.source_index import Function, SpecSource, access_path, mutated_places
+from modelcheck.loader.syntax.parser import as_written
 from modelcheck.loader.syntax.traversal import scope_blocks, scope_statements, walk
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import is_generated
@@ -186,10 +187,9 @@ def _unset_fields(spec: SpecSource) -> Iterator[Diagnostic]:
 
 def _uncalled_methods(spec: SpecSource) -> Iterator[Diagnostic]:
     """Report the undecorated methods whose name no file mentions."""
-    nodes = [node for file in (spec.file, *spec.files.values()) for node in walk(file.tree)]
+    trees = (as_written(file.tree, file.source) for file in (spec.file, *spec.files.values()))
+    nodes = [node for tree in trees for node in walk(tree)]
     mentioned = {getattr(use, "attr", None) or getattr(use, "id", None) for use in nodes}
-    # `expect_method` names a method that a process has inlined.
-    mentioned |= {x.value for x in nodes if isinstance(x, ast.Constant) and is_generated(x)}
     if "getattr" in mentioned:
         return
     for method in spec.methods:

@@ -131,6 +131,10 @@ class Function:
         return frozenset(bound_names(walk(self.node)[1:]))
 
     @cached_property
+    def imports(self) -> dict[str, str]:
+        return qualified_imports(self.nodes)
+
+    @cached_property
     def role(self) -> Role | None:
         return next((Role(x) for x in self.file.api.decorators(self.node) if x in ROLES), None)
 

@@ -153,7 +153,9 @@ def with_processes_expanded(tree: ast.Module, source: SourceFile) -> ast.Module:
 @lru_cache(maxsize=3 * CACHED_MODULES)
 def _reads_user_modules(source: SourceFile) -> bool:
     """Return whether a module may inline imported code into a process, or inherit one."""
-    modules = (x for match in _IMPORTS.findall(source.text) for x in "".join(match).split(","))
+    modules = (
+        x for match in _IMPORTS.finditer(source.text) for x in str(match[1] or match[2]).split(",")
+    )
     if all(re.split(r"[. ]", name.strip())[0] in _LIBRARIES for name in modules):
         return False  # without parsing
     if _DEFINES_PROCESS.search(source.text) or _USES_PROCESS.search(source.text):

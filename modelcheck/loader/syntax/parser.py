@@ -16,7 +16,7 @@ from modelcheck.loader.errors.loading import InvalidSyntax, UnreadableFile
 from modelcheck.loader.syntax.exception_handlers import protect_guards
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.quoting import did_you_mean
-from modelcheck.source.span import SourceFile, Span, char_column, file_span
+from modelcheck.source.span import SourceFile, Span, char_column, file_span, is_generated
 
 _TOO_DEEP = "it is nested too deeply"
 _NESTING_HINT = "write it in several statements, or replace a long `elif` chain with a dict lookup"
@@ -56,6 +56,11 @@ def parse(source: SourceFile) -> ast.Module:
         raise SpecError(syntax_diagnostic(error, source)) from None
     except (RecursionError, MemoryError):
         raise SpecError(_nesting_diagnostic(source)) from None
+
+
+def as_written(tree: ast.Module, source: SourceFile) -> ast.Module:
+    """Return `tree` without the expansion of its processes, which inlines or drops calls."""
+    return parse(source) if any(map(is_generated, tree.body)) else tree
 
 
 def compile_tree(tree: ast.Module, filename: str, source: SourceFile) -> CodeType:

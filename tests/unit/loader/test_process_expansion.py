@@ -120,6 +120,12 @@ FORMS: Final = {
     ),
     "a field as the target of a loop": spec('a = 7;for self.a in range(2):; yield "p";self.a = a'),
     "a repeated label": spec('yield "p";self.a += 1;yield "p";self.a += 1'),
+    "a method that only an unreachable handler calls": spec(
+        'try:; yield "p";except OSError:; self.undo()', "def undo(self):; self.a = 2"
+    ),
+    "a loop that is left through a finally": spec(
+        'yield "p";for k in PORTS:; try:;  break; finally:;  self.a = k'
+    ),
     "a slice": spec('for x in self.items[1:]:; yield "p"; self.items = []; self.a = x'),
     "a negative default": spec(
         "yield from self.set()", 'def set(self, n: int = -2) -> Steps:; yield "p"; self.a = -n'
@@ -136,6 +142,13 @@ def test_a_form_is_compiled_and_behaves_as_its_generator(form: str) -> None:
     loaded = load(FORMS[form])
     assert not loaded.reasons
     assert answer(loaded) == search(FORMS[form], "S")
+
+
+def test_a_handler_catches_the_read_of_an_unassigned_local() -> None:
+    text = spec('try:; yield "p"; if self.a: x = 0; self.a = x;except NameError:; self.a = 2')
+    assert answer(declare(load_spec_file(Path("spec.py"), {}, text=text), "S")) == Answer(
+        3, {"small": 2}
+    )
 
 
 def test_an_iterator_or_a_closure_may_be_used_within_a_step() -> None:
@@ -495,7 +508,7 @@ REJECTIONS: Final = [
     (
         "MC380",
         "has a `finally`",
-        spec('yield "p";for k in PORTS:; try:;  «return→x = 1»; finally:;  self.a = 1'),
+        spec('yield "p";for k in self.items:; try:;  «return→x = 1»; finally:;  self.a = 1'),
     ),
     (
         "MC382",

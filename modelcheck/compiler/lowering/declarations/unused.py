@@ -23,9 +23,10 @@ from modelcheck.loader.errors.classes import UncalledMethod
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.loader.syntax.parameters import ParameterValue
+from modelcheck.loader.syntax.parser import as_written
 from modelcheck.loader.syntax.traversal import returned_values, walk
 from modelcheck.loader.user_modules import is_component_module
-from modelcheck.source.span import NO_SPAN, SourceFile, is_generated
+from modelcheck.source.span import NO_SPAN, SourceFile
 
 ConstantValue: TypeAlias = int | bool | Enum | tuple[int, ...]
 
@@ -161,7 +162,7 @@ def find_unused_methods(members: Members, context: LoweringContext) -> list[Unca
     called = {
         name
         for source, tree in files
-        for statement in _module_and_class_statements(tree)
+        for statement in _module_and_class_statements(as_written(tree, source))
         if _mentions_any(statement, source, names)
         for name in _referenced_method_names(statement)
     }
@@ -210,7 +211,7 @@ def _module_and_class_statements(tree: ast.Module) -> Iterator[ast.stmt]:
 def _mentions_any(statement: ast.stmt, source: SourceFile, names: list[str]) -> bool:
     """Return whether any of `names` occurs in the statement's text (a cheap pre-filter)."""
     text = "\n".join(source.lines[statement.lineno - 1 : statement.end_lineno])
-    return is_generated(statement) or any(name in text for name in names)
+    return any(name in text for name in names)
 
 
 @lru_cache(maxsize=_CACHE_SIZE)
@@ -228,8 +229,6 @@ def _referenced_method_names(tree: ast.stmt) -> frozenset[str]:
                     names.add(node.attr)
                 case ast.Attribute(ast.Call()):
                     names.add(node.attr)
-                case ast.Call(args=[_, _, ast.Constant(str(name))]) if is_generated(node):
-                    names.add(name)  # in `expect_method`
                 case _:
                     pass
     return frozenset(names)

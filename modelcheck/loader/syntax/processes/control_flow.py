@@ -26,6 +26,7 @@ from modelcheck.loader.syntax.processes.generators import (
     free_names,
     is_endless,
     lasting_closures,
+    read_names,
 )
 from modelcheck.loader.syntax.processes.templates import clone, edited, substitute
 from modelcheck.loader.syntax.traversal import bound_names, is_name, walk
@@ -465,13 +466,8 @@ class ProcessGraph:
 
 def _with_accesses(node: Node, syntax: ast.AST) -> Node:
     """Record what a simple statement or an expression reads and writes, and return `node`."""
-    # A `:=` that is left, in a comprehension or a guard, need not be reached.
-    updated = {x.target for x in walk(syntax) if isinstance(x, ast.AugAssign | ast.NamedExpr)}
-    for name in free_names(syntax):
-        if isinstance(name.ctx, ast.Store):
-            node.writes.add(name.id)
-        if isinstance(name.ctx, ast.Load) or name in updated:
-            node.reads.add(name.id)
+    node.writes.update(bound_names(free_names(syntax)))
+    node.reads |= read_names(syntax)
     return node
 
 

@@ -203,12 +203,14 @@ class Exceptions:
     def _functions(self, name: str) -> list[tuple[ModuleEditor, ast.stmt]]:
         return [(x.editor, x.node) for x in self.objects.functions.get(name, ())]
 
-    def to_catch(self, node: ast.AST, blocks: Sequence[TryBlock]) -> tuple[Error, ...]:
+    def to_catch(
+        self, node: ast.AST, blocks: Sequence[TryBlock], also: Iterable[Error]
+    ) -> tuple[Error, ...]:
         """Return the classes that a real `try` around code must tell apart, subclasses first."""
         if not any(clause.handles for block in blocks for clause in block.clauses):
             return ()
         effects = self._closure(self._effects([(self.program.host, node)]))
-        raised = effects.explicit | effects.implicit
+        raised = effects.explicit.union(effects.implicit, also)
         if not any(block.catches_operand_errors for block in blocks):
             raised.discard(_OperandError)
         named = [x for block in blocks[::-1] for clause in block.clauses for x in clause.classes]

@@ -149,9 +149,14 @@ class _Expander:
         return self.processes[cls, name]
 
     def _graph(self, cls: Class, name: str) -> ProcessGraph:
-        if (cls, name) not in self.graphs:
-            process = self._process(cls, name)
-            self.graphs[cls, name] = ProcessGraph(process, handles.thrown_exceptions(process))
+        process = self._process(cls, name)
+        while (cls, name) not in self.graphs:
+            graph = ProcessGraph(process, handles.thrown_exceptions(process))
+            unassigned = {process.slots[x].name for x in graph.unassigned}.union(process.unassigned)
+            if len(unassigned) == len(process.unassigned):
+                self.graphs[cls, name] = graph
+            else:  # their reads may now reach a handler
+                process = FlatProcess(process.exceptions, name, unassigned)
         return self.graphs[cls, name]
 
     def versions(self, cls: Class, name: str) -> list[FlatProcess]:

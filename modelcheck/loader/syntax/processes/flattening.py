@@ -73,7 +73,9 @@ class _Scope:
 class FlatProcess:
     """The process `name` as a spec runs it. Unsupported forms are added to the host's `errors`."""
 
-    def __init__(self, exceptions: Exceptions, name: str) -> None:
+    def __init__(self, exceptions: Exceptions, name: str, unassigned: Collection[str] = ()) -> None:
+        self.unassigned = unassigned
+        """The locals, as the user names them, whose reads may raise `UnboundLocalError`."""
         self.exceptions, self.objects, self.program = (
             exceptions,
             exceptions.objects,
@@ -163,7 +165,7 @@ class FlatProcess:
             self._temporary,
             self._is_fixed,
             lambda call: self._raising_callee(call, scope) is not None,
-            lambda value: not scope.kept and bool(self.exceptions.to_catch(value, scope.blocks)),
+            lambda value: not scope.kept and bool(self._to_catch(value, scope)),
         )
 
     # --- Functions.
@@ -372,8 +374,8 @@ class FlatProcess:
         line, is_compound = node.lineno, isinstance(node, ast.Match) or hasattr(node, "body")
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
             return []  # it has been reported
-        if isinstance(node, ast.For) and has_yield(edited(node, iter=None)):
-            return self._yielding_for(node, scope)
+        if isinstance(node, ast.For) and self._needs_while(node, scope):
+            return self._for_as_while(node, scope)
         for item in node.items if isinstance(node, ast.With) else ():
             self._resolver.check_is_acquired(item.context_expr, scope.callers[-1])
         if isinstance(node, ast.With) and (has_yield(node) or self._is_suppression(node, scope)):
@@ -416,7 +418,7 @@ class FlatProcess:
             case _:
                 return True
 
-    def _has_jump(self, root: ast.stmt, scope: _Scope) -> bool:
+    def _has_jump(self, root: ast.AST, scope: _Scope) -> bool:
         """Return whether a statement has a `finally`, or a `raise` that can become a jump."""
         nodes = [*eager_nodes(root)]
         try:
@@ -448,13 +450,18 @@ class FlatProcess:
                 fields[name] = [self._with_blocks(clause, scope) for clause in block]
         return edited(node, **fields)
 
+    def _to_catch(self, code: ast.AST, scope: _Scope) -> tuple[Error, ...]:
+        slots = map(self.slots.get, generators.read_names(code)) if self.unassigned else ()
+        unbound = [UnboundLocalError for slot in slots if slot and slot.name in self.unassigned]
+        return self.exceptions.to_catch(code, scope.blocks, unbound)
+
     def _protect(self, node: ast.stmt, code: list[ast.stmt], scope: _Scope) -> list[ast.stmt]:
         """Return the `code` of a statement, in a real `try` if a handler may be needed."""
         if scope.kept or not scope.blocks:
             return code
         if any(x and x.operation == "throw" for x in map(generators.handle_call, walk(node))):
             return code  # what leaves the other process is an evaluation error
-        errors = self.exceptions.to_catch(ast.Module(code, []), scope.blocks)
+        errors = self._to_catch(ast.Module(code, []), scope)
         self.decisions.append([error.__name__ for error in errors])
         return [flat.Protected(node.lineno, code, errors)] if errors else code
 
@@ -471,10 +478,24 @@ class FlatProcess:
         suspension = flat.Suspend(node.lineno, label, chain, hoister.evaluate(value))
         return [*self._block(hoister.code, scope), suspension]
 
-    def _yielding_for(self, node: ast.For, scope: _Scope) -> list[ast.stmt]:
+    def _needs_while(self, node: ast.For, scope: _Scope) -> bool:
+        """Return whether a `for` yields, or has a `try` or a call that can then be flattened."""
+        if has_yield(edited(node, iter=None)):
+            return True
+        if scope.kept or not self._iterables().is_snapshot(node.iter):
+            return False
+        parts = (
+            x for it in node.body for x in eager_nodes(it) if isinstance(x, ast.Try | ast.Call)
+        )
+        return any(self._has_jump(part, scope) for part in parts)
+
+    def _iterables(self) -> Iterables:
+        return Iterables(self.objects, {"self", *self._sources})
+
+    def _for_as_while(self, node: ast.For, scope: _Scope) -> list[ast.stmt]:
         """Return a `while` that saves the position of a `for` in a hidden local."""
         editor, line, items = self.editor, node.lineno, node.iter
-        iterables = Iterables(self.objects, {"self", *self._sources})
+        iterables = self._iterables()
         if not iterables.is_snapshot(items):
             problem = f"a `for` that yields needs a snapshot, and `{vars(node)['text']}` is not one"
             with editor.recovering():

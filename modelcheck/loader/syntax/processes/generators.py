@@ -193,6 +193,15 @@ def free_names(node: ast.AST, hidden: frozenset[str] = frozenset()) -> Iterator[
             yield from free_names(child, names)
 
 
+def read_names(node: ast.AST) -> set[str]:
+    """Return the free names whose values some code needs.
+
+    Those include the target of a `:=`, which keeps its value if the `:=` is not reached.
+    """
+    updated = {x.target for x in walk(node) if isinstance(x, ast.AugAssign | ast.NamedExpr)}
+    return {x.id for x in free_names(node) if isinstance(x.ctx, ast.Load) or x in updated}
+
+
 def parameters(function: ast.FunctionDef) -> list[ast.arg]:
     """Return the parameters after `self`."""
     return [*function.args.posonlyargs, *function.args.args, *function.args.kwonlyargs][1:]

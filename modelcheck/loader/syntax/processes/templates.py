@@ -46,7 +46,7 @@ def clone(value: _T) -> _T:
 
 def edited(node: _N, **fields: object) -> _N:
     """Return a shallow copy of a node, with other values in some fields."""
-    copy = type(node).__new__(type(node))
+    copy = ast.AST.__new__(type(node))
     vars(copy).update(vars(node), **fields)
     return copy
 
@@ -82,6 +82,7 @@ class ModuleEditor:
         self.symbols = module_symbols(self.path, tree)
         self.errors: list[Diagnostic] = []
         self._imports: dict[str, str] = {}
+        self._numbers: dict[str, Iterator[int]] = {}
         self._columns = count(GENERATED_COLUMN)
 
     def reject(
@@ -106,7 +107,9 @@ class ModuleEditor:
 
     def fresh(self, stem: str, separator: str = "_") -> str:
         """Return a name that occurs nowhere in the module, and reserve it."""
-        numbered = (f"{stem}{separator}{number}" for number in count(2))
+        numbered = (
+            f"{stem}{separator}{number}" for number in self._numbers.setdefault(stem, count(2))
+        )
         name = stem if stem not in self.names else next(x for x in numbered if x not in self.names)
         self.names.add(name)
         return name

@@ -6,7 +6,7 @@ ORDERS = (("a", "b"), ("b", "a"))
 
 
 class Transfers(Spec):
-    held: set[str] = set()  # noqa: RUF012
+    held: set[str] = set()
     beating: bool = False
 
     def lock(self, name: str) -> Steps:

@@ -7,7 +7,7 @@ ORDERED = False
 
 
 class Bank(Spec):
-    locks: dict[int, Lock] = {0: Lock(), 1: Lock()}  # noqa: RUF012
+    locks: dict[int, Lock] = {0: Lock(), 1: Lock()}
     journal: Queue[int] = Queue(1)
     beat: bool = False
 
