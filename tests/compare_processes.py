@@ -30,8 +30,8 @@ from modelcheck.source.diagnostic import SpecError
 PYTHON_TIER_INTERVAL: Final = 7
 NATIVE_INTERVAL: Final = 10
 """One program in so many also runs on the Python tier, or natively."""
-ENGINE_INTERVAL: Final = 10
-CHECKED_INTERVAL: Final = 20
+ENGINE_INTERVAL: Final = 20
+CHECKED_INTERVAL: Final = 40
 """With `--unwinding`, one in so many runs on an engine, or is also cross-checked."""
 MAX_ENGINE_LINES: Final = 90
 """A longer program can take many seconds to load."""

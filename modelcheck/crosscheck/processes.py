@@ -2,7 +2,7 @@
 
 The file is executed as written.  Of its expansion only the layout is used, to name what is found in
 the suspended frames: the class that stands for a location, and the locals that it saves.  A frame
-shows neither its temporaries nor why it is in a `finally`, so the copies of a location are one place.
+shows neither its temporaries nor why it is in a `finally`, so copies of a location are one place.
 """
 
 from __future__ import annotations

@@ -117,7 +117,7 @@ _STATEMENTS: Final = (
 )
 _RARE_STATEMENTS: Final = (
     *("self.cells[#] //= 1 + #", "x, self.cells[#] = #, #", "self.cells = [#, #, #]"),
-    *("assert # < 3, #", "#", "self.table[#] = #"),
+    *("assert # < 3, #", "_ = #", "self.table[#] = #"),
 )
 _FAILING_STATEMENTS: Final = ("del self.table[#]", "assert ?", "z = #", "x, y = self.cells[#:]")
 
