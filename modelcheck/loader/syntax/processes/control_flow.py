@@ -18,8 +18,9 @@ from typing import Final, NamedTuple, NoReturn, cast
 from modelcheck.lang.processes import Site
 from modelcheck.loader.errors.processes import InvalidLocal
 from modelcheck.loader.syntax.processes import statements as flat
+from modelcheck.loader.syntax.processes.context import STOPS_IF_CANCELLED
 from modelcheck.loader.syntax.processes.exceptions import Error, TryBlock, is_caught
-from modelcheck.loader.syntax.processes.flattening import STOPS_IF_CANCELLED, FlatProcess
+from modelcheck.loader.syntax.processes.flattening import FlatProcess
 from modelcheck.loader.syntax.processes.generators import (
     Function,
     escapes,

@@ -46,7 +46,7 @@ def clone(value: _T) -> _T:
 
 def edited(node: _N, **fields: object) -> _N:
     """Return a shallow copy of a node, with other values in some fields."""
-    copy = ast.AST.__new__(type(node))
+    copy = cast("_N", ast.AST.__new__(type(node)))
     vars(copy).update(vars(node), **fields)
     return copy
 

@@ -1,0 +1,161 @@
+"""What the parts of the flattening pass share: the locals of a process, and a statement's scope."""
+
+from __future__ import annotations
+
+import ast
+from abc import ABC, abstractmethod
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass, field
+from typing import Final, Literal, cast
+
+from modelcheck.lang.processes import Cancelled, Site, Slot
+from modelcheck.loader.syntax.processes import generators
+from modelcheck.loader.syntax.processes import statements as flat
+from modelcheck.loader.syntax.processes.calls import Callee, CallResolver
+from modelcheck.loader.syntax.processes.exceptions import Clause, Error, Exceptions, TryBlock
+from modelcheck.loader.syntax.processes.generators import Function, free_names, has_yield
+from modelcheck.loader.syntax.processes.hoisting import Hoister
+from modelcheck.loader.syntax.traversal import bound_names, walk
+
+STOPS_IF_CANCELLED: Final = TryBlock((Clause((Cancelled,), handles=True),))
+"""The block around the body of a process."""
+
+
+@dataclass(frozen=True)
+class Scope:
+    """The calls and the `try`s around a statement."""
+
+    callers: tuple[Callee, ...]
+    chain: tuple[Site, ...]
+    blocks: tuple[TryBlock, ...]
+    body: Sequence[ast.stmt] = ()
+    """That of the innermost caller."""
+    texts: dict[str, str] = field(default_factory=dict[str, str])
+    """The parameters that are known strings, which can be labels."""
+    handled: str | None = None
+    """The local for the exception that a bare `raise` raises."""
+    kept: Literal["loop", "try"] | None = None
+    """Whether it is within a kept statement, and whether one of those may catch."""
+
+
+class Flattener(ABC):
+    """The tables of the process `name`, which grow while it is flattened."""
+
+    def __init__(self, exceptions: Exceptions, name: str, unassigned: Collection[str] = ()) -> None:
+        self.unassigned = unassigned
+        """The locals, as the user names them, whose reads may raise `UnboundLocalError`."""
+        self.exceptions, self.objects, self.program = (
+            exceptions,
+            exceptions.objects,
+            exceptions.program,
+        )
+        self.cls, self.name, self.editor = self.objects.cls, name, self.program.host
+        owner, definition = self.cls.processes[name]
+        self.function = Function(cast("ast.FunctionDef", definition), owner.editor, owner)
+        self.line = definition.lineno if owner.editor is self.editor else self.cls.node.lineno
+        self.helpers: dict[Function, None] = {}
+        self.generators: set[ast.FunctionDef] = set()
+        self.options = {x.arg for x in generators.decorator_call(definition, owner.editor).keywords}
+        self.labels: dict[str, None] = {}
+        self.slots: dict[str, Slot] = {}
+        self.annotations: dict[str, ast.expr] = {}
+        """The types that the user gave to locals."""
+        self.bounds: dict[str, ast.expr] = {}
+        """The types that are generated for the state and the targets of loops."""
+        self.decisions: list[object] = []
+        """What the analyses of objects and exceptions have answered."""
+        self.sources = defaultdict[str, list[ast.expr]](list)
+        self.resolver = CallResolver(self.objects, self.sources)
+        self._taken = {"self", *self._global_names()}
+        self.single_stores: set[str] = set()
+        self.flattened: dict[tuple[ast.stmt, str | None], list[ast.stmt]] = {}
+        self.calls = 0
+        self.parameters = {
+            x.arg: self.local(x.arg) for x in generators.parameters(self.function.node)
+        }
+        self.identifier = next(iter(self.parameters.values()), None)
+
+    @abstractmethod
+    def block(self, block: Sequence[ast.stmt], scope: Scope) -> list[ast.stmt]:
+        """Return flattened statements, without changing those of `block`."""
+
+    def _global_names(self) -> Iterator[str]:
+        """Yield the globals that inlined code may read, which no local may hide."""
+        has_raise = any(isinstance(node, ast.Raise) for _, node in self.objects.code)
+        for function, home, _ in (x for it in self.objects.functions.values() for x in it):
+            if home is self.editor and (has_raise or has_yield(function)):
+                used = {name.id for statement in function.body for name in free_names(statement)}
+                own = (*generators.assigned_names(function), *bound_names(walk(function.args)))
+                yield from used.difference(own)
+                defaults = filter(None, (*function.args.defaults, *function.args.kw_defaults))
+                outside = (*function.decorator_list, *defaults)
+                yield from (name.id for x in outside for name in free_names(x))
+
+    def local(self, name: str) -> str:
+        unique = self.editor.fresh(name) if name in self._taken else name
+        self._taken.add(unique)
+        self.editor.names.add(unique)
+        self.sources[unique] = []
+        return unique
+
+    def declare(self, name: str, depth: int, function: Function) -> str:
+        if function.editor is not self.editor:  # it could hide any name that generated code reads
+            self._taken.add(name)
+            self.editor.names.add(name)
+        unique = self.local(name)
+        self.slots[unique] = Slot(f"call{depth}__{name}" if depth else name, name, depth)
+        return unique
+
+    def temporary(self, *sources: ast.expr) -> str:
+        name = self.editor.fresh(f"_temp{len(self.slots)}")
+        self.slots[name] = Slot(f"temp{len(self.slots)}__value", "value", 0, "temporary")
+        self.sources[name] = [*sources]
+        return name
+
+    def _is_fixed(self, path: ast.expr) -> bool:
+        self.decisions.append(is_fixed := self.objects.is_fixed(path))
+        return is_fixed
+
+    def hoister(self, line: int, assigned: Collection[str], scope: Scope) -> Hoister:
+        return Hoister(
+            self.objects,
+            line,
+            assigned,
+            self.temporary,
+            self._is_fixed,
+            lambda call: self.raising_callee(call, scope) is not None,
+            lambda value: not scope.kept and bool(self._to_catch(value, scope)),
+        )
+
+    def raising_callee(self, call: ast.Call, scope: Scope) -> Callee | None:
+        """Return the callee of a plain call that is inlined since a handler may catch a `raise`."""
+        if scope.kept or not scope.blocks:
+            return None
+        callee = self.resolver.plain(call, scope.callers[-1])
+        if callee is None or any(x.function == callee.function for x in scope.callers):
+            return None
+        node, home, _ = callee.function
+        return callee if self.exceptions.raises_caught([node], home, scope.blocks) else None
+
+    def _to_catch(self, code: ast.AST, scope: Scope) -> tuple[Error, ...]:
+        slots = map(self.slots.get, generators.read_names(code)) if self.unassigned else ()
+        unbound = [UnboundLocalError for slot in slots if slot and slot.name in self.unassigned]
+        return self.exceptions.to_catch(code, scope.blocks, unbound)
+
+    def protect(self, node: ast.stmt, code: list[ast.stmt], scope: Scope) -> list[ast.stmt]:
+        """Return the `code` of a statement, in a real `try` if a handler may be needed."""
+        if scope.kept or not scope.blocks:
+            return code
+        if any(x and x.operation == "throw" for x in map(generators.handle_call, walk(node))):
+            return code  # what leaves the other process is an evaluation error
+        errors = self._to_catch(ast.Module(code, []), scope)
+        self.decisions.append([error.__name__ for error in errors])
+        return [flat.Protected(node.lineno, code, errors)] if errors else code
+
+
+def known_text(node: ast.expr, scope: Scope) -> str | None:
+    """Return the value of a string literal, or of a parameter that was given one."""
+    if isinstance(node, ast.Constant) and isinstance(node.value, str):
+        return node.value
+    return scope.texts.get(node.id) if isinstance(node, ast.Name) else None

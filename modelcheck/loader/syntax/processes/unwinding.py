@@ -1,0 +1,227 @@
+"""Flatten `raise`, `try` and `with` to statements whose exception classes are resolved."""
+
+from __future__ import annotations
+
+import ast
+from dataclasses import replace
+from typing import Final, cast
+
+from modelcheck.lang.intrinsics import Disabled
+from modelcheck.lang.processes import Cancelled
+from modelcheck.loader.syntax.processes import generators, inlining
+from modelcheck.loader.syntax.processes import statements as flat
+from modelcheck.loader.syntax.processes.calls import returns_receiver
+from modelcheck.loader.syntax.processes.context import Flattener, Scope
+from modelcheck.loader.syntax.processes.exceptions import (
+    Clause,
+    Error,
+    TryBlock,
+    is_caught,
+    only_cleans_up,
+)
+from modelcheck.loader.syntax.processes.generators import escapes, has_yield
+from modelcheck.loader.syntax.processes.hoisting import Hoister, eager_nodes
+from modelcheck.loader.syntax.processes.templates import clone, edited, substitute
+from modelcheck.loader.syntax.traversal import (
+    all_names,
+    bound_names,
+    is_name,
+    returned_values,
+    walk,
+)
+from modelcheck.source.diagnostic import SpecError
+
+_PLAIN_WITH: Final = "try: pass\nfinally: $0.__exit__(None, None, None)"
+_GENERAL_WITH: Final = """{is_normal} = True
+try: pass
+except $BaseException as {error}:
+    {is_normal} = False
+    if not $0.__exit__($type({error}), {error}, ...): raise
+finally:
+    if {is_normal}: $0.__exit__(None, None, None)"""
+_OBSERVING_WITH: Final = _GENERAL_WITH.replace("if not $0", "$0").replace(": raise", "; raise")
+
+
+def has_jump(process: Flattener, root: ast.AST, scope: Scope) -> bool:
+    """Return whether a statement has a `finally`, or a `raise` that can become a jump."""
+    nodes = [*eager_nodes(root)]
+    try:
+        blocks = [_try_block(process, x, scope) for x in nodes if isinstance(x, ast.Try)]
+    except SpecError:  # CPython can still run it
+        return False
+    scope = replace(scope, blocks=(*scope.blocks, *blocks))
+    return any(
+        getattr(x, "finalbody", None)
+        or (
+            isinstance(x, ast.Raise)
+            and (_caught(process, x, scope) or (scope.handled and not x.exc))
+        )
+        or (isinstance(x, ast.Call) and process.raising_callee(x, scope))
+        for x in nodes
+    )
+
+
+def _is_global(process: Flattener, node: ast.expr | None) -> bool:
+    return node is None or process.sources.keys().isdisjoint(all_names(node))
+
+
+def _caught(process: Flattener, node: ast.Raise, scope: Scope) -> Error | None:
+    """Return the class of a `raise`, if it is known and a handler catches it."""
+    if not (node.exc and scope.blocks and _is_global(process, getattr(node.exc, "func", node.exc))):
+        return None
+    error = process.exceptions.resolve(node.exc, process.editor)
+    return error if error and error is not Disabled and is_caught(error, scope.blocks) else None
+
+
+def flatten_raise(
+    process: Flattener, node: ast.Raise, hoister: Hoister, scope: Scope
+) -> list[ast.stmt]:
+    line, value = node.lineno, node.exc
+    if value is None and scope.handled:
+        again = process.editor.expression(line, scope.handled)
+        return [edited(node, exc=again) if scope.kept == "try" else flat.Throw(line, None, again)]
+    if value is None or scope.kept == "try" or not (error := _caught(process, node, scope)):
+        return process.protect(node, [node], scope)
+    if not isinstance(value, ast.Call):
+        value = cast("ast.Call", process.editor.expression(line, "$0()", value))
+    if value.keywords or process.exceptions.has_constructor(error):
+        value = hoister.save(value)
+    else:
+        value = edited(value, args=[*map(hoister.evaluate, value.args)])
+    if node.cause:
+        hoister.evaluate(node.cause)
+    return [*process.block(hoister.code, scope), flat.Throw(line, error, value)]
+
+
+def _try_block(process: Flattener, node: ast.Try, scope: Scope) -> TryBlock:
+    """Return what a `try` catches. Raises: `SpecError` (MC380) if that is not certain."""
+    process.exceptions.check_is_self_contained([*node.handlers, *node.finalbody])
+    clauses: list[Clause] = []
+    for handler in node.handlers:
+        classes = process.exceptions.caught_by(handler.type, process.editor)
+        if classes is None or not _is_global(process, handler.type):
+            hint = "name classes of the top level of a file; test other conditions in the handler"
+            process.editor.reject(handler.type or handler, "cannot tell what this catches", hint)
+        if Disabled in classes:
+            problem = "a process cannot catch a failed `require`"
+            process.editor.reject(handler.type or handler, problem, "test its condition with `if`")
+        lookalikes = {x.__name__ for x in classes} & {"Cancelled", "CancelledError"}
+        if "cancels" in process.options and lookalikes and Cancelled not in classes:
+            problem = "this does not catch what `cancels=` throws"
+            hint = "catch `Cancelled`, with `from modelcheck import Cancelled`"
+            process.editor.reject(handler.type or handler, problem, hint)
+        replaces = process.exceptions.raises_caught(handler.body, process.editor, scope.blocks)
+        clauses.append(Clause(classes, replaces or not only_cleans_up(handler)))
+    inner = (x for it in node.handlers for x in walk(it)[1:] if type(x) is ast.ExceptHandler)
+    nested = (
+        x for it in inner for x in process.exceptions.caught_by(it.type, process.editor) or ()
+    )
+    is_named = any(TypeError in clause.classes for clause in clauses)
+    return TryBlock((*clauses,), (*nested,), is_named or not has_yield(node))
+
+
+def flatten_try(process: Flattener, node: ast.Try, scope: Scope) -> list[ast.stmt]:
+    line, variable = node.lineno, process.temporary()
+    if node.finalbody:
+        discards = any(x for statement in node.finalbody for x in escapes(statement))
+        discards |= process.exceptions.raises_caught(node.finalbody, process.editor, scope.blocks)
+        block = TryBlock((Clause((BaseException,), discards),))
+        process.exceptions.check_is_self_contained(node.finalbody)
+        rest = [edited(node, finalbody=[])] if node.handlers else node.body
+        body = process.block(rest, replace(scope, blocks=(*scope.blocks, block)))
+        final = process.block(node.finalbody, replace(scope, handled=None))
+        return [flat.Cleanup(line, body, block, variable, final, process.temporary())]
+    block = TryBlock((Clause((), handles=False),) * len(node.handlers))
+    with process.editor.recovering():
+        block = _try_block(process, node, scope)
+    body = process.block(node.body, replace(scope, blocks=(*scope.blocks, block)))
+    handlers = [_handler(process, x, replace(scope, handled=variable)) for x in node.handlers]
+    return [flat.Catch(line, body, block, variable, handlers, process.block(node.orelse, scope))]
+
+
+def _handler(process: Flattener, node: ast.ExceptHandler, scope: Scope) -> ast.ExceptHandler:
+    name, line = node.name, node.lineno
+    if name is None:
+        return edited(node, body=process.block(node.body, scope))
+    node = clone(node)
+    if [*bound_names(walk(node))].count(name) == 1:
+        # As a bare `raise`, `raise error` needs no object.
+        for statement in node.body:
+            for again in generators.bare_raises(statement, name):
+                again.exc = None
+    body = process.block(node.body, scope)
+    nodes = [x for statement in scope.body for x in walk(statement)]
+    inside = {x for it in nodes if getattr(it, "name", None) == name for x in walk(it)}
+    if any(is_name(x, name) and x not in inside for x in nodes):  # Python unbinds it
+        final: list[ast.stmt] = [flat.Unbind(line, (name,))]
+        body = [
+            flat.Cleanup(line, body, TryBlock(()), process.temporary(), final, process.temporary())
+        ]
+    return edited(node, body=body)
+
+
+def is_suppression(process: Flattener, node: ast.With, scope: Scope) -> bool:
+    match node.items[0]:
+        case ast.withitem(ast.Call(callee, classes, []), None) if not scope.kept:
+            is_known = process.exceptions.caught_by(ast.Tuple(classes), process.editor) is not None
+            return (
+                is_known
+                and process.program.resolve(callee, process.editor) == "contextlib.suppress"
+            )
+        case _:
+            return False
+
+
+def flatten_with(process: Flattener, node: ast.With, scope: Scope) -> list[ast.stmt]:
+    """Expand a `with` as PEP 343 does, or more simply if `__exit__` allows that."""
+    editor, line, (item, *others) = process.editor, node.lineno, node.items
+    body = [edited(node, items=others)] if others else node.body
+    if is_suppression(process, node, scope):
+        statement = editor.statement(line, "try: pass\nexcept (): pass")
+        statement.handlers[0].type.elts = cast("ast.Call", item.context_expr).args
+        return process.block([edited(statement, body=body)], scope)
+    hoister = process.hoister(line, {*bound_names(walk(node))}, scope)
+    manager = _manager(process, item.context_expr, hoister, scope)
+    exits = process.resolver.candidates(ast.Attribute(manager, "__exit__"), scope.callers[-1])
+    template = _GENERAL_WITH
+    if len(exits) == 1 and _never_suppresses(method := exits[0].function.node):
+        hoister.code += inlining.expect_method(process, exits[0], line)
+        process.helpers[exits[0].function] = None
+        read = {*bound_names(walk(method.args))} & {*all_names(*method.body)}
+        template = _PLAIN_WITH if read <= {"self"} else _OBSERVING_WITH
+    enter = "$0.__enter__()"
+    if item.optional_vars is not None:
+        entered = process.temporary(editor.expression(line, enter, manager))
+        enter = f"{entered} = {enter}"
+        body = [editor.statement(line, f"$0 = {entered}", item.optional_vars), *body]
+    template = template.format(is_normal=process.temporary(), error=process.temporary())
+    code = editor.statements(line, f"{enter}\n{template}", manager)
+    substitute(code[-1], {x: body for x in walk(code[-1]) if isinstance(x, ast.Pass)})
+    return process.block([*hoister.code, *code], scope)
+
+
+def _manager(process: Flattener, node: ast.expr, hoister: Hoister, scope: Scope) -> ast.expr:
+    """Evaluate a context manager, and return an expression that keeps its value."""
+    match node:
+        case ast.YieldFrom(ast.Call(ast.Attribute(receiver) as method) as call):
+            callee, _ = process.resolver.generator(node, scope.callers[-1])
+            if callee.receiver is receiver and returns_receiver(callee.function.node):
+                manager = hoister.pin(hoister.value(receiver), is_owner=True)
+                call = edited(call, func=edited(method, value=manager))
+                hoister.code += process.editor.statements(
+                    node.lineno, "$0", edited(node, value=call)
+                )
+                return manager
+        case ast.Call(function):
+            found = process.resolver.candidates(function, scope.callers[-1])
+            if any(has_yield(x.function.node) for x in found):
+                hint = "write `try` and `finally` here, or a class with `__enter__` and `__exit__`"
+                process.editor.reject(node, "a process cannot yield in a `@contextmanager`", hint)
+        case _:
+            pass
+    return hoister.pin(hoister.value(node), is_owner=True)
+
+
+def _never_suppresses(method: ast.FunctionDef) -> bool:
+    results = (getattr(x, "value", None) for x in returned_values(method))
+    return not method.decorator_list and all(result is False for result in results)
