@@ -103,7 +103,7 @@ class _Place(NamedTuple):
 
     def matches(self, label: object, frames: Sequence[FrameType]) -> bool:
         location = self.copies[0]
-        has_label = location.label == label or "{" in location.label  # a template
+        has_label = label is None or location.label == label or "{" in location.label  # a template
         is_similar = has_label and len(location.chain) == len(frames)
         return is_similar and all(map(_is_at, frames, location.chain))
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 import ast
 import sys
 from collections.abc import Callable, Iterator
-from inspect import CO_GENERATOR
+from inspect import CO_GENERATOR, isgenerator
 from operator import attrgetter
 from types import CodeType, FrameType, SimpleNamespace
 from typing import Final, TypeAlias
@@ -51,6 +51,8 @@ class Unwinding:
 
     def guard(self, handlers: _Handlers, manager: object) -> object:
         """Return a context manager whose `__exit__` is skipped like a `finally`."""
+        if isgenerator(generator := getattr(manager, "gen", None)):  # of a `@contextmanager`
+            self.process_code.add(generator.gi_code)
         return _Guard(manager, lambda: self.skipped(handlers))
 
 

@@ -199,7 +199,8 @@ def check_replaced_helpers(
                     members.append((site.function, scope["__name__"], member))
     replaced = {
         name
-        for name, module, member in members
+        for name, module, wrapper in members
+        for member in [_without_contextmanager(wrapper)]
         # `functools.wraps` copies the names of a function, but not those of its code.
         if not isinstance(member, FunctionType)
         or (member.__code__.co_qualname, member.__globals__["__name__"]) != (name, module)
@@ -207,6 +208,11 @@ def check_replaced_helpers(
     for name in sorted(replaced):
         problem = f"`{name}` is replaced after its definition, but a process has inlined it"
         yield UnsupportedInProcess(problem, "override it with a `def` in a subclass", span=span)
+
+
+def _without_contextmanager(member: object) -> object:
+    is_wrapper = isinstance(member, FunctionType) and member.__globals__["__name__"] == "contextlib"
+    return vars(member).get("__wrapped__") if is_wrapper else member
 
 
 def _definition_span(name: str, module: UserModule) -> Span:

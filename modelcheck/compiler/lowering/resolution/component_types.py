@@ -34,12 +34,12 @@ _ABSTRACT_COLLECTIONS: Final = (Collection, Iterable, Mapping, Sequence, Abstrac
 def bind_type_arguments(
     instance: Instance, annotation: object, owner: Instance, context: LoweringContext, span: Span
 ) -> None:
-    """Bind the type variables of a component's class and of its bases; `None` infers them.
+    """Bind the type variables of a component's class and of its bases; a bare class infers them.
 
-    Raises: `LoweringError` if the annotation lacks type arguments.
+    Raises: `LoweringError` if the annotation is a base class without type arguments.
     """
     cls = instance.cls
-    if annotation is None:
+    if annotation is None or (annotation is cls and type_variables(cls)):
         keys = {
             variable: instance.qualified_name(f"[{variable}]") for variable in type_variables(cls)
         }

@@ -61,6 +61,11 @@ class CallResolver:
         Raises: `SpecError` (MC380) unless that is one function without a decorator.
         """
         editor, call = self.objects.program.host, node.value
+        match call:
+            case ast.Call(ast.Lambda(signature, body), [], []) if not walk(signature)[1:]:
+                call = body
+            case _:
+                pass
         if not isinstance(call, ast.Call):
             hint = "write the call here: `yield from self.helper(...)`"
             editor.reject(node, "`yield from` must call a method or a function", hint)

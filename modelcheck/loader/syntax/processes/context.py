@@ -5,9 +5,9 @@ from __future__ import annotations
 import ast
 from abc import ABC, abstractmethod
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Sequence
-from dataclasses import dataclass, field
-from typing import Final, Literal, cast
+from collections.abc import Callable, Collection, Iterator, Sequence
+from dataclasses import dataclass
+from typing import Final, Literal, NamedTuple, cast
 
 from modelcheck.lang.processes import Cancelled, Site, Slot
 from modelcheck.loader.syntax.processes import generators
@@ -22,6 +22,13 @@ STOPS_IF_CANCELLED: Final = TryBlock((Clause((Cancelled,), handles=True),))
 """The block around the body of a process."""
 
 
+class ManagedBlock(NamedTuple):
+    """A `with` over a `@contextmanager`; `flatten` takes the value and the scope of its `yield`."""
+
+    node: ast.With
+    flatten: Callable[[ast.expr | None, Scope], list[ast.stmt]]
+
+
 @dataclass(frozen=True)
 class Scope:
     """The calls and the `try`s around a statement."""
@@ -31,10 +38,10 @@ class Scope:
     blocks: tuple[TryBlock, ...]
     body: Sequence[ast.stmt] = ()
     """That of the innermost caller."""
-    texts: dict[str, str] = field(default_factory=dict[str, str])
-    """The parameters that are known strings, which can be labels."""
     handled: str | None = None
     """The local for the exception that a bare `raise` raises."""
+    managed: ManagedBlock | None = None
+    """In a `@contextmanager`, what runs in place of its `yield`."""
     kept: Literal["loop", "try"] | None = None
     """Whether it is within a kept statement, and whether one of those may catch."""
 
@@ -58,6 +65,8 @@ class Flattener(ABC):
         self.generators: set[ast.FunctionDef] = set()
         self.options = {x.arg for x in generators.decorator_call(definition, owner.editor).keywords}
         self.labels: dict[str, None] = {}
+        self.texts: dict[str, str] = {}
+        """The parameters that are known strings, which can be labels."""
         self.slots: dict[str, Slot] = {}
         self.annotations: dict[str, ast.expr] = {}
         """The types that the user gave to locals."""
@@ -99,12 +108,16 @@ class Flattener(ABC):
         self.sources[unique] = []
         return unique
 
-    def declare(self, name: str, depth: int, function: Function) -> str:
+    def declare(self, name: str, scope: Scope) -> str:
+        """Return the unique name of a local of the innermost caller."""
+        function, depth = scope.callers[-1].function, len(scope.chain)
         if function.editor is not self.editor:  # it could hide any name that generated code reads
             self._taken.add(name)
             self.editor.names.add(name)
         unique = self.local(name)
         self.slots[unique] = Slot(f"call{depth}__{name}" if depth else name, name, depth)
+        if scope.managed:  # its frame is not in the chain of `yield from`s
+            self.slots[unique] = Slot(f"temp{len(self.slots)}__{name}", name, 0, "temporary")
         return unique
 
     def temporary(self, *sources: ast.expr) -> str:
@@ -113,7 +126,7 @@ class Flattener(ABC):
         self.sources[name] = [*sources]
         return name
 
-    def _is_fixed(self, path: ast.expr) -> bool:
+    def is_fixed(self, path: ast.expr) -> bool:
         self.decisions.append(is_fixed := self.objects.is_fixed(path))
         return is_fixed
 
@@ -123,7 +136,7 @@ class Flattener(ABC):
             line,
             assigned,
             self.temporary,
-            self._is_fixed,
+            self.is_fixed,
             lambda call: self.raising_callee(call, scope) is not None,
             lambda value: not scope.kept and bool(self._to_catch(value, scope)),
         )
@@ -152,10 +165,3 @@ class Flattener(ABC):
         errors = self._to_catch(ast.Module(code, []), scope)
         self.decisions.append([error.__name__ for error in errors])
         return [flat.Protected(node.lineno, code, errors)] if errors else code
-
-
-def known_text(node: ast.expr, scope: Scope) -> str | None:
-    """Return the value of a string literal, or of a parameter that was given one."""
-    if isinstance(node, ast.Constant) and isinstance(node.value, str):
-        return node.value
-    return scope.texts.get(node.id) if isinstance(node, ast.Name) else None

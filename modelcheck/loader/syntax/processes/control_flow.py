@@ -166,7 +166,7 @@ class ProcessGraph:
         self.process, self.editor, self.thrown = process, process.editor, thrown
         self.end, self.stopped = Node([]), Node([])
         self._blocks: dict[tuple[object, ...], Node] = {}
-        self._calls: dict[Region, Function] = {}
+        self._calls: dict[Region, Function | None] = {}
         self._servers: list[Loop] = []
         context = _Context(None, {ast.Return: lambda: self.end}, lambda _: self.stopped)
         self.entry = self._block(process.body, self.end, context)
@@ -199,9 +199,9 @@ class ProcessGraph:
     def _check_closures(self) -> None:
         """Reject a closure that the next call could change: inlined calls share their cells."""
         for call, function in self._calls.items():
-            for closure in lasting_closures(function.node):
+            for closure in lasting_closures(function.node) if function else ():
                 start = Node([call.follow, *call.successors])
-                if call in reachable(start, lambda x: isinstance(x, Wait)):
+                if function and call in reachable(start, lambda x: isinstance(x, Wait)):
                     problem = (
                         f"this could keep a local until `{function.node.name}` is called again"
                     )
@@ -386,11 +386,14 @@ class ProcessGraph:
         context: _Context,
     ) -> Loop:
         loop = Loop([], node.lineno, test, follow, context.loops)
-        jumps = {**context.jumps, ast.Break: lambda: follow, ast.Continue: lambda: loop}
+        loops = (*context.loops, loop)
+        # A loop over a live collection has `checks` before each further test.
+        again = self._block(getattr(node, "checks", ()), loop, replace(context, loops=loops))
+        jumps = {**context.jumps, ast.Break: lambda: follow, ast.Continue: lambda: again}
         if hasattr(node, "is_server"):
             self._servers.append(loop)
-        inner = replace(context, jumps=jumps, loops=(*context.loops, loop))
-        loop.successors.append(self._run(advance, self._block(node.body, loop, inner)))
+        inner = replace(context, jumps=jumps, loops=loops)
+        loop.successors.append(self._run(advance, self._block(node.body, again, inner)))
         if test is not None:
             _with_accesses(loop, test).successors.append(self._block(node.orelse, follow, context))
         return loop

@@ -20,7 +20,6 @@ from modelcheck.loader.syntax.processes.context import (
     STOPS_IF_CANCELLED,
     Flattener,
     Scope,
-    known_text,
 )
 from modelcheck.loader.syntax.processes.exceptions import Exceptions
 from modelcheck.loader.syntax.processes.generators import escapes, free_names, has_yield
@@ -48,7 +47,7 @@ class FlatProcess(Flattener):
         may_cancel = any(re.search("Cancelled|cancels", x.editor.source.text) for x in self.cls.mro)
         callee = Callee(self.function, self.editor.expression(self.line, "self"), self.cls)
         scope = Scope((callee,), (), (STOPS_IF_CANCELLED,) * may_cancel)
-        self.body = inlining.inline_body(self, self.parameters, self.line, scope)
+        self.body = inlining.inline_body(self, self.parameters, self.line, scope, {})
 
     def block(self, block: Sequence[ast.stmt], scope: Scope) -> list[ast.stmt]:
         code: list[ast.stmt] = []
@@ -125,14 +124,15 @@ class FlatProcess(Flattener):
         return edited(node, **fields)
 
     def _yield(self, node: ast.Yield, hoister: Hoister, scope: Scope) -> list[ast.stmt]:
-        value = node.value
-        if value is None or not (is_text(value) or isinstance(value, ast.Name | ast.Subscript)):
+        if scope.managed:
+            return scope.managed.flatten(node.value, scope)
+        value = node.value or self.editor.expression(node.lineno, "''")
+        if not (is_text(value) or isinstance(value, ast.Name | ast.Subscript)):
             hint = (
                 "write `yield from`" if isinstance(value, ast.Call) else 'write `yield "next step"`'
             )
             self.editor.reject(node, "a label must be a string", hint, InvalidLabel)
-        label = known_text(value, scope) or vars(node)["text"]
-        self.labels[label] = None
+        label = vars(node)["text"]
         chain = (*scope.chain, vars(node)["site"])
         suspension = flat.Suspend(node.lineno, label, chain, hoister.evaluate(value))
         return [*self.block(hoister.code, scope), suspension]

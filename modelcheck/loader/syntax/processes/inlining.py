@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final, cast
 
@@ -12,21 +12,27 @@ from modelcheck.loader.errors.processes import InvalidProcessUse
 from modelcheck.loader.syntax.processes import generators
 from modelcheck.loader.syntax.processes import statements as flat
 from modelcheck.loader.syntax.processes.calls import Callee
-from modelcheck.loader.syntax.processes.context import Flattener, Scope, known_text
+from modelcheck.loader.syntax.processes.context import Flattener, ManagedBlock, Scope
 from modelcheck.loader.syntax.processes.exceptions import is_caught
 from modelcheck.loader.syntax.processes.generators import Function, free_names, has_yield
-from modelcheck.loader.syntax.processes.hoisting import is_text
+from modelcheck.loader.syntax.processes.hoisting import Hoister, is_text
 from modelcheck.loader.syntax.processes.templates import clone, edited, substitute
-from modelcheck.loader.syntax.traversal import bound_names, is_name, walk
+from modelcheck.loader.syntax.traversal import all_names, bound_names, is_name, scope_blocks, walk
 
 _MAX_CALLS: Final = 200
+_MAX_RECURSION: Final = 5
+"""The most calls of one generator that can be active in an instance."""
 
 
 def inline_body(
-    process: Flattener, names: dict[str, str], line: int, scope: Scope
+    process: Flattener,
+    names: dict[str, str],
+    line: int,
+    scope: Scope,
+    aliases: Mapping[str, ast.expr],
 ) -> list[ast.stmt]:
-    """Return the body of the innermost caller, whose parameters are called `names`."""
-    (function, receiver, _), editor = scope.callers[-1], process.editor
+    """Return the body of the innermost caller, with `names` or `aliases` for its parameters."""
+    function, editor = scope.callers[-1].function, process.editor
     for problem in generators.unsupported_forms(function, process.cls):
         with editor.recovering():
             function.editor.reject(*problem)
@@ -35,21 +41,25 @@ def inline_body(
         if isinstance(node, ast.Yield | ast.YieldFrom | ast.For):
             file = "" if function.editor is process.function.editor else str(function.editor.path)
             vars(node)["site"] = Site(function.node.name, node.lineno, node.col_offset, file)
-            # Messages and labels quote the code before its names change.
-            part = node.iter if isinstance(node, ast.For) else node.value
-            vars(node)["text"] = part and (_template if type(node) is ast.Yield else ast.unparse)(
-                part
-            )
+        # Messages and labels quote the code before its names change.
+        if isinstance(node, ast.For):
+            vars(node)["text"] = ast.unparse(node.iter)
+        elif isinstance(node, ast.Yield) and not scope.managed:
+            value, label = node.value, f"line {node.lineno}"
+            if value is not None:
+                text = (
+                    process.texts.get(names.get(value.id, "")) if type(value) is ast.Name else None
+                )
+                label = text or _template(value)
+            vars(node)["text"], process.labels[label] = label, None
     if not scope.callers[1:]:
         _mark_servers(code.body)
     assigned = generators.assigned_names(function.node)
-    code = process.program.adopt(code, function.editor, line, {"self", *assigned, *names})
-    own = {x: process.declare(x, len(scope.chain), function) for x in assigned if x not in names}
+    code = process.program.adopt(code, function.editor, line, {"self", *assigned, *names, *aliases})
+    own = {x: process.declare(x, scope) for x in assigned if x not in names}
     renamed, variables = names | own, [*free_names(code)]
-    if receiver is not None and not is_name(receiver, "self"):
-        substitute(
-            code, {x: _in_place_of(process, x, receiver) for x in variables if x.id == "self"}
-        )
+    uses = (x for x in variables if x.id in aliases)
+    substitute(code, {x: _in_place_of(process, x, aliases[x.id]) for x in uses})
     for name in variables:
         name.id = renamed.get(name.id, name.id)
     captures = [node for node in walk(code) if isinstance(node, generators.CAPTURES)]
@@ -62,8 +72,9 @@ def inline_body(
         process.annotations.setdefault(renamed[local], annotation)
         process.sources[renamed[local]].append(annotation)
     _record_sources(process, code)
+    _forward_paths(process, code, scope)
     _guard_own_ends(process, code)
-    if scope.callers[1:] and has_yield(code) and _may_see_stop_iteration(process, code, scope):
+    if function.node in process.generators and _may_see_stop_iteration(process, code, scope):
         convert = "except $StopIteration: raise $RuntimeError('generator raised StopIteration')"
         code.body = [edited(editor.statement(line, f"try: pass\n{convert}"), body=code.body)]
     end = (function.editor is editor and function.node.end_lineno) or line
@@ -98,9 +109,39 @@ def _without_annotations(
 
 
 def _in_place_of(process: Flattener, name: ast.Name, receiver: ast.expr) -> ast.expr:
+    if isinstance(receiver, ast.Lambda | ast.Call):
+        return clone(receiver)
     process.editor.place(copy := clone(receiver), name.lineno)
     vars(copy).update(origin=process.editor.source.span(name), is_receiver=True)
     return copy
+
+
+def _receivers(code: ast.AST) -> set[str]:
+    """Return the names through which some code finds the generators that it calls."""
+    calls = (x.value for x in walk(code) if isinstance(x, ast.YieldFrom))
+    roots = [x.func.value for x in calls if type(x) is ast.Call and type(x.func) is ast.Attribute]
+    for root in roots:  # grows during iteration
+        if isinstance(root, ast.Attribute | ast.Subscript):
+            roots.append(root.value)
+    return {root.id for root in roots if isinstance(root, ast.Name)}
+
+
+def _forward_paths(process: Flattener, code: ast.Module, scope: Scope) -> None:
+    """Replace a local such as `lock = self.locks[k]` by that path: a reference is not compiled."""
+    receivers = _receivers(code) & process.single_stores
+    for block in [*scope_blocks(code.body)] if receivers else ():
+        for node in [*block]:
+            match node:
+                case ast.Assign([ast.Name(name) as target], path) if name in receivers:
+                    uses = {x for x in free_names(code) if x.id == name} - {target}
+                    later = {x for it in block[block.index(node) + 1 :] for x in walk(it)}
+                    if uses <= later and process.is_fixed(path):
+                        hoister = process.hoister(node.lineno, {*bound_names(walk(code))}, scope)
+                        path = hoister.pin(path, is_owner=True)
+                        paths = {x: _in_place_of(process, x, path) for x in uses}
+                        substitute(code, {**paths, node: hoister.code})
+                case _:
+                    pass
 
 
 def _record_sources(process: Flattener, code: ast.AST) -> None:
@@ -143,9 +184,13 @@ def _guard_own_ends(process: Flattener, code: ast.AST) -> None:
 
 
 def inline_call(
-    process: Flattener, node: ast.expr, target: ast.expr | None, scope: Scope
+    process: Flattener,
+    node: ast.expr,
+    target: ast.expr | None,
+    scope: Scope,
+    managed: ManagedBlock | None = None,
 ) -> list[ast.stmt]:
-    """Inline a `yield from`, or a plain call that raises."""
+    """Inline a `yield from`, a plain call that raises, or the call of a `@contextmanager`."""
     editor, line, chain = process.editor, node.lineno, scope.chain
     if isinstance(node, ast.YieldFrom):
         callee, call = process.resolver.generator(node, scope.callers[-1])
@@ -154,51 +199,105 @@ def inline_call(
         generators.check_is_generator(callee.function)
     else:
         call = cast("ast.Call", node)
-        callee = cast("Callee", process.raising_callee(call, scope))
-    function, name = callee.function, callee.function.node.name
-    if any(x.function == function for x in scope.callers):
-        editor.reject(call, f"`{name}` is recursive", "write it as a `while` loop")
+        (callee,) = process.resolver.candidates(call.func, scope.callers[-1])
+    function = callee.function
+    if sum(x.function == function for x in scope.callers) >= _MAX_RECURSION:
+        message = f"`{function.node.name}` recurses beyond {_MAX_RECURSION} calls: write a loop"
+        return editor.statements(line, f"raise $RuntimeError({message!r})")  # no handler sees it
     process.helpers[function] = None
     process.calls += 1
     if process.calls > _MAX_CALLS:
         problem = f"`{process.name}` has more than {_MAX_CALLS} calls once they are inlined"
-        process.function.editor.reject(
-            process.function.node, problem, "write repeated calls as a loop"
-        )
-    if (arguments := process.resolver.arguments(call, function)) is None:
-        problem = f"the arguments do not match the parameters of `{name}`"
-        editor.reject(call, problem, "pass each one, without `*`")
+        hint = "write repeated or recursive calls as a loop"
+        process.function.editor.reject(process.function.node, problem, hint)
     after: list[ast.stmt] = []
     if target is not None and not isinstance(target, ast.Name):
         result = editor.fresh("result")
         after = process.block(editor.statements(line, f"$0 = {result}", target), scope)
         target = editor.statement(line, f"{result} = None").targets[0]
-    rebound = {*bound_names(x for statement in function.node.body for x in walk(statement))}
-    hoister = process.hoister(line, {*rebound, *bound_names(walk(call))}, scope)
-    if callee.receiver is not None:
-        callee = callee._replace(receiver=hoister.pin(callee.receiver, is_owner=True))
-    code = process.block(hoister.code, scope)
+    # An alias must not have a name that changes during the call, or that a comprehension captures.
+    parts = (*function.node.body, managed.node if managed else call)
+    hoister = process.hoister(line, {*bound_names(x for it in parts for x in walk(it))}, scope)
+    aliases: dict[str, ast.expr] = {}
+    if callee.receiver is not None and not is_name(callee.receiver, "self"):
+        aliases["self"] = hoister.pin(callee.receiver, is_owner=True)
+        callee = callee._replace(receiver=aliases["self"])
+    code, hoister.code = process.block(hoister.code, scope), []
     # The generators of the spec itself are removed from its class.
     is_removed = function.owner in process.cls.mro and chain != scope.chain
     if isinstance(call.func, ast.Attribute) and not process.resolver.is_super(call.func.value):
         code += [] if is_removed else expect_method(process, callee, line)
-    names, texts = dict[str, str](), dict[str, str]()
-    for parameter, value in arguments.items():
-        same = value.id if isinstance(value, ast.Name) else ""
-        if same in {"self", process.identifier} and rebound.isdisjoint((same, parameter.arg)):
-            names[parameter.arg] = same
-            continue
-        local = names[parameter.arg] = process.declare(parameter.arg, len(chain), function)
-        annotation = process.resolver.annotation(parameter.annotation, function, line)
-        process.sources[local].append(value)
-        if annotation is not None and chain != scope.chain:
-            process.annotations[local] = annotation
-        if (text := known_text(value, scope)) is not None and parameter.arg not in rebound:
-            texts[local] = text
-        code += process.block(editor.statements(line, f"{local} = $0", value), scope)
-    inner = replace(scope, callers=(*scope.callers, callee), chain=chain, texts=texts, handled=None)
-    body = inline_body(process, names, line, inner)
+    callers = (*scope.callers, callee)
+    inner = replace(scope, callers=callers, chain=chain, handled=None, managed=managed)
+    names = _bind_arguments(process, call, hoister, inner, aliases)
+    code += process.block(hoister.code, scope)
+    body = inline_body(process, names, line, inner, aliases)
     return [*code, flat.Inlined(line, function, body, target), *after]
+
+
+def _bind_arguments(
+    process: Flattener, call: ast.Call, hoister: Hoister, scope: Scope, aliases: dict[str, ast.expr]
+) -> dict[str, str]:
+    """Evaluate the arguments; return the local of each parameter that is not added to `aliases`."""
+    function, line, names = scope.callers[-1].function, call.lineno, dict[str, str]()
+    if (arguments := process.resolver.arguments(call, function)) is None:
+        problem = f"the arguments do not match the parameters of `{function.node.name}`"
+        process.editor.reject(call, problem, "pass each one, without `*`")
+    rebound = {*bound_names(x for statement in function.node.body for x in walk(statement))}
+    for parameter, value in arguments.items():
+        name, same = parameter.arg, value.id if isinstance(value, ast.Name) else ""
+        if same in {"self", process.identifier} and rebound.isdisjoint((same, name)):
+            names[name] = same
+        elif name not in rebound and (alias := _alias(process, name, value, hoister, scope)):
+            aliases[name] = alias
+        else:
+            local = names[name] = process.declare(name, scope)
+            annotation = process.resolver.annotation(parameter.annotation, function, line)
+            process.sources[local].append(value)
+            if annotation is not None and function.node in process.generators:
+                process.annotations[local] = annotation
+            text = value.value if isinstance(value, ast.Constant) else process.texts.get(same)
+            if isinstance(text, str) and name not in rebound:
+                process.texts[local] = text
+            hoister.code += process.editor.statements(line, f"{local} = $0", value)
+    return names
+
+
+def _alias(
+    process: Flattener, parameter: str, value: ast.expr, hoister: Hoister, scope: Scope
+) -> ast.expr | None:
+    """Return what replaces a parameter that stands for a generator, or for the owner of one."""
+    function = scope.callers[-1].function.node
+
+    def is_generator(callee: ast.expr) -> bool:
+        found = process.resolver.candidates(callee, scope.callers[-2])
+        return bool(found) and all(has_yield(x.function.node) for x in found)
+
+    def pinned(callee: ast.expr) -> ast.expr:
+        if isinstance(callee, ast.Attribute):
+            return edited(callee, value=hoister.pin(callee.value, is_owner=True))
+        return callee
+
+    # A generator object runs only once, but each `yield from` of its alias would start anew.
+    nodes = walk(function)
+    repeated = all_names(function, *(x for x in nodes if isinstance(x, ast.For | ast.While)))
+    delegated = [x.value for x in nodes if isinstance(x, ast.YieldFrom)]
+    runs_once = repeated.count(parameter) == 1 and any(is_name(x, parameter) for x in delegated)
+    if parameter not in all_names(*delegated) or "super" in all_names(value):
+        return None
+    match value:
+        case ast.Lambda(signature, ast.Call(callee)) if not walk(signature)[1:]:
+            return value if is_generator(callee) else None
+        case ast.Call(callee, arguments, keywords) if runs_once and is_generator(callee):
+            callee, arguments = pinned(callee), [*map(hoister.pin, arguments)]
+            keywords = [edited(x, value=hoister.pin(x.value)) for x in keywords]
+            return edited(value, func=callee, args=arguments, keywords=keywords)
+        case ast.Name() | ast.Attribute() if is_generator(value):
+            return pinned(value)
+        case _ if parameter in _receivers(function) and process.is_fixed(value):
+            return hoister.pin(value, is_owner=True)
+        case _:
+            return None
 
 
 def expect_method(process: Flattener, callee: Callee, line: int) -> list[ast.stmt]:

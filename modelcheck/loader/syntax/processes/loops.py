@@ -12,13 +12,20 @@ from modelcheck.loader.syntax.processes import unwinding
 from modelcheck.loader.syntax.processes.calls import has_star
 from modelcheck.loader.syntax.processes.context import Flattener, Scope
 from modelcheck.loader.syntax.processes.generators import free_names, has_yield
-from modelcheck.loader.syntax.processes.hoisting import eager_nodes
+from modelcheck.loader.syntax.processes.hoisting import Hoister, eager_nodes
 from modelcheck.loader.syntax.processes.objects import Objects
-from modelcheck.loader.syntax.processes.templates import edited
-from modelcheck.loader.syntax.traversal import child_nodes, is_name, unqualified_name, walk
+from modelcheck.loader.syntax.processes.templates import clone, edited, substitute
+from modelcheck.loader.syntax.traversal import (
+    bound_names,
+    child_nodes,
+    is_name,
+    unqualified_name,
+    walk,
+)
 
 _SNAPSHOTS: Final = ("range", "tuple", "list", "sorted")
 _ADAPTERS: Final = ("zip", "enumerate", "reversed")
+_VIEWS: Final = ("items", "keys", "values")
 _PURE: Final = (*_SNAPSHOTS, *_ADAPTERS, "len", "min", "max")
 _DISPLAYS: Final = (ast.List, ast.Set, ast.Dict, ast.ListComp, ast.SetComp, ast.DictComp)
 
@@ -41,13 +48,16 @@ def flatten_for(process: Flattener, node: ast.For, scope: Scope) -> list[ast.stm
     """Return a `while` that saves the position of a `for` in a hidden local."""
     editor, line, items = process.editor, node.lineno, node.iter
     iterables = _iterables(process)
-    if not iterables.is_snapshot(items):
-        problem = f"a `for` that yields needs a snapshot, and `{vars(node)['text']}` is not one"
-        with editor.recovering():
-            editor.reject(items, problem, f"iterate over `tuple({vars(node)['text']})`")
+    hoister = process.hoister(line, {*bound_names(walk(node))}, scope)
+    checks: list[ast.stmt] = []
     kind: Literal["next", "index", "rest"]
     values: ast.expr | None = items if iterables.is_constant(items) else None
     match items:
+        case _ if not iterables.is_snapshot(items):
+            view, collection = _live_items(process, node, hoister, scope)
+            checks = _change_checks(process, collection, hoister, scope)
+            kind, parts, values = "index", (view, collection), None
+            templates = "# = 0", "# < $len($1)", "$2 = $list($0)[#]; # = # + 1", ""
         case ast.Call(ast.Name("range"), [*start, stop]) if (
             len(start) <= 1 and iterables.is_constant(stop) and not has_star(items)
         ):
@@ -78,7 +88,56 @@ def flatten_for(process: Flattener, node: ast.For, scope: Scope) -> list[ast.stm
     loop = editor.statement(line, f"while {test}: {advance}", *parts, node.target)
     loop.body += process.block(node.body, scope)
     loop.orelse = process.block(node.orelse, scope)
-    return [*process.block(editor.statements(line, setup, *parts), scope), loop]
+    vars(loop)["checks"] = checks
+    return [*process.block([*hoister.code, *editor.statements(line, setup, *parts)], scope), loop]
+
+
+def _live_items(
+    process: Flattener, node: ast.For, hoister: Hoister, scope: Scope
+) -> tuple[ast.expr, ast.expr]:
+    """Return the iterable with its collection pinned, and that collection.
+
+    Like CPython's iterator of a list, the loop keeps only the collection and an index.
+    """
+    iterables, root = _iterables(process), ast.Expr(clone(node.iter))
+    inner = root.value
+    match inner:
+        case ast.Call(
+            callee, [items] | [items, ast.Constant()], [] | [ast.keyword(_, ast.Constant())]
+        ) if iterables.is_builtin(callee, ["enumerate"]):
+            inner = items
+        case _:
+            pass
+    match inner:
+        case ast.Call(ast.Attribute(table, name) as method, []) if (
+            name in _VIEWS and not process.resolver.candidates(method, scope.callers[-1])
+        ):
+            inner = table
+        case _:
+            pass
+    is_lazy = isinstance(inner, ast.GeneratorExp)
+    if isinstance(inner, ast.Call):
+        found = process.resolver.candidates(inner.func, scope.callers[-1])
+        is_library = isinstance(process.program.resolve(inner.func, process.editor), str)
+        is_lazy = is_library or any(has_yield(x.function.node) for x in found)
+    if is_lazy:
+        text = vars(node)["text"]
+        problem = f"a `for` that yields needs a collection, and `{text}` may be an iterator"
+        process.editor.reject(node.iter, problem, f"iterate over `tuple({text})`")
+    collection = hoister.pin(hoister.value(inner), is_owner=True)
+    substitute(root, {inner: collection})
+    return root.value, collection
+
+
+def _change_checks(
+    process: Flattener, collection: ast.expr, hoister: Hoister, scope: Scope
+) -> list[ast.stmt]:
+    """Return the code that raises if a dict, set or deque has changed since the loop began."""
+    editor, line = process.editor, collection.lineno
+    members = "(None if $isinstance($0, ($list, $tuple)) else $list($0))"
+    before = hoister.save(editor.expression(line, members, collection))
+    template = f"if {members} != $1: raise $RuntimeError('collection changed during iteration')"
+    return process.block(editor.statements(line, template, collection, before), scope)
 
 
 @dataclass(frozen=True)
@@ -112,7 +171,7 @@ class _Iterables:
                 return "copy" not in self.objects.functions or isinstance(items, ast.Subscript)
             case ast.Call(callee, arguments) if self.is_builtin(callee, _ADAPTERS):
                 return all(map(self.is_snapshot, arguments))
-            case ast.Call(ast.Attribute(table, "items" | "keys" | "values"), []):
+            case ast.Call(ast.Attribute(table, name), []) if name in _VIEWS:
                 return self._is_part_of_constant(table) or isinstance(table, ast.Dict)
             case ast.Call(callee):
                 return self.is_builtin(callee, (*_SNAPSHOTS, "set", "frozenset", "dict"))

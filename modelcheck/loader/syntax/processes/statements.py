@@ -28,9 +28,10 @@ class Suspend(Statement):
 
 @dataclass(eq=False)
 class Inlined(Statement):
-    """The body of a function, in which a `return` assigns `result`."""
+    """The body of a function or of a `with`, in which a `return` assigns `result`."""
 
-    function: Function
+    _fields = ("code",)
+    function: Function | None
     code: list[ast.stmt]
     result: ast.expr | None
 

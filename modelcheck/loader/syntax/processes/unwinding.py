@@ -11,7 +11,7 @@ from modelcheck.lang.processes import Cancelled
 from modelcheck.loader.syntax.processes import generators, inlining
 from modelcheck.loader.syntax.processes import statements as flat
 from modelcheck.loader.syntax.processes.calls import returns_receiver
-from modelcheck.loader.syntax.processes.context import Flattener, Scope
+from modelcheck.loader.syntax.processes.context import Flattener, ManagedBlock, Scope
 from modelcheck.loader.syntax.processes.exceptions import (
     Clause,
     Error,
@@ -45,6 +45,8 @@ _OBSERVING_WITH: Final = _GENERAL_WITH.replace("if not $0", "$0").replace(": rai
 def has_jump(process: Flattener, root: ast.AST, scope: Scope) -> bool:
     """Return whether a statement has a `finally`, or a `raise` that can become a jump."""
     nodes = [*eager_nodes(root)]
+    if any(isinstance(x, ast.ExceptHandler) and _classes(process, x) is None for x in nodes):
+        return False
     try:
         blocks = [_try_block(process, x, scope) for x in nodes if isinstance(x, ast.Try)]
     except SpecError:  # CPython can still run it
@@ -94,14 +96,11 @@ def flatten_raise(
 
 
 def _try_block(process: Flattener, node: ast.Try, scope: Scope) -> TryBlock:
-    """Return what a `try` catches. Raises: `SpecError` (MC380) if that is not certain."""
+    """Return what a `try` catches. Raises: `SpecError` (MC380) if it cannot be flattened."""
     process.exceptions.check_is_self_contained([*node.handlers, *node.finalbody])
     clauses: list[Clause] = []
     for handler in node.handlers:
-        classes = process.exceptions.caught_by(handler.type, process.editor)
-        if classes is None or not _is_global(process, handler.type):
-            hint = "name classes of the top level of a file; test other conditions in the handler"
-            process.editor.reject(handler.type or handler, "cannot tell what this catches", hint)
+        classes = _classes(process, handler) or ()
         if Disabled in classes:
             problem = "a process cannot catch a failed `require`"
             process.editor.reject(handler.type or handler, problem, "test its condition with `if`")
@@ -131,12 +130,34 @@ def flatten_try(process: Flattener, node: ast.Try, scope: Scope) -> list[ast.stm
         body = process.block(rest, replace(scope, blocks=(*scope.blocks, block)))
         final = process.block(node.finalbody, replace(scope, handled=None))
         return [flat.Cleanup(line, body, block, variable, final, process.temporary())]
+    if any(_classes(process, handler) is None for handler in node.handlers):
+        node = edited(node, handlers=[_testing_handler(process, node.handlers)])
     block = TryBlock((Clause((), handles=False),) * len(node.handlers))
     with process.editor.recovering():
         block = _try_block(process, node, scope)
     body = process.block(node.body, replace(scope, blocks=(*scope.blocks, block)))
     handlers = [_handler(process, x, replace(scope, handled=variable)) for x in node.handlers]
     return [flat.Catch(line, body, block, variable, handlers, process.block(node.orelse, scope))]
+
+
+def _classes(process: Flattener, handler: ast.ExceptHandler) -> tuple[Error, ...] | None:
+    is_global = _is_global(process, handler.type)
+    return process.exceptions.caught_by(handler.type, process.editor) if is_global else None
+
+
+def _testing_handler(process: Flattener, handlers: list[ast.ExceptHandler]) -> ast.ExceptHandler:
+    """Return one handler that tests the exception against classes which are computed."""
+    editor, error = process.editor, process.temporary()
+    template = f"try: pass\nexcept $BaseException as {error}: raise"
+    (merged,) = editor.statement(handlers[0].lineno, template).handlers
+    for handler in reversed(handlers):
+        classes = handler.type or editor.expression(handler.lineno, "$BaseException")
+        test = editor.statement(handler.lineno, f"if $isinstance({error}, $0): pass", classes)
+        # This binds the name, and unbinds it again, as the original clause does.
+        again = editor.statement(handler.lineno, "try: raise\nexcept: pass")
+        again.handlers = [edited(handler, type=None)]
+        merged.body = [edited(test, body=[again], orelse=merged.body)]
+    return merged
 
 
 def _handler(process: Flattener, node: ast.ExceptHandler, scope: Scope) -> ast.ExceptHandler:
@@ -181,6 +202,10 @@ def flatten_with(process: Flattener, node: ast.With, scope: Scope) -> list[ast.s
         statement.handlers[0].type.elts = cast("ast.Call", item.context_expr).args
         return process.block([edited(statement, body=body)], scope)
     hoister = process.hoister(line, {*bound_names(walk(node))}, scope)
+    if _is_generator_manager(process, item.context_expr, scope):
+        call = hoister.value(item.context_expr)
+        code = _inline_manager(process, edited(node, body=body), call, scope)
+        return [*process.block(hoister.code, scope), *code]
     manager = _manager(process, item.context_expr, hoister, scope)
     exits = process.resolver.candidates(ast.Attribute(manager, "__exit__"), scope.callers[-1])
     template = _GENERAL_WITH
@@ -200,6 +225,70 @@ def flatten_with(process: Flattener, node: ast.With, scope: Scope) -> list[ast.s
     return process.block([*hoister.code, *code], scope)
 
 
+def _is_generator_manager(process: Flattener, node: ast.expr, scope: Scope) -> bool:
+    """Return whether `node` calls a `@contextmanager`. Raises: `SpecError` for an unusual one."""
+    found = (
+        process.resolver.candidates(node.func, scope.callers[-1]) if type(node) is ast.Call else []
+    )
+    if not any(has_yield(x.function.node) for x in found):
+        return False
+    function, home, _ = found[0].function
+    decorators = [process.program.resolve(x, home) for x in function.decorator_list]
+    nodes = walk(function)
+    first, *others = (x for x in nodes if isinstance(x, ast.Yield | ast.YieldFrom))
+    statements = [*function.body]
+    for statement in statements:  # grows during iteration
+        statements += statement.body if isinstance(statement, ast.Try | ast.With) else ()
+    is_certain = any(getattr(x, "value", None) is first for x in statements) and not any(
+        isinstance(x, ast.Return) and x.lineno <= first.lineno for x in nodes
+    )
+    is_plain = decorators == ["contextlib.contextmanager"] and isinstance(first, ast.Yield)
+    if found[1:] or others or not (is_plain and is_certain):
+        problem = f"`{function.name}` must be a `@contextmanager` with one unconditional `yield`"
+        hint = "it cannot wait: write `yield from` before the `with`, or `try` and `finally`"
+        process.editor.reject(node, problem, hint)
+    return True
+
+
+def _inline_manager(
+    process: Flattener, node: ast.With, call: ast.expr, scope: Scope
+) -> list[ast.stmt]:
+    """Inline a `@contextmanager`, with the body of the `with` in place of its `yield`.
+
+    The body returns the number of its way out, which is taken once the generator has finished.
+    """
+    editor, line, body = process.editor, node.lineno, ast.Module(clone(node.body), [])
+    way = process.temporary()
+    setup, *after = editor.statements(
+        line, f'{way} = -1\nif {way} < 0: raise $RuntimeError("generator didn\'t yield")'
+    )
+    returns: dict[ast.stmt, list[ast.stmt]] = {}
+    for number, jump in enumerate(escapes(body), 1):
+        returns[jump], later = editor.statements(jump.lineno, f"return {number}"), jump
+        if isinstance(jump, ast.Return) and jump.value:
+            result = process.temporary(jump.value)
+            returns[jump][:0] = editor.statements(jump.lineno, f"{result} = $0", jump.value)
+            later = editor.statement(jump.lineno, f"return {result}")
+        after.append(edited(editor.statement(line, f"if {way} == {number}: pass"), body=[later]))
+    substitute(body, returns)
+
+    def flatten(value: ast.expr | None, inner: Scope) -> list[ast.stmt]:
+        hoister, target = process.hoister(line, (), inner), node.items[0].optional_vars
+        value = hoister.save(value or editor.expression(line, "None"))
+        bind = editor.statements(
+            line, f"{way} = 0" + "; $1 = $0" * bool(target), value, target or value
+        )
+        process.sources[getattr(target, "id", way)].append(value)
+        code = process.block([*bind, *body.body], replace(scope, blocks=inner.blocks))
+        return [
+            *process.block(hoister.code, inner),
+            flat.Inlined(line, None, code, cast("ast.Assign", setup).targets[0]),
+        ]
+
+    code = inlining.inline_call(process, call, None, scope, ManagedBlock(node, flatten))
+    return [setup, *code, *process.block(after, scope)]
+
+
 def _manager(process: Flattener, node: ast.expr, hoister: Hoister, scope: Scope) -> ast.expr:
     """Evaluate a context manager, and return an expression that keeps its value."""
     match node:
@@ -212,11 +301,6 @@ def _manager(process: Flattener, node: ast.expr, hoister: Hoister, scope: Scope)
                     node.lineno, "$0", edited(node, value=call)
                 )
                 return manager
-        case ast.Call(function):
-            found = process.resolver.candidates(function, scope.callers[-1])
-            if any(has_yield(x.function.node) for x in found):
-                hint = "write `try` and `finally` here, or a class with `__enter__` and `__exit__`"
-                process.editor.reject(node, "a process cannot yield in a `@contextmanager`", hint)
         case _:
             pass
     return hoister.pin(hoister.value(node), is_owner=True)
