@@ -78,7 +78,7 @@ PROCESS_ANSWERS = {
     "exit_replaces_exception": "",
     "exit_tests_traceback": "ok violated",
     "exit_with_star_parameter": "",
-    "final_field_is_snapshotted": "MC380",
+    "final_field_is_snapshotted": "nobody_is_skipped violated",
     "finally_replaces_exception": "",
     "inherited_private_name": "",
     "local_named_like_global": "ok violated",

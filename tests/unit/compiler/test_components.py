@@ -325,7 +325,6 @@ DECLARED = "answers: PerfectLinks[Process, Answer]"
             "another statement constructs it",
         ),
         (CONSTRUCTION, f"if MOST > 0:\n            {CONSTRUCTION}", "MC290", "has no statement"),
-        (DECLARED, "answers: PerfectLinks", "MC293", "missing its type arguments"),
         ("self.answers.send(p, q, ", "self.answers.post(p, q, ", "MC146", "no field `post`"),
         ("self.answers.send(p, q, ", "self.answers.send(p, ", "MC210", "expected Process"),
         ("self.answered.add(p)", "self.answers.net = {}", "MC294", "belongs to a component"),

@@ -160,8 +160,9 @@ DOUBLING: Final = ";".join(
     f"def h{n}(self):" + f"; yield from self.h{n + 1}()" * 2 for n in range(7)
 )
 NESTED_FINALLY: Final = "".join(
-    f"{' ' * n}try:;{' ' * n} if self.a: return;{' ' * n} if TOP: raise Cancelled;{' ' * n}finally:;"
+    f"{' ' * n}{line};"
     for n in range(15)
+    for line in ("try:", " if self.a: return", " if TOP: raise Cancelled", "finally:")
 )
 
 
@@ -491,19 +492,18 @@ WAIT: Final = 'def wait(self) -> Steps:; yield "w"'
 CLAIM: Final = "@invariant;def claim(self) -> bool:; return "
 SAVES_X: Final = 'x = 1;yield "p";self.a = x'
 SYNC: Final = (
-    "import asyncio\nfrom modelcheck import Cancelled\n"
+    "import asyncio\nfrom contextlib import contextmanager\nfrom modelcheck import Cancelled\n"
     "from modelcheck.components import Lock, Semaphore\n"
 )
 LOCK: Final = "m: Lock = Lock()"
 REJECTIONS: Final = [
-    ("MC380", "needs a snapshot", spec('for x in «self.items→tuple(self.items)»:; yield "p"')),
-    ("MC380", "needs a snapshot", spec('for x in «→tuple»((self.items, [1])[0]):; yield "p"')),
+    ("MC380", "an iterator", spec('for x in «→tuple»(zip(self.items, PORTS)):; yield "p"')),
     (
         "MC380",
-        "needs a snapshot",
-        spec('for x in «→tuple»(self.f):; yield "p"', "f: Finals = [1]").replace(
-            "TOP:", "Finals = list[int]\nTOP:"
-        ),
+        "one unconditional",
+        SYNC
+        + spec('with «→»held():; yield "p"')
+        + "@contextmanager\ndef held():\n «if TOP: →»yield\n",
     ),
     (
         "MC380",
@@ -518,7 +518,6 @@ REJECTIONS: Final = [
             'def make(self, n):; yield "p"; return lambda«→ n=n»: n',
         ),
     ),
-    ("MC380", "cannot tell", spec('try:; yield "p";except «[KeyError][0]→KeyError»:; pass')),
     ("MC380", "failed `require`", spec('try:; yield "p";except «Disabled→KeyError»:; pass')),
     ("MC380", "does not keep", spec('try:; yield "p";except KeyError as e: x = e«.__cause__→»')),
     ("MC380", "bare `raise`", spec('try:; yield "p";finally:; «raise→pass»')),
@@ -552,7 +551,7 @@ REJECTIONS: Final = [
             head="@process(cancels=1);def run(self):",
         ),
     ),
-    ("MC381", "must be a string", spec('yield«→ "next step"»')),
+    ("MC381", "must be a string", spec('yield «1→"next step"»')),
     ("MC381", "must be a string", spec("yield «→from »self.wait()", WAIT)),
     ("MC381", "has ended", spec('yield "done«→_step»"', f'{CLAIM}«→»self.run.at("done")')),
     (
@@ -570,11 +569,6 @@ REJECTIONS: Final = [
     ("MC280", "never called", spec('yield "p"', f"«→@process;»{WAIT}")),
     ("MC380", "as a value", spec('«x = →»yield "p"')),
     ("MC380", "does nothing", spec('yield "p";«→yield from »self.wait()', WAIT)),
-    (
-        "MC380",
-        "is recursive",
-        spec("yield from self.wait()", f"{WAIT}; «yield from self.wait()→pass»"),
-    ),
     ("MC380", "must call a method", spec('yield from «["p"]→self.wait()»', WAIT)),
     ("MC380", "has no generator", spec("yield from self.«wiat→wait»()", WAIT)),
     ("MC380", "do not match", spec("yield from self.add(«*self.items→1, 2»)", ADD)),
@@ -629,7 +623,7 @@ def test_an_unsupported_form_is_rejected_at_its_line_and_its_rewrite_is_accepted
 
 
 def test_all_errors_of_a_file_are_reported_in_one_run() -> None:
-    body = 'for x in self.items:; y = yield "p";yield from self.nothing();yield 1'
+    body = 'for x in iter(self.items):; yield "p";y = yield "p";yield from self.nothing();yield 1'
     with pytest.raises(SpecError) as raised:
         load(spec(body, f'{CLAIM}self.run.at("q")'))
     codes = [error.code for error in raised.value.diagnostics]

@@ -48,6 +48,7 @@ from modelcheck.ir.type_relations import (
     union_members,
 )
 from modelcheck.ir.types import Type
+from modelcheck.lang.processes import iteration_keys
 from modelcheck.loader.errors.typing import NotACondition, TypeMismatch
 from modelcheck.loader.syntax.traversal import located
 from modelcheck.passes.expr_properties import may_choose
@@ -453,8 +454,18 @@ def _flatten_classinfo(node: ast.expr) -> list[ast.expr]:
             return [node]
 
 
+def _lower_iteration_keys(node: ast.Call, scope: Scope, _expected: Type | None) -> Expr:
+    members = union_members(dispatch.lower_expr(node.args[0], scope).type)
+    if any(_container_class(x) is list or _is_tuple_type(x) for x in members):
+        return ex.Literal(False, ty.BOOL, span=scope.span(node))
+    if any(isinstance(member, ty.SetType) for member in members):
+        return _set_constructor_lowering(frozen=True)(node, scope, None)
+    return _lower_tuple_call(node, scope, None)
+
+
 BUILTINS: Final[tuple[tuple[object, CallLowering], ...]] = (
     (len, _lower_len),
+    (iteration_keys, _lower_iteration_keys),
     (all, _all_any_lowering(ex.Quantifier.ALL)),
     (any, _all_any_lowering(ex.Quantifier.ANY)),
     (sum, _lower_sum),

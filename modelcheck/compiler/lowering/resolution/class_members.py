@@ -39,6 +39,7 @@ from modelcheck.ir.types import NEVER, show_type
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.components import is_data
 from modelcheck.lang.marks import Mark, Role
+from modelcheck.lang.processes import processes_of
 from modelcheck.loader.declarations import classes
 from modelcheck.loader.declarations.annotations import (
     UNKNOWN,
@@ -63,7 +64,7 @@ from modelcheck.loader.errors.classes import (
 from modelcheck.loader.errors.expressions import AsynchronousCode, UnsupportedSuper
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.syntax.language_imports import decorator_callee
-from modelcheck.loader.syntax.traversal import module_classes
+from modelcheck.loader.syntax.traversal import module_classes, unqualified_name
 from modelcheck.loader.user_modules import is_component_module
 from modelcheck.source.span import Span
 
@@ -147,6 +148,12 @@ def _is_plain_descriptor(node: ast.FunctionDef, cls: type) -> bool:
     member = vars(cls).get(node.name)
     is_getter = type(member) is property and member.fset is None and member.fdel is None
     return len(node.decorator_list) == 1 and (is_getter or type(member) is staticmethod)
+
+
+def _is_inlined_manager(node: ast.FunctionDef, spec: type) -> bool:
+    """Return whether a method is a `@contextmanager` that a process has inlined."""
+    is_inlined = any(node.name in layout.helpers for layout in processes_of(spec))
+    return is_inlined and [*map(unqualified_name, node.decorator_list)] == ["contextmanager"]
 
 
 def _unknown_decorator_error(node: ast.FunctionDef, unit: UserModule) -> LoweringError:
@@ -445,7 +452,9 @@ class _MemberCollector:
             self.methods[name] = replace(method, mark=Mark(Role.INIT))
             return
         raise_first(check_role(method))
-        if _is_plain_descriptor(node, body.cls):
+        if _is_plain_descriptor(node, body.cls) or _is_inlined_manager(
+            node, self.context.spec_class
+        ):
             self.methods.pop(name, None)
             return
         if (

@@ -118,7 +118,9 @@ class CallResolver:
         found = [x.function.node for x in self.candidates(call.func, caller)]
         if found and all(generators.returns_steps(x) and has_yield(x) for x in found):
             problem = f"`{name}` is a generator, so calling it does nothing"
-            hint = "write `yield from` before the call, in a `@process`"
+            owner = "self." * is_name(getattr(call.func, "value", call), "self")
+            form = f"`yield from {owner}{name}(...)`" if owner else "`yield from` before the call"
+            hint = f"write {form}, in a `@process`"
             self.objects.program.host.reject(call.func, problem, hint)
 
     def check_is_acquired(self, manager: ast.expr, caller: Callee) -> None:

@@ -28,6 +28,7 @@ _SAFE_FUNCTIONS: Final = frozenset(
     {"abs", "all", "any", "bool", "dict", "enumerate", "frozenset", "isinstance", "len", "list"}
     | {"print", "range", "reversed", "set", "sorted", "str", "sum", "super", "tuple", "type"}
     | {"Counter", "copy", "deepcopy", "deque", "expect_method", "oneof", "require"}
+    | {"iteration_keys"}
 )
 _SAFE_METHODS: Final = frozenset(
     {"add", "append", "appendleft", "clear", "copy", "count", "discard", "extend", "get", "items"}

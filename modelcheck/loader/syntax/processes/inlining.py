@@ -121,8 +121,7 @@ def _receivers(code: ast.AST) -> set[str]:
     calls = (x.value for x in walk(code) if isinstance(x, ast.YieldFrom))
     roots = [x.func.value for x in calls if type(x) is ast.Call and type(x.func) is ast.Attribute]
     for root in roots:  # grows during iteration
-        if isinstance(root, ast.Attribute | ast.Subscript):
-            roots.append(root.value)
+        roots += [root.value] if isinstance(root, ast.Attribute | ast.Subscript) else []
     return {root.id for root in roots if isinstance(root, ast.Name)}
 
 
@@ -222,7 +221,7 @@ def inline_call(
     if callee.receiver is not None and not is_name(callee.receiver, "self"):
         aliases["self"] = hoister.pin(callee.receiver, is_owner=True)
         callee = callee._replace(receiver=aliases["self"])
-    code, hoister.code = process.block(hoister.code, scope), []
+    code, hoister.code = process.block(hoister.code, scope), list[ast.stmt]()
     # The generators of the spec itself are removed from its class.
     is_removed = function.owner in process.cls.mro and chain != scope.chain
     if isinstance(call.func, ast.Attribute) and not process.resolver.is_super(call.func.value):

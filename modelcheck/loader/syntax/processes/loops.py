@@ -134,7 +134,7 @@ def _change_checks(
 ) -> list[ast.stmt]:
     """Return the code that raises if a dict, set or deque has changed since the loop began."""
     editor, line = process.editor, collection.lineno
-    members = "(None if $isinstance($0, ($list, $tuple)) else $list($0))"
+    members = "$iteration_keys($0)"
     before = hoister.save(editor.expression(line, members, collection))
     template = f"if {members} != $1: raise $RuntimeError('collection changed during iteration')"
     return process.block(editor.statements(line, template, collection, before), scope)

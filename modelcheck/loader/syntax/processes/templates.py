@@ -28,7 +28,7 @@ _HOMES: Final = {
     "dataclass": "dataclasses",
     **dict.fromkeys(lang.PUBLIC_NAMES, "modelcheck.lang"),
     **dict.fromkeys(
-        (*_LAYOUT_CLASSES, "declare_layouts", "element_type", "expect_method"),
+        (*_LAYOUT_CLASSES, "declare_layouts", "element_type", "expect_method", "iteration_keys"),
         "modelcheck.lang.processes",
     ),
 }

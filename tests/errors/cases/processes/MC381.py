@@ -1,4 +1,4 @@
-"""A label that is used twice."""
+"""A label that is not a string."""
 
 from modelcheck.lang import Spec, Steps, process
 
@@ -10,4 +10,4 @@ class Example(Spec):
     def worker(self) -> Steps:
         yield "write"
         self.count = 1
-        yield "write"  # error: MC381
+        yield 1  # error: MC381
