@@ -93,6 +93,7 @@ CPYTHON: Final = {
     "dict order": (DICT, "a = {2: 0, 1: 0};self.d = a;Y;self.d[0] = 0;Y;assert [*a] == [2, 1, 0]"),
     "zero": ("", "a = Counter([1]);a[1] -= 1;Y;Y;assert len(a) == 1"),
     "wrapped zero": ("", "a = Counter([1]);a[1] = 0;b = (a, 1);Y;assert 1 in b[0]"),
+    "zero if assigned": (COUNTER, "if self.c:; a = self.c.copy(); a[1] -= 1;Y;assert len(a) == 1"),
     "initial zero": ("", "a = Counter({1: 0});Y;assert a"),
     "copied zero": (COUNTER, "self.c[1] -= 1;a = self.c.copy();Y;assert a and not self.c"),
     "zero of a field": (COUNTER, "a = self.c;Y;a[1] -= 1;Y;assert not a and not self.c"),

@@ -191,7 +191,8 @@ class _ZeroCountAnalysis(ForwardAnalysis[DecrementSites]):
 
     def _may_decrement(self, place: st.Place, value: Expr, state: DecrementSites) -> bool:
         """Return whether an assignment may leave an element with a count that is not positive."""
-        if isinstance(place, st.KeyPlace) and isinstance(place.base.type, ty.BagType):
+        containers = union_members(place.base.type) if isinstance(place, st.KeyPlace) else ()
+        if any(isinstance(container, ty.BagType) for container in containers):
             return self._lower_bound(value, state) <= 0
         match value:
             case ex.Store(_, _, count, type_) if isinstance(type_, ty.BagType):
