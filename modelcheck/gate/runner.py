@@ -52,10 +52,7 @@ from modelcheck.runner.progress_log import ProgressLog
 from modelcheck.runner.request import SpecRequest
 from modelcheck.runner.spec_loading import PreparedSpec, RejectedSpec, resolve_single_target
 from modelcheck.runner.spec_runner import SpecContext, SpecRun, run_on_target
-from modelcheck.runner.speculation import (
-    Speculation,
-    check_omitted_handlers,
-)
+from modelcheck.runner.speculation import Speculation, check_omitted_handlers
 from modelcheck.semantics.results.verdict import Limits, Reason, Result, relative_to_constraints
 from modelcheck.source.decoding import TomlValue
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError

@@ -76,6 +76,30 @@ FAILS_FROM_FOUR = """
         return not self.failed
 """
 
+MANIFEST = """\
+[models.default]
+time = "fast"
+result = "success"
+distinctStates = 3
+totalStates = 3
+stateDepth = 2
+holds = ["never_fails"]
+proved = ["never_fails"]
+"""
+
+ATTEMPTS = """\
+from modelcheck import Disabled, Steps, require
+
+def attempt(n: int) -> Steps[bool]:
+    yield "try"
+    is_done = True
+    try:
+        require(n > 0)
+    except Disabled:
+        is_done = False
+    return is_done
+"""
+
 COMPILED = {
     "a lookup that fails": """
     cache: dict[int, int] = {}
@@ -229,6 +253,39 @@ def test_no_verdict_rests_on_a_handler_that_runs(mc: Command, line: str) -> None
     assert code != 0
     assert "MC124" in text or "handler is not compiled" in " ".join(text.split()), text
     assert not re.search(r"(?m)^(proved|holds|violated)", text)
+
+
+@pytest.mark.parametrize(
+    "line", ["assert (yield from attempt(0))", "with suppress(Disabled): require(N < 0)"]
+)
+def test_a_handler_for_a_failed_guard_is_not_omitted(mc: Command, line: str) -> None:
+    Path("attempts.py").write_text(ATTEMPTS, encoding="utf-8")
+    body = f"""
+    @process
+    def work(self) -> Steps:
+        yield "begin"
+        {line}
+
+    @final
+    def may_end(self) -> bool:
+        return True
+
+from contextlib import suppress
+from attempts import attempt
+"""
+    assert "MC124" in mc("bmc --cross-check off", body)[1]
+
+
+def test_a_certificate_without_the_handler_is_rechecked(mc: Command) -> None:
+    assert mc("prove --certificate proof.json", FAILS_FROM_FOUR)[0] == 0
+    assert mc("prove --recheck proof.json", FAILS_FROM_FOUR)[0] == 0
+
+
+def test_the_gate_proves_a_claim_only_if_no_handler_runs(mc: Command) -> None:
+    Path("system.toml").write_text(MANIFEST, encoding="utf-8")
+    code, text = mc("gate", FAILS_FROM_FOUR)
+    assert code == 0, text
+    assert "MC124" in mc("gate", FAILS_FROM_FOUR.replace("N < 4", "N < 2"))[1]
 
 
 def test_an_exception_that_is_saved_needs_the_python_engine(mc: Command) -> None:

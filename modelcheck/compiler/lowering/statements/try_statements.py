@@ -77,15 +77,14 @@ def _lower_generated_try(node: ast.Try, scope: Scope) -> Block:
     if isinstance(node, _Remainder) or _can_desugar(node, scope):
         return dispatch.lower_block(_desugar(node, scope), scope)
     context, span = scope.context, scope.span(node)
-    if node.finalbody or not (context.loaded.presumed_integers or context.loaded.omits_handlers):
+    names = (name for handler in node.handlers for name in assigned_names(handler.body[-1]))
+    flags = [name for name in names if name.startswith(_FLAG_PREFIX) and not origin_of(node)]
+    # Any other handler is the user's.  It may catch `Disabled`, which is not an error in the IR.
+    if not flags or not (context.loaded.presumed_integers or context.loaded.omits_handlers):
         raise LoweringError(TryStatement(span=span))
     context.omitted_handlers[scope.unit.name, node.lineno, node.col_offset] = span
-    for last in (handler.body[-1] for handler in node.handlers):
-        if not origin_of(last):
-            scope.false_flags.update(x for x in assigned_names(last) if x.startswith(_FLAG_PREFIX))
-    body, falls_through = dispatch.lower_block(node.body, scope)
-    rest, falls_through = dispatch.lower_block(node.orelse, scope) if falls_through else ((), False)
-    return (*body, *rest), falls_through
+    scope.false_flags.update(flags)
+    return dispatch.lower_block(node.body, scope)
 
 
 def _can_desugar(node: ast.Try, scope: Scope) -> bool:

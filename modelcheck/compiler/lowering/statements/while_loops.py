@@ -224,9 +224,8 @@ def _may_vary_in_loop(value: ast.expr, loop: ast.While, scope: Scope) -> bool:
             case ast.Name(id=name) if name in names or _is_mutated_in_loop(name, loop, scope):
                 return True
             case ast.Attribute(value=owner, attr=name) if instance := scope.resolve_instance(owner):
-                if (calls_helper and scope.is_self(owner)) or instance.qualified_name(
-                    name
-                ) in fields:
+                is_written = instance.qualified_name(name) in fields
+                if is_written or (calls_helper and scope.is_self(owner)):
                     return True
             case ast.Call(func=ast.Name(id=name)) if name not in {"len", "min", "max"}:
                 return True
