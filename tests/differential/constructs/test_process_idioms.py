@@ -37,6 +37,11 @@ CHANGED = ";except RuntimeError:; self.note(9)"
 
 # The body of the process, other members, and the engine. `;` ends a line.
 IDIOMS = {
+    "a lock named like a field of the library": (
+        "with (yield from self.free.acquire()):; self.note(1)",
+        "free: Lock = Lock()",
+        "native",
+    ),
     "a list that shrinks": (
         "for x in self.items:; yield; self.note(x); self.items.pop(0)",
         "",

@@ -207,7 +207,7 @@ class Exceptions:
     def to_catch(
         self, node: ast.AST, blocks: Sequence[TryBlock], also: Iterable[Error]
     ) -> tuple[Error, ...]:
-        """Return the classes that a real `try` around code must tell apart, subclasses first."""
+        """Return the classes that a real `try` around code must distinguish, subclasses first."""
         if not any(clause.handles for block in blocks for clause in block.clauses):
             return ()
         effects = self._closure(self._effects([(self.program.host, node)]))

@@ -277,7 +277,7 @@ def _alias(
             return edited(callee, value=hoister.pin(callee.value, is_owner=True))
         return callee
 
-    # A generator object runs only once, but each `yield from` of its alias would start anew.
+    # A generator object runs only once, but each `yield from` of its alias would restart it.
     nodes = walk(function)
     repeated = all_names(function, *(x for x in nodes if isinstance(x, ast.For | ast.While)))
     delegated = [x.value for x in nodes if isinstance(x, ast.YieldFrom)]

@@ -148,7 +148,7 @@ class _Iterables:
     variables: Collection[str]
 
     def is_constant(self, node: ast.expr) -> bool:
-        """Return whether evaluating `node` again gives items that no code can tell apart."""
+        """Return whether evaluating `node` again gives items that no code can distinguish."""
         nodes = walk(node)
         items = (
             x for it in nodes if isinstance(it, (ast.Tuple, *_DISPLAYS)) for x in child_nodes(it)

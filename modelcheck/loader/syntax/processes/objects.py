@@ -169,14 +169,23 @@ class Objects:
         if not isinstance(path, ast.Attribute):
             return is_name(path, "self") and not depth
         is_property = any(x.node.decorator_list for x in self.functions.get(path.attr, ()))
+        uses = self._uses[path.attr]
         if is_name(path.value, "self"):
+            uses = [use for use in uses if not self._is_bundled(use)]
             if path.attr in self.cls.processes:
                 return True
             is_property = self.cls.method(path.attr) is not None
         if is_property or self._has_reflection or (depth and self._has_hidden_items(path)):
             return False
-        return self.is_fixed(path.value) and all(
-            self._keeps(x, depth) for x in self._uses[path.attr]
+        return self.is_fixed(path.value) and all(self._keeps(x, depth) for x in uses)
+
+    def _is_bundled(self, use: ast.Attribute) -> bool:
+        """Return whether `use` is `self.name` in a bundled class, which no spec derives from."""
+        classes = (
+            self.program.classes.get(x) for x in self.ancestors(use) if type(x) is ast.ClassDef
+        )
+        return is_name(use.value, "self") and any(
+            x and is_component_file(x.editor.path) for x in classes
         )
 
     @cached_property
