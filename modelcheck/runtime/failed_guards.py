@@ -31,7 +31,7 @@ def caught(classes: _Any = BaseException, *, is_named: bool = False) -> object:
 
 
 def enter_handler(module: str, line: int, column: int) -> None:
-    """Tell the engine that the generated `try` at this position has caught an exception."""
+    """Notify the engine that the generated `try` at this position has caught an exception."""
     if observer := getattr(current_run.get(), "enter_handler", None):
         observer((module, line, column), sys.exception())
 

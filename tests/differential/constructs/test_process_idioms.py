@@ -37,6 +37,11 @@ CHANGED = ";except RuntimeError:; self.note(9)"
 
 # The body of the process, other members, and the engine. `;` ends a line.
 IDIOMS = {
+    "a lookup within a finally": (
+        "try:; self.note(1); x = self.table[5];except KeyError:; yield;finally:; self.note(2)",
+        "",
+        "native",
+    ),
     "a lock named like a field of the library": (
         "with (yield from self.free.acquire()):; self.note(1)",
         "free: Lock = Lock()",

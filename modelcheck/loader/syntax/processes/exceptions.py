@@ -227,12 +227,11 @@ class Exceptions:
             raised.update(
                 x for x in classes if issubclass(x, Exception) and x not in self._definitions
             )
-        caught = [error for error in raised if is_caught(error, blocks)]
-        needed = tuple(x for x in classes if any(issubclass(error, x) for error in caught))
+        caught = [x for x in raised if is_caught(x, blocks) and issubclass(x, tuple(classes))]
+        classes.sort(key=lambda x: -len(x.__mro__))
+        needed = tuple(next(x for x in classes if issubclass(error, x)) for error in caught)
         # A subclass is listed even if it is not expected, lest it take its base's handler.
-        return (
-            *sorted((x for x in classes if issubclass(x, needed)), key=lambda x: -len(x.__mro__)),
-        )
+        return tuple(x for x in classes if issubclass(x, needed))
 
     def _closure(self, effects: _Effects) -> _Effects:
         names = [*effects.callees, *self._operators]
