@@ -19,6 +19,7 @@ from modelcheck.ir.processes import Process
 from modelcheck.ir.stmt import CallStmt, Function
 from modelcheck.ir.temporal import FairKind, Temporal
 from modelcheck.ir.traversal import walk
+from modelcheck.ir.type_relations import is_unassigned
 from modelcheck.ir.types import EnumType, RecordType, SortType, TypeDeclaration, show_type
 from modelcheck.ir.values import format_value, is_frame
 from modelcheck.loader.spec_file import LoadedFile, SpecClass
@@ -157,7 +158,9 @@ def _written_normal_form(module: Typed) -> NormalModule:
     updates = tuple(update for update in normal.init.updates if update[0] not in names)
     written = replace(
         module,
-        named=tuple(x for x in module.named if not is_frame(x.type.name)),
+        named=tuple(
+            x for x in module.named if not (is_frame(x.type.name) or is_unassigned(x.type))
+        ),
         fields=tuple(field for field in module.fields if field.name not in names),
         actions=tuple(
             action for action in module.actions if not module.acting_instance(action.name)

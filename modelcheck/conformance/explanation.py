@@ -13,6 +13,7 @@ from modelcheck.conformance.blame.investigation import Investigation
 from modelcheck.conformance.blame.locations import describe_location
 from modelcheck.conformance.blame.prober import Attempt, Difference
 from modelcheck.conformance.search.problem import SearchStatus
+from modelcheck.ir.processes import DISABLED_FAULT
 from modelcheck.ir.values import format_value, frame_label
 from modelcheck.report.results.conformance import Blocked, Divergence
 from modelcheck.semantics.results.state_analysis import Cause, FalseGuard
@@ -81,7 +82,7 @@ def _guard_lines(case: Investigation, diagnosis: Diagnosis) -> Iterator[str]:
         else:
             yield "no such step is enabled"
         return
-    if not guard.text and (waiting := _waiting_text(case, diagnosis)):
+    if waiting := _waiting_text(case, diagnosis):
         yield waiting
         return
     is_choice, place = guard.text.startswith("oneof("), _place_text(guard.path, guard.line)
@@ -100,11 +101,13 @@ def _guard_lines(case: Investigation, diagnosis: Diagnosis) -> Iterator[str]:
 
 
 def _waiting_text(case: Investigation, diagnosis: Diagnosis) -> str | None:
-    """Return where the instance waits, if the step is that of a process from another label."""
+    """Explain a generated guard: that of a fault, or of a process that is at another label."""
     model = case.prober.model
     action = model.signature.actions[diagnosis.pattern.action or 0].name
-    if case.module is None or (resumed := case.module.resumed(action)) is None:
+    if case.module is None or (resumed := case.module.acting_instance(action)) is None:
         return None
+    if resumed.place.is_fault:
+        return DISABLED_FAULT
     name, label = resumed.process.name, resumed.place.label
     with model.activate():
         frame = getattr(model.view(diagnosis.state), name)

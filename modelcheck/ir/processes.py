@@ -24,7 +24,9 @@ from modelcheck.ir.values import (
 
 BUNDLED_COMPONENTS: Final = "modelcheck/components/"
 """For code that is inlined from this folder, reports give the line of the user's call."""
-DISABLED_FAULT: Final = "the instance has ended, or the budget for this fault is used up"
+DISABLED_FAULT: Final = (
+    "the instance has ended or cannot unwind, or the budget for this fault is used up"
+)
 
 
 def label_identifier(label: str) -> str:

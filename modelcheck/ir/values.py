@@ -98,6 +98,18 @@ def frame_locals(frame: Record) -> dict[str, Value]:
     return locals_
 
 
+def format_frame(frame: Record, before: Record | None = None) -> str:
+    """Return `swap(seen=0)`, without the locals that had the same value `before`."""
+    unchanged = [] if before is None else _local_texts(before)
+    shown = ", ".join(text for text in _local_texts(frame) if text not in unchanged)
+    return format_label(frame_label(frame.type_name) or "") + (shown and f"({shown})")
+
+
+def _local_texts(frame: Record) -> list[str]:
+    locals_ = frame_locals(frame).items()
+    return [f"{name}={format_value(value)}" for name, value in locals_ if not name.startswith("_")]
+
+
 def _is_unassigned(value: Value) -> bool:
     return isinstance(value, Record | Atom) and value.type_name.startswith("_Unassigned")
 
@@ -266,10 +278,8 @@ def format_value(value: Value) -> str:
             return name
         case Record(type_name, names, values) if is_dict_name(type_name):
             return format_value(MapValue(zip(names, values, strict=True)))
-        case Record(type_name) if (label := frame_label(type_name)) is not None:
-            shown = frame_locals(value).items()
-            slots = ", ".join(f"{x}={format_value(y)}" for x, y in shown if not x.startswith("_"))
-            return format_label(label) + (slots and f"({slots})")
+        case Record(type_name) if is_frame(type_name):
+            return format_frame(value)
         case Record(type_name, _, values):
             name = "" if is_tuple(type_name) else type_name
             return f"{name}({', '.join(map(format_value, values))})"

@@ -79,7 +79,8 @@ def failed_step_span(module: Module, error: Violated) -> Span:
     steps = error.trace.steps
     last = steps[-1].action
     if last and (resumed := module.resumed(last, steps[-1].arguments, steps[-2].state)):
-        path, line = resumed.place.sites[-1]
+        sites = resumed.place.sites  # The message cites a line in the file of the process.
+        path, line = [site for site in sites if site[0] == sites[0][0]][-1]
         return Span(path, line, 1, line, 1)
     span = module.init.span if last is None else module.action(last).function.span
     cited = re.search(r"\(line (\d+)\)$", error.message or "")

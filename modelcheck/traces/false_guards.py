@@ -46,6 +46,7 @@ _PURE_CALL: Final = re.compile(
     r"|startswith|str|sum|the|total|tuple|type|values|zip|[A-Z]\w*"
 )
 """The builtins, methods of containers and constructors that change nothing."""
+_GENERATED_NAME: Final = re.compile(r"\b_|__|_\d+\b")
 _OPERATORS: Final[dict[type[ast.cmpop], str]] = {
     ast.Eq: "==",
     ast.NotEq: "!=",
@@ -102,7 +103,8 @@ def explain_assertion(
             if _is_pure(copy, functions) and not _evaluate(copy.test, scope):
                 found = _ClauseExplainer(show, parse, path).deciding_clauses(copy.test, scope)
                 clauses = tuple(islice(found, _MAX_CLAUSES))
-    return FalseGuard(path, entry.tb_lineno, source_text(copies[0].test, path), clauses)
+    text = source_text(copies[0].test, path)
+    return FalseGuard(path, entry.tb_lineno, text, clauses) if text else None
 
 
 def _is_pure(statement: ast.Assert, functions: Sequence[ast.FunctionDef]) -> bool:
@@ -205,6 +207,8 @@ class _ClauseExplainer:
         """Yield the atomic clauses that decide the truth of `node`."""
         is_true = bool(_evaluate(node, scope))
         match node:
+            case _ if not source_text(node, self._path):
+                pass
             case ast.BoolOp(values=[ast.Call() as call, *_]) if _has_no_text(call):
                 yield self._query_clause(node, call, scope)
             case ast.Call(function) if _has_no_text(function):
@@ -414,8 +418,9 @@ def source_text(node: ast.expr, path: str) -> str:
         if len(lines) >= origin.end_line:
             text = text_at(SourceFile(origin.path, "".join(lines)), origin)
             return escape_controls(ast.unparse(ast.parse(f"({text})")) if "\n" in text else text)
-    if is_generated(node):  # It is inlined from outside the spec's folder.
-        return escape_controls(ast.unparse(node))
+    if is_generated(node):  # It may be inlined from outside the spec's folder.
+        text = escape_controls(ast.unparse(node))
+        return "" if _GENERATED_NAME.search(text) else text
     if node.lineno != node.end_lineno:  # The node itself may have generated parts.
         text = ast.get_source_segment("".join(linecache.getlines(path)), node)
         return escape_controls(ast.unparse(ast.parse(f"({text})")))

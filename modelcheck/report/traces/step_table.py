@@ -11,7 +11,7 @@ from pathlib import PurePath
 from typing import Final, TypeAlias
 
 from modelcheck.ir.module import Module, Typed
-from modelcheck.ir.values import format_value
+from modelcheck.ir.values import format_frame, format_value
 from modelcheck.report import terminal
 from modelcheck.report.phrases import cycle_shift_text, state_text
 from modelcheck.report.traces.choice_labels import (
@@ -208,7 +208,7 @@ def _changes_cell(
         visible = visible_changes(module, before, step)
         changes = [change_text(x, width) for x in visible if not actor or x.place != actor.name]
         if len(changes) < len(visible):
-            changes.append(_wrap_hanging(arrival_text(module, step), width))
+            changes.append(_wrap_hanging(arrival_text(module, step, before), width))
         lines += changes if changes or events else ["nothing"]
     if step.error is not None:
         error = _wrap_hanging(f"error: {step.error}", width)
@@ -216,11 +216,15 @@ def _changes_cell(
     return "\n".join(lines)
 
 
-def arrival_text(module: Module, step: Step) -> str:
-    """Return where a step leaves the process that takes it, as `at swap(seen=0)`; else ""."""
+def arrival_text(module: Module, step: Step, before: Step | None = None) -> str:
+    """Return where a step leaves the process that takes it, as `at swap(seen=0)`; else "".
+
+    Given the step `before`, it has only the locals that have changed.
+    """
     actor = module.acting_instance(step.action, step.arguments)
     after = (x for x in module.instances(step.state) if actor and x.name == actor.name)
-    return "".join(f"at {format_value(instance.frame)}" for instance in after)
+    frames = {x.name: x.frame for x in module.instances(before.state)} if before else {}
+    return "".join(f"at {format_frame(x.frame, frames.get(x.name))}" for x in after if x.frame)
 
 
 def _initial_state_fields(module: Typed, step: Step, width: int) -> list[str]:

@@ -92,8 +92,33 @@ def test_the_diagram_labels_the_writes_on_which_processes_race(field: str) -> No
 
 def test_a_trace_has_no_loop_slot_or_hidden_local(mc: Mc) -> None:
     text = mc("check trace_shows_bookkeeping.py")
-    assert 'at db_read(key="k")' in text
+    assert 'at cache_get(key="k")' in text
     assert "pick(" not in text
+
+
+def test_a_local_is_shown_when_it_changes(mc: Mc) -> None:
+    assert "at db_read 4" in mc("check trace_shows_bookkeeping.py")
+    edit("trace_shows_bookkeeping.py", 'yield "db_read"', 'key = "j"; yield "db_read"')
+    assert 'at db_read(key="j")' in mc("check trace_shows_bookkeeping.py")
+
+
+@pytest.mark.parametrize("check", ["require", "assert"])
+def test_a_condition_that_yields_shows_no_temporary(mc: Mc, check: str) -> None:
+    statement = f"{check}(self.last is not None or (yield from self.get(key)) > 1)"
+    edit("trace_shows_bookkeeping.py", "import Spec", "import require, Spec")
+    edit("trace_shows_bookkeeping.py", "self.last = (key, value)", statement)
+    assert "violated" in (text := mc("check trace_shows_bookkeeping.py"))
+    assert "_temp" not in text
+
+
+def test_an_error_in_inlined_code_names_the_file_of_its_line(mc: Mc) -> None:
+    edit("gates.py", "require(self", "assert (self")
+    assert "evaluation odd_labels.py:" in mc("check odd_labels.py")
+
+
+def test_a_logged_fault_beyond_its_budget_shows_no_generated_guard(mc: Mc) -> None:
+    Path("log.jsonl").write_text('{"event": "call_cancel", "c": 1}\n' * 2)
+    assert "budget for this fault" in mc("conform interrupted.py log.jsonl")
 
 
 def test_a_choice_in_a_helper_has_the_written_name(mc: Mc) -> None:
@@ -148,6 +173,16 @@ def test_code_from_another_file_has_its_own_lines_and_names(mc: Mc, field: str) 
         "at enter gate gates.py:15 require(self.inside + size <= LIMIT) gates.py:17 "
         "self.inside + size <= LIMIT is false: 2 <= 1"
     ) in mc("check odd_labels.py")
+
+
+def test_doc_omits_the_type_of_an_unassigned_local(mc: Mc) -> None:
+    assert "## Processes" in (text := mc("doc interrupted.py"))
+    assert "_Unassigned" not in text
+
+
+def test_the_help_for_a_stored_exception_is_about_exceptions(mc: Mc) -> None:
+    add_field("interrupted.py", "    error: TimeoutError | None = None\n")
+    assert "raise and catch an exception" in mc("check interrupted.py")
 
 
 def test_a_label_stays_text(mc: Mc) -> None:

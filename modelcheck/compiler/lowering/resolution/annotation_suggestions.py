@@ -50,6 +50,8 @@ def suggest_annotation(annotation: object) -> str:
         return "use a concrete type; only helpers may be generic"
     if isinstance(annotation, type) and issubclass(annotation, Enum):
         return _enum_hint(annotation)
+    if isinstance(annotation, type) and issubclass(annotation, BaseException):
+        return "compiled code can raise and catch an exception, but not store it or read its fields"
     if isinstance(annotation, NewType):
         return f"write `{annotation.__name__} = ...` with the underlying type, without `NewType`"
     for unsupported, hint in _REPLACEMENTS.items():
