@@ -75,6 +75,17 @@ def _loop_name(line: int, column: int) -> str:
     return f".for{line}:{column}"  # not an identifier, so no local has this name
 
 
+def _fork(items: PyObject) -> PyObject:
+    """Copy an iterator and those that it wraps, by the pickle protocol, but share collections."""
+    if not hasattr(items, "__next__"):
+        return items
+    create, arguments, *state = items.__reduce__()
+    fork = create(*map(_fork, arguments))
+    if state and state[0] is not None:
+        fork.__setstate__(state[0])
+    return fork
+
+
 def _read_slot(frame: FrameType, slot: Slot) -> object:
     if slot.loop is None:
         return frame.f_locals.get(slot.name, UNASSIGNED)
@@ -82,7 +93,8 @@ def _read_slot(frame: FrameType, slot: Slot) -> object:
     if loop is None:
         return UNASSIGNED
     if slot.kind == "rest":
-        return tuple(islice(loop.items, loop.count, None))
+        taken = 0 if isinstance(loop.items, Iterator) else loop.count
+        return tuple(islice(_fork(loop.items), taken, None))
     return loop.count + (loop.items.start if slot.kind == "next" else 0)
 
 

@@ -100,7 +100,7 @@ def frame_locals(frame: Record) -> dict[str, Value]:
 
 def format_frame(frame: Record, before: Record | None = None) -> str:
     """Return `swap(seen=0)`, without the locals that had the same value `before`."""
-    unchanged = [] if before is None else _local_texts(before)
+    unchanged = () if before is None else _local_texts(before)
     shown = ", ".join(text for text in _local_texts(frame) if text not in unchanged)
     return format_label(frame_label(frame.type_name) or "") + (shown and f"({shown})")
 

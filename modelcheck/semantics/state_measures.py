@@ -200,7 +200,8 @@ def suggest_constraint(
     for measure, limit in limits.items():
         for step in measure.path:
             if isinstance(step, Attribute) and (local := written_name(step.name)) != step.name:
-                note = f"# No constraint can read `{local}` in `{measure.field}`: make it a field."
+                what = "an operand that waits" if step.name.startswith("temp") else f"`{local}`"
+                note = f"# No constraint can read {what} in `{measure.field}`: make it a field."
                 return ConstraintSuggestion((note,))
         sorts = sorts_in(*_types_at(types[measure.field], measure.path))
         if sorts and measure.quantity is not Quantity.SIZE:

@@ -185,6 +185,12 @@ def test_the_help_for_a_stored_exception_is_about_exceptions(mc: Mc) -> None:
     assert "raise and catch an exception" in mc("check interrupted.py")
 
 
+def test_a_growing_temporary_is_not_taken_for_a_local(mc: Mc) -> None:
+    loop = "while True: value += yield from self.get(key)"
+    edit("trace_shows_bookkeeping.py", "self.last = (key, value)", loop)
+    assert "operand" in mc("check trace_shows_bookkeeping.py --max-states 300")
+
+
 def test_a_label_stays_text(mc: Mc) -> None:
     assert r'<i>"a"|{b}\né *) `c`' in mc("check odd_labels.py")
     assert "#60;i#62;#34;a#34;#124;" in mc("check odd_labels.py --report mermaid")
