@@ -70,6 +70,11 @@ every_spec = pytest.mark.parametrize("path", BOUNDED_SPECS, ids=lambda path: pat
 INT_ENCODINGS: Final = (BitVectorEncoding(), UnboundedIntEncoding())
 
 
+def encodings_for(path: Path) -> Sequence[IntEncoding]:
+    """Return the encodings that fit a spec: a plain `int` in a bundled lock is no bit vector."""
+    return INT_ENCODINGS[path.stem in {"condition_variable", "connection_pool"} :]
+
+
 def assert_encoding_agrees(
     module: Module, encoding: IntEncoding, states: Sequence[ExpandedState], count: int
 ) -> None:
@@ -86,7 +91,7 @@ def assert_encoding_agrees(
 @every_spec
 def test_the_encoding_of_a_spec_has_its_states_and_steps(path: Path) -> None:
     spec = cached_state_space(path, main_spec_name(path))
-    for encoding in INT_ENCODINGS:
+    for encoding in encodings_for(path):
         assert_encoding_agrees(spec.module, encoding, spec.first_states(POOL_SIZE), STATES)
 
 
@@ -98,7 +103,7 @@ def test_the_encoding_of_a_variant_has_its_changed_steps(path: Path) -> None:
         if IS_FUZZING or differs_from_base(module, base):
             states = cached_state_space(path, name).first_states(POOL_SIZE)
             compared = module if IS_FUZZING else variant_diff(module, base)
-            assert_encoding_agrees(compared, BitVectorEncoding(), states, VARIANT_STATES)
+            assert_encoding_agrees(compared, encodings_for(path)[0], states, VARIANT_STATES)
 
 
 def encode_generated(generated: GeneratedSpec, folder: Path, number: int) -> SymbolicSystem:
