@@ -83,13 +83,15 @@ def test_a_walk_agrees_with_the_interpreter_and_survives_saving(path: Path) -> N
         {place.action for place in process.places if place.action}
         for process in stepper.module.processes
     ]
+    # A generated fault is listed only while it is enabled.
+    faults = {f"{x.name}_{fault}" for x in stepper.module.processes for fault, _ in x.faults}
     for position in end.path:
         expected = [*successors(stepper.module, position.state or ())]
         assert [each.step for each in position.steps] == expected
         enabled = {(each.step.action, each.process) for each in position.steps}
         disabled = {(each.action, each.process) for each in position.disabled}
         listed = {name for name, _ in enabled | disabled}
-        assert listed.union(*process_actions) == {*stepper.action_indexes}
+        assert listed.union(faults, *process_actions) == {*stepper.action_indexes}
         assert all(listed & actions for actions in process_actions)
         assert not {each for each in enabled & disabled if each[1] is not None}
         assert not [each for each in position.claims if each.is_violated]
