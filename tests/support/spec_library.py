@@ -21,7 +21,7 @@ EXPORTABLE_SPECS: Final = [
 """The specs that have a finite TLA+ export; Tendermint's rounds are unbounded."""
 
 _UNBOUNDED: Final = {
-    *("condition_variable", "connection_pool", "multi_paxos", "raft_messages"),
+    *("multi_paxos", "raft_messages"),
     *("echo_broadcast", "fifo_numbers", "isis_priorities", "sequencer", "vector_clocks"),
 }
 BOUNDED_SPECS: Final = [
