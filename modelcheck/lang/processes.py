@@ -234,9 +234,9 @@ def expect_method(receiver: object, cls: type, name: str) -> None:
 
 def iteration_keys(collection: Iterable[object]) -> object:
     """Return what must not change while a `for` iterates over a collection; for a list, nothing."""
-    if isinstance(collection, list | tuple):
-        return False
-    return frozenset(collection) if isinstance(collection, set | frozenset) else tuple(collection)
+    if isinstance(collection, (list, tuple)):
+        return ()
+    return frozenset(collection) if isinstance(collection, (set, frozenset)) else tuple(collection)
 
 
 def declare_layouts(cls: type, seen: tuple[str, ...], *layouts: ProcessLayout) -> None:

@@ -72,8 +72,8 @@ IDIOMS = {
         "",
         None,
     ),
-    "a deque that rotates": (
-        f"try:; for k in self.line:;  yield;  self.line.rotate(1){CHANGED}",
+    "a deque that grows": (
+        f"try:; for k in self.line:;  yield;  self.line.append(1){CHANGED}",
         "",
         "native",
     ),
@@ -93,7 +93,10 @@ IDIOMS = {
         "native",
     ),
     "jumps out of a manager": (
-        "for k in range(3):; with self.held(k):;  yield;  if k == 0: continue;  break; self.note(5)",
+        (
+            "for k in range(3):; with self.held(k):;  yield;  if k == 0: continue;  break"
+            "; self.note(5)"
+        ),
         MANAGER,
         "native",
     ),
@@ -119,12 +122,18 @@ IDIOMS = {
         "native",
     ),
     "a lock in a local": (
-        "k = 0;m = self.locks[k];k = 1;with (yield from m.acquire()):; self.note(k + self.locks[0].is_held)",
+        (
+            "k = 0;m = self.locks[k];k = 1;with (yield from m.acquire()):"
+            "; self.note(k + self.locks[0].is_held)"
+        ),
         "",
         "native",
     ),
     "a computed class": (
-        "kinds = (OSError, EOFError);for k in range(2):; try:;  yield;  raise EOFError; except kinds[k]:;  self.note(1); except Exception:;  self.note(2)",
+        (
+            "kinds = (OSError, EOFError);for k in range(2):; try:;  yield;  raise EOFError"
+            "; except kinds[k]:;  self.note(1); except Exception:;  self.note(2)"
+        ),
         "",
         "python",
     ),
@@ -160,3 +169,9 @@ def test_recursion_beyond_the_limit_does_not_hold(tmp_path, capsys):
     result = report(path, capsys)
     assert result["exit_code"] != 0
     assert "recurses beyond 5 calls" in json.dumps(result)
+
+
+def test_no_handler_sees_a_change_that_keeps_the_size_of_a_deque(tmp_path):
+    body = f"try:; for k in self.line:;  yield;  self.line[1] = 5{CHANGED}"
+    (path := tmp_path / "spec.py").write_text(source(body, ""))
+    assert run(["check", str(path), "--cross-check", "off"]) == 75

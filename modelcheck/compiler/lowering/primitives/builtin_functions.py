@@ -457,7 +457,9 @@ def _flatten_classinfo(node: ast.expr) -> list[ast.expr]:
 def _lower_iteration_keys(node: ast.Call, scope: Scope, _expected: Type | None) -> Expr:
     members = union_members(dispatch.lower_expr(node.args[0], scope).type)
     if any(_container_class(x) is list or _is_tuple_type(x) for x in members):
-        return ex.Literal(False, ty.BOOL, span=scope.span(node))
+        return ex.ListLiteral(
+            (), ty.ListType(ty.BOOL, kind=ty.ListKind.TUPLE), span=scope.span(node)
+        )
     if any(isinstance(member, ty.SetType) for member in members):
         return _set_constructor_lowering(frozen=True)(node, scope, None)
     return _lower_tuple_call(node, scope, None)

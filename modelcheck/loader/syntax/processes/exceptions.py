@@ -309,7 +309,7 @@ class Exceptions:
             case "dataclasses.replace":
                 callees.update(CONSTRUCTORS)
             case "builtins.next":
-                implicit.add(StopIteration)
+                implicit.update([] if call.args[1:] else [StopIteration])
             case "modelcheck.lang.fail":
                 implicit.add(Failure)
             case str(full) if full.rpartition(".")[2] in _SAFE_FUNCTIONS or self.resolve(

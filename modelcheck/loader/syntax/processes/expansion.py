@@ -152,7 +152,8 @@ class _Expander:
         process = self._process(cls, name)
         while (cls, name) not in self.graphs:
             graph = ProcessGraph(process, handles.thrown_exceptions(process))
-            unassigned = {process.slots[x].name for x in graph.unassigned}.union(process.unassigned)
+            slots = (process.slots[x] for x in graph.unassigned)
+            unassigned = {x.name for x in slots if x.kind == "local"}.union(process.unassigned)
             if len(unassigned) == len(process.unassigned):
                 self.graphs[cls, name] = graph
             else:  # their reads may now reach a handler

@@ -248,6 +248,9 @@ def lasting_closures(function: ast.FunctionDef) -> Iterator[ast.expr]:
             callee = unqualified_name(node.func)
             if callee in _CONSUMERS or (node in consumed and callee in {"map", "filter"}):
                 consumed.update((*node.args, *(x.value for x in node.keywords if x.arg == "key")))
+        elif isinstance(node, ast.YieldFrom):  # `lambda: self.fetch(key)` is inlined
+            lambdas = (x for x in walk(node) if isinstance(x, ast.Lambda))
+            consumed.update(x for x in lambdas if type(x.body) is ast.Call and not x.args.args)
         elif isinstance(node, ast.For):
             consumed.add(node.iter)
         elif isinstance(node, ast.Lambda | ast.GeneratorExp) and node not in consumed:

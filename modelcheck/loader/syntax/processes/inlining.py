@@ -77,6 +77,13 @@ def inline_body(
     if function.node in process.generators and _may_see_stop_iteration(process, code, scope):
         convert = "except $StopIteration: raise $RuntimeError('generator raised StopIteration')"
         code.body = [edited(editor.statement(line, f"try: pass\n{convert}"), body=code.body)]
+    elif (
+        scope.managed
+        and _may_see_stop_iteration(process, code, scope)
+        and process.exceptions.may_raise(code, StopIteration)
+    ):
+        problem = "a `@contextmanager` in a process cannot raise `StopIteration`"
+        function.editor.reject(function.node, problem, "give `next` a default")
     end = (function.editor is editor and function.node.end_lineno) or line
     body = [*code.body, editor.statement(end, "return")]
     # A call starts with unassigned locals, whatever an earlier call has left.
@@ -128,6 +135,12 @@ def _receivers(code: ast.AST) -> set[str]:
 def _forward_paths(process: Flattener, code: ast.Module, scope: Scope) -> None:
     """Replace a local such as `lock = self.locks[k]` by that path: a reference is not compiled."""
     receivers = _receivers(code) & process.single_stores
+    for _, query in process.objects.code if receivers else ():
+        match query:
+            case ast.Call(ast.Attribute(attr="local"), [ast.Constant(queried), _]):
+                receivers -= {x for x, slot in process.slots.items() if slot.name == queried}
+            case _:
+                pass
     for block in [*scope_blocks(code.body)] if receivers else ():
         for node in [*block]:
             match node:
@@ -172,7 +185,7 @@ def _guard_own_ends(process: Flattener, code: ast.AST) -> None:
             other = editor.fresh("_other")
             template = f"{other} = $0\nif {other} == {me}: raise $RuntimeError({problem!r})"
             check = editor.statements(node.lineno, template, call.identifier)
-            process.flattened[check[-1], None] = check[-1:]  # no handler may hide it
+            vars(check[-1])["is_guard"] = True
             substitute(node, {call.identifier: editor.expression(node.lineno, other)})
             substitute(code, {statements[node]: [*check, statements[node]]})
             continue
@@ -277,6 +290,13 @@ def _alias(
             return edited(callee, value=hoister.pin(callee.value, is_owner=True))
         return callee
 
+    def deferred(node: ast.expr) -> ast.expr:
+        if not (isinstance(node, ast.Call) and is_generator(node.func)):
+            return hoister.pin(node)
+        callee, arguments = pinned(node.func), [*map(deferred, node.args)]
+        keywords = [edited(x, value=deferred(x.value)) for x in node.keywords]
+        return edited(node, func=callee, args=arguments, keywords=keywords)
+
     # A generator object runs only once, but each `yield from` of its alias would restart it.
     nodes = walk(function)
     repeated = all_names(function, *(x for x in nodes if isinstance(x, ast.For | ast.While)))
@@ -287,10 +307,8 @@ def _alias(
     match value:
         case ast.Lambda(signature, ast.Call(callee)) if not walk(signature)[1:]:
             return value if is_generator(callee) else None
-        case ast.Call(callee, arguments, keywords) if runs_once and is_generator(callee):
-            callee, arguments = pinned(callee), [*map(hoister.pin, arguments)]
-            keywords = [edited(x, value=hoister.pin(x.value)) for x in keywords]
-            return edited(value, func=callee, args=arguments, keywords=keywords)
+        case ast.Call(callee) if runs_once and is_generator(callee):
+            return deferred(value)
         case ast.Name() | ast.Attribute() if is_generator(value):
             return pinned(value)
         case _ if parameter in _receivers(function) and process.is_fixed(value):

@@ -86,6 +86,8 @@ def flatten_for(process: Flattener, node: ast.For, scope: Scope) -> list[ast.stm
         if target in process.single_stores:
             process.bounds[target] = editor.expression(line, "$element_type($0)", values)
     loop = editor.statement(line, f"while {test}: {advance}", *parts, node.target)
+    if not isinstance(node.target, ast.Name):  # unpacking may raise
+        loop.body[:1] = process.block(loop.body[:1], scope)
     loop.body += process.block(node.body, scope)
     loop.orelse = process.block(node.orelse, scope)
     vars(loop)["checks"] = checks
@@ -136,8 +138,15 @@ def _change_checks(
     editor, line = process.editor, collection.lineno
     members = "$iteration_keys($0)"
     before = hoister.save(editor.expression(line, members, collection))
-    template = f"if {members} != $1: raise $RuntimeError('collection changed during iteration')"
-    return process.block(editor.statements(line, template, collection, before), scope)
+    resized, replaced = editor.statements(
+        line,
+        f"if $len({members}) != $len($1): raise $RuntimeError('changed size during iteration')\n"
+        f"if {members} != $1: raise $RuntimeError('changed during iteration: loop over a copy')",
+        collection,
+        before,
+    )
+    # What CPython does at the same size depends on how it was changed, so no handler sees that.
+    return [*process.block([resized], scope), replaced]
 
 
 @dataclass(frozen=True)
@@ -170,7 +179,10 @@ class _Iterables:
             case ast.Subscript(slice=ast.Slice()) | ast.Call(ast.Attribute(attr="copy"), []):
                 return "copy" not in self.objects.functions or isinstance(items, ast.Subscript)
             case ast.Call(callee, arguments) if self.is_builtin(callee, _ADAPTERS):
-                return all(map(self.is_snapshot, arguments))
+                is_strict = any(
+                    keyword.arg != "start" for keyword in items.keywords
+                )  # it raises late
+                return not is_strict and all(map(self.is_snapshot, arguments))
             case ast.Call(ast.Attribute(table, name), []) if name in _VIEWS:
                 return self._is_part_of_constant(table) or isinstance(table, ast.Dict)
             case ast.Call(callee):

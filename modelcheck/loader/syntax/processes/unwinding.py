@@ -148,7 +148,8 @@ def _classes(process: Flattener, handler: ast.ExceptHandler) -> tuple[Error, ...
 def _testing_handler(process: Flattener, handlers: list[ast.ExceptHandler]) -> ast.ExceptHandler:
     """Return one handler that tests the exception against classes which are computed."""
     editor, error = process.editor, process.temporary()
-    template = f"try: pass\nexcept $BaseException as {error}: raise"
+    # Any class may be named, so operands of the wrong type count too.
+    template = f"try: pass\nexcept ($BaseException, $TypeError) as {error}: raise"
     (merged,) = editor.statement(handlers[0].lineno, template).handlers
     for handler in reversed(handlers):
         classes = handler.type or editor.expression(handler.lineno, "$BaseException")
@@ -263,10 +264,11 @@ def _inline_manager(
         line, f'{way} = -1\nif {way} < 0: raise $RuntimeError("generator didn\'t yield")'
     )
     returns: dict[ast.stmt, list[ast.stmt]] = {}
+    results: list[str] = []
     for number, jump in enumerate(escapes(body), 1):
         returns[jump], later = editor.statements(jump.lineno, f"return {number}"), jump
         if isinstance(jump, ast.Return) and jump.value:
-            result = process.temporary(jump.value)
+            results.append(result := process.temporary(jump.value))
             returns[jump][:0] = editor.statements(jump.lineno, f"{result} = $0", jump.value)
             later = editor.statement(jump.lineno, f"return {result}")
         after.append(edited(editor.statement(line, f"if {way} == {number}: pass"), body=[later]))
@@ -286,7 +288,8 @@ def _inline_manager(
         ]
 
     code = inlining.inline_call(process, call, None, scope, ManagedBlock(node, flatten))
-    return [setup, *code, *process.block(after, scope)]
+    # Liveness does not see that a result is read only on its own way out.
+    return [flat.Unbind(line, (*results,)), setup, *code, *process.block(after, scope)]
 
 
 def _manager(process: Flattener, node: ast.expr, hoister: Hoister, scope: Scope) -> ast.expr:
