@@ -115,3 +115,35 @@ def test_without_the_whole_graph_it_never_holds(mc, tmp_path):
         assert mc("check", PARTIAL, *STUCK, *options)[0] == ExitCode.INCONCLUSIVE
     code, text = mc("simulate", PARTIAL, *STUCK)
     assert (code, "use `mc check --property stuck`" in text) == (ExitCode.USAGE, True)
+
+
+SPIN_LOCKS = """\
+from modelcheck.lang import *
+class S(Spec):
+    held: frozenset[int] = frozenset()
+    b: bool = False
+    @process
+    def clock(self) -> Steps:
+        while True:
+            yield "tick"
+            self.b = not self.b
+    @process(range(2))
+    def p(self, t: int) -> Steps:
+        yield "first"
+        require(t not in self.held)
+        self.held |= {t}
+        while True:
+            yield "second"
+            if 1 - t not in self.held:
+                break
+        self.held |= {1 - t}
+        yield "release"
+        self.held = frozenset()
+"""
+
+
+def test_a_retry_loop_before_further_steps_is_not_an_idle_server(mc, tmp_path):
+    (path := tmp_path / "spin_locks.py").write_text(SPIN_LOCKS)
+    code, text = mc("check", path, *PYTHON, *STUCK)
+    assert code == ExitCode.LIVENESS
+    assert "`p[0] at second` and `p[1] at second` are blocked forever" in text

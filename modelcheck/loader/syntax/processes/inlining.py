@@ -322,9 +322,14 @@ def _template(label: ast.expr) -> str:
 
 
 def _mark_servers(body: Sequence[ast.stmt]) -> None:
-    """Mark each top-level `while True:`, also within a `try` or a `with`."""
-    for node in body:
-        if generators.is_endless(node):
+    """Mark each top-level `while True:`, also within a `try` or a `with`.
+
+    A loop with further steps after it in its block is a retry loop, and is not marked.
+    """
+    for index, node in enumerate(body, 1):
+        later = (x for statement in body[index:] for x in ast.walk(statement))
+        steps = (x for x in later if isinstance(x, ast.Yield | ast.YieldFrom))
+        if generators.is_endless(node) and not any(steps):
             vars(node)["is_server"] = True
         elif isinstance(node, ast.Try | ast.With):
             _mark_servers(node.body)
