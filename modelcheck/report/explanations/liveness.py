@@ -249,12 +249,15 @@ def spin_advice(module: Module, loop: verdicts.LassoLoop) -> Iterator[tuple[str,
         if instance is None or witness.spin is None or not witness.spin.exits:
             continue
         name, handle, parameter, key = f"{witness.name}_succeeds", instance.process.name, "", ""
+        guard = ""
         if isinstance(identifier := instance.identifier, Atom):
             key = f"[{instance.process.parameter}]"
             parameter = f", {instance.process.parameter}: {identifier.type_name}"
+            if instance.process.identifiers not in {"", identifier.type_name}:
+                guard = f"{instance.process.parameter} in {instance.process.identifiers} and "
         elif instance.process.parameter is not None:
             key = f"[{format_value(identifier)}]"
-            name += f"_{label_identifier(format_value(identifier)).strip('_')}"
+            name += f"_{label_identifier(key.replace('-', 'minus_')).strip('_')}"
         if name in seen:
             continue
         seen.add(name)
@@ -267,7 +270,7 @@ def spin_advice(module: Module, loop: verdicts.LassoLoop) -> Iterator[tuple[str,
             method = [
                 '@fair("strong")',
                 f"def {name}(self{parameter}) -> bool:",
-                f"    return {waits} and {test}",
+                f"    return {guard}{waits} and {test}",
             ]
             yield f"{advice}, import `fair` and `old`, and add:", method
 

@@ -144,8 +144,11 @@ def test_tlc_counts_spins(name: str, mc, tmp_path: Path) -> None:
         spec(RETRY),
         spec(POLL, "strong", "True", "range(2)"),
         spec('yield "a"\nif oneof(bool): self.flag = True', goal="self.flag"),
+        spec(RETRY, ids="(-1, 1)"),
+        "from enum import Enum\nclass E(Enum):\n    A = 1\n    B = 2\n"
+        + spec(RETRY, ids="(E.A,)").replace("t: int", "t: E"),
     ],
-    ids=["retry", "poll", "timer"],
+    ids=["retry", "poll", "timer", "similar_identifiers", "part_of_an_enum"],
 )
 def test_the_suggested_fairness_makes_the_claim_hold(text: str, mc) -> None:
     report = mc(text, "check", "--engine", "python")
@@ -153,6 +156,7 @@ def test_the_suggested_fairness_makes_the_claim_hold(text: str, mc) -> None:
     for method in re.findall(r" +@fair.*\n.*\n.*\n", report):
         text += indent(dedent(method), "    ")
     assert verdicts(mc, text, "check", "--engine", "python") == {"progress": "holds"}
+    assert "violated" not in mc(text, "check", "--engine", "python")
 
 
 def test_why_does_not_call_a_spinning_process_starved(mc) -> None:

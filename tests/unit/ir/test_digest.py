@@ -37,6 +37,7 @@ NON_SEMANTIC_FIELDS = {
     "histories",
     "processes",
     "aliases",
+    "may_spin",  # derived from "processes"; a store drops the liveness facts of another build
 }
 """Fields that no step or claim depends on: documentation, locations and derived data."""
 SPELLING_FIELDS = {"IntType": {"is_literal"}, "BagType": {"is_count_declared"}}
