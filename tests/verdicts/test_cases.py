@@ -131,3 +131,22 @@ def test_a_case_gets_its_answer(name, command, answer, flags, capsys):
 def test_every_case_has_an_answer():
     listed = {name.partition("/")[0] for name, _, _ in ANSWERS}
     assert listed == {each.stem for each in CASES.glob("[a-z]*")}
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("name", "engine", "states", "depths"),
+    [
+        ("cancelled_waiter", "native", 116, {"deadlock": 9}),
+        ("expressions", "native", 98, {"nothing_is_lost": 10}),
+        ("implicit_exception", "python", 101, {"none_expires": 6, "none_fails": 6}),
+        ("local_across_many_labels", "native", 18, {}),
+        ("pool_cleanup", "native", 353, {"own_answer": 10}),
+        ("timeout_and_crash", "native", 90, {"permits_return": 7}),
+    ],
+)
+def test_a_process_has_the_states_of_its_real_generators(name, engine, states, depths, capsys):
+    run([*CHECK.split(), str(CASES / "processes" / f"{name}.py"), "--json"])
+    report = json.loads(capsys.readouterr().out)
+    found = {x["name"]: x["depth"] for x in report["properties"] if x["verdict"] != "holds"}
+    assert (report["engine"], report["distinct"], found) == (engine, states, depths)
