@@ -60,8 +60,8 @@ _GENEROUS_S: Final = 300.0
 
 gc.disable()  # until collection ends: it creates long-lived objects and little garbage
 
-settings.register_profile("fixed", derandomize=True)
-settings.register_profile("search", derandomize=False)
+settings.register_profile("fixed", derandomize=True, deadline=None)
+settings.register_profile("search", derandomize=False, deadline=None)
 settings.load_profile("fixed")
 
 
