@@ -308,6 +308,12 @@ def replaced_members(cls: type, base: type) -> frozenset[str]:
     return frozenset(names if is_latest and not has_own_final else {*names, ALL_ENDED})
 
 
+def identifier_type(identifiers: Iterable[object]) -> object:
+    """Return the type of a process's parameter that has no annotation."""
+    classes = {type(identifier) for identifier in identifiers}
+    return classes.pop() if len(classes) == 1 else Any
+
+
 def element_type(items: Iterable[object], declared: object = Any) -> object:
     """Return the type of a constant's items: `declared`, with bounds if they are integers.
 

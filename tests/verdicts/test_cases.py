@@ -104,14 +104,14 @@ PROCESS_ANSWERS = {
     "try_finally": "no_leak violated",
     "yield_inside_try": "",
 }
-ANSWERS += [
+PROCESS_ROWS = [
     pytest.param(f"processes/{name}", CHECK, answer, marks=pytest.mark.thorough)
     for name, answer in PROCESS_ANSWERS.items()
 ]
 
 
 @pytest.mark.parametrize("flags", [(), ("--cross-check", "off")], ids=["default", "off"])
-@pytest.mark.parametrize(("name", "command", "answer"), ANSWERS)
+@pytest.mark.parametrize(("name", "command", "answer"), [*ANSWERS, *PROCESS_ROWS])
 def test_a_case_gets_its_answer(name, command, answer, flags, capsys):
     code = run([*command.split(), str(CASES / f"{name}.py"), *flags, "--json"])
     report = json.loads(capsys.readouterr().out)
@@ -130,7 +130,7 @@ def test_a_case_gets_its_answer(name, command, answer, flags, capsys):
 
 def test_every_case_has_an_answer():
     listed = {name.partition("/")[0] for name, _, _ in ANSWERS}
-    assert listed == {each.stem for each in CASES.glob("[a-z]*")}
+    assert listed | {"processes"} == {each.stem for each in CASES.glob("[a-z]*")}
 
 
 @pytest.mark.thorough

@@ -65,7 +65,8 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
         if not is_reachable:
             construct = "the iteration" if exits_iteration else "the body"
             message = f"the previous statement exits {construct}"
-            scope.report(expressions.UnreachableStatement(message, span=scope.span(node)))
+            if is_in_source_order(nodes):  # a step has its end even after `assert False`
+                scope.report(expressions.UnreachableStatement(message, span=scope.span(node)))
             break
         exits_iteration = isinstance(node, ast.Break | ast.Continue)
         try:

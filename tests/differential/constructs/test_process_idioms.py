@@ -121,6 +121,21 @@ IDIOMS = {
         f"{FETCH};def later(self, steps):; self.note(5); yield from steps",
         "native",
     ),
+    "forwarded arguments": (
+        "yield from self.call(self.fetch, 1);yield from self.call(self.fetch, n=self.log + 1)",
+        f"{FETCH};def call(self, f, *xs, **ks):; self.note(5); yield from f(*xs, **ks)",
+        "native",
+    ),
+    "variadic parameters": (
+        "yield from self.each(1, 2, last=3)",
+        "def each(self, *xs: int, **ks):; for x in xs:;  yield;  self.note(x + ks['last'])",
+        None,
+    ),
+    "a loop that must break": (
+        "for k in range(2):; yield; if k: break;else:; assert False",
+        "",
+        "native",
+    ),
     "a lock in a local": (
         (
             "k = 0;m = self.locks[k];k = 1;with (yield from m.acquire()):"
@@ -175,3 +190,18 @@ def test_no_handler_sees_a_change_that_keeps_the_size_of_a_deque(tmp_path):
     body = f"try:; for k in self.line:;  yield;  self.line[1] = 5{CHANGED}"
     (path := tmp_path / "spec.py").write_text(source(body, ""))
     assert run(["check", str(path), "--cross-check", "off"]) == 75
+
+
+@pytest.mark.parametrize("ids", ["Node", "range(2)", "['a', 'b']", "[(0, 1), (1, 0)]", "[1, 'a']"])
+def test_an_identifier_needs_no_annotation(ids, tmp_path, capsys):
+    sort = "from modelcheck import Ordered\nclass Node(Ordered, size=2): ...\n"
+    text = source("yield;self.note(1)", "").replace("@process", f"@process({ids})")
+    (path := tmp_path / "spec.py").write_text(sort + text.replace("work(self)", "work(self, me)"))
+    result = report(path, capsys)
+    assert (result["verdict"], result["distinct"]) == ("holds", 4)
+
+
+def test_a_process_may_have_hundreds_of_labels(tmp_path):
+    labels = "".join(f"yield 'at{n}';" for n in range(450))
+    (path := tmp_path / "spec.py").write_text(source(f"{labels}self.note(1)", ""))
+    assert run(["check", str(path), "--engine", "python", "--cross-check", "off"]) == 0

@@ -6,13 +6,20 @@ import ast
 from collections.abc import Collection
 from contextlib import suppress
 from dataclasses import dataclass
+from itertools import takewhile
 from typing import NamedTuple
 
 from modelcheck.loader.syntax.processes import generators
 from modelcheck.loader.syntax.processes.generators import Class, Function, free_names, has_yield
 from modelcheck.loader.syntax.processes.objects import COLLECTION_METHODS, Objects, Sources
 from modelcheck.loader.syntax.processes.program import Definition
-from modelcheck.loader.syntax.traversal import attribute_chain, is_name, unqualified_name, walk
+from modelcheck.loader.syntax.traversal import (
+    attribute_chain,
+    is_name,
+    located,
+    unqualified_name,
+    walk,
+)
 from modelcheck.loader.user_modules import is_component_file
 from modelcheck.source.quoting import quote_names
 
@@ -142,16 +149,30 @@ class CallResolver:
         positional = [*signature.posonlyargs, *signature.args][bool(function.owner) :]
         declared = [*positional, *signature.kwonlyargs]
         by_name = {x.arg: x for x in declared if x not in signature.posonlyargs}
-        given = dict(zip(positional, call.args, strict=False))
-        given |= {by_name[x.arg]: x.value for x in call.keywords if x.arg in by_name}
-        is_valid = len(given) == len(call.args) + len(call.keywords) and not has_star(call)
+        values, keywords = _spread(call)
+        given, surplus = dict(zip(positional, values, strict=False)), values[len(positional) :]
+        named = [*takewhile(lambda x: x.arg in by_name, keywords)]
+        others = keywords[len(named) :]
+        if (
+            any(isinstance(value, ast.Starred) for value in values)
+            or len({x.arg for x in (*given, *keywords)}) < len(given) + len(keywords)
+            or (surplus and not signature.vararg)
+            or any(not signature.kwarg or x.arg in {None, *by_name} for x in others)
+        ):
+            return None
+        if signature.vararg:
+            given[signature.vararg] = located(ast.Tuple(surplus, ast.Load()), call)
+        given |= {by_name[str(x.arg)]: x.value for x in named}
+        if signature.kwarg:
+            display = ast.Dict([ast.Constant(x.arg) for x in others], [x.value for x in others])
+            given[signature.kwarg] = located(display, call)
         for parameter, default in (
             *zip(positional[::-1], signature.defaults[::-1], strict=False),
             *zip(signature.kwonlyargs, signature.kw_defaults, strict=True),
         ):
             if parameter not in given and default and self._is_repeatable(default, function):
                 given[parameter] = program.adopt(default, function.editor, call.lineno)
-        return given if is_valid and len(given) == len(declared) else None
+        return given if given.keys() >= {*declared} else None
 
     def _is_repeatable(self, default: ast.expr, function: Function) -> bool:
         """Return whether a default, which Python evaluates once, may be evaluated at each call."""
@@ -181,6 +202,24 @@ class CallResolver:
                 case _:
                     pass
         return node if home is program.host else program.adopt(parsed, home, line)
+
+
+def _spread(call: ast.Call) -> tuple[list[ast.expr], list[ast.keyword]]:
+    """Return the arguments, with the items of a display in place of its `*` or `**`."""
+    values, keywords = list[ast.expr](), list[ast.keyword]()
+    for argument in (*call.args, *call.keywords):
+        match argument:
+            case ast.Starred(ast.Tuple(items)):
+                values += items
+            case ast.keyword(None, ast.Dict(keys, items)) if all(
+                type(x) is ast.Constant for x in keys
+            ):
+                keywords += map(ast.keyword, (vars(key)["value"] for key in keys), items)
+            case ast.keyword():
+                keywords.append(argument)
+            case _:
+                values.append(argument)
+    return values, keywords
 
 
 def has_star(call: ast.Call) -> bool:

@@ -278,8 +278,6 @@ def unsupported_forms(function: Function, cls: Class) -> Iterator[Problem]:
     first = [x.arg for x in (*signature.posonlyargs, *signature.args)][:1]
     if function.owner and first != ["self"]:
         yield Problem(definition, f"`{name}` must take `self`", f"write `def {name}(self, ...)`")
-    if signature.vararg or signature.kwarg:
-        yield Problem(definition, f"`{name}` has variadic parameters", "name each parameter")
     if "self" in assigned_names(definition):
         yield Problem(definition, f"`{name}` assigns to `self`", "use another name for the local")
     for local in (x for x in local_names(definition) if x.startswith("__")):

@@ -266,7 +266,8 @@ def _bind_arguments(
             local = names[name] = process.declare(name, scope)
             annotation = process.resolver.annotation(parameter.annotation, function, line)
             process.sources[local].append(value)
-            if annotation is not None and function.node in process.generators:
+            is_variadic = parameter in {function.node.args.vararg, function.node.args.kwarg}
+            if annotation is not None and function.node in process.generators and not is_variadic:
                 process.annotations[local] = annotation
             text = value.value if isinstance(value, ast.Constant) else process.texts.get(same)
             if isinstance(text, str) and name not in rebound:
@@ -278,7 +279,7 @@ def _bind_arguments(
 def _alias(
     process: Flattener, parameter: str, value: ast.expr, hoister: Hoister, scope: Scope
 ) -> ast.expr | None:
-    """Return what replaces a parameter that stands for a generator, or for the owner of one."""
+    """Return what replaces a parameter that stands for a generator, its owner or its arguments."""
     function = scope.callers[-1].function.node
 
     def is_generator(callee: ast.expr) -> bool:
@@ -304,7 +305,14 @@ def _alias(
     runs_once = repeated.count(parameter) == 1 and any(is_name(x, parameter) for x in delegated)
     if parameter not in all_names(*delegated) or "super" in all_names(value):
         return None
+    variadic = {x.arg for x in (function.args.vararg, function.args.kwarg) if x}
+    unpacked = [x.value for x in nodes if isinstance(x, ast.keyword) and x.arg is None]
+    is_only_unpacked = all(x in unpacked for x in nodes if is_name(x, parameter))
     match value:
+        case ast.Tuple(items) if parameter in variadic:
+            return edited(value, elts=[*map(hoister.pin, items)])
+        case ast.Dict(_, items) if parameter in variadic and is_only_unpacked:
+            return edited(value, values=[*map(hoister.pin, items)])
         case ast.Lambda(signature, ast.Call(callee)) if not walk(signature)[1:]:
             return value if is_generator(callee) else None
         case ast.Call(callee) if runs_once and is_generator(callee):

@@ -27,8 +27,8 @@ from modelcheck.loader.syntax.traversal import bound_names, unqualified_name, wa
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.quoting import did_you_mean, quote_names
 
-_MAX_ELIFS: Final = 128
-"""A longer chain would exceed the recursion limit of later passes."""
+_MAX_CHAIN: Final = 128
+"""A longer chain of `elif` or `|` would exceed the recursion limit of later passes."""
 
 
 def query_name(process: str, *words: str) -> str:
@@ -135,7 +135,11 @@ class ProcessEmitter:
         declared = generators.parameters(function)
         annotation = declared[0].annotation if declared else None
         self._type = annotation and self._adopt(annotation)
-        if len(declared) != len(call.args) or (declared and self._type is None):
+        if self.ids and not annotation:
+            is_sort = self.process.program.find_class(call.args[0], editor) is not None
+            inferred = self.editor.expression(self.line, "$identifier_type($0)", self.ids)
+            self._type = self.ids if is_sort else inferred
+        if len(declared) != len(call.args) or function.args.vararg or function.args.kwarg:
             problem = f"the parameters of `{function.name}` do not match its `@process`"
             hint = "write `@process` with `(self)`, or `@process(Thread)` with `(self, t: Thread)`"
             editor.reject(function, problem, hint)
@@ -226,7 +230,8 @@ class ProcessEmitter:
         return not (self.ids and self._type) or ast.dump(self.ids) == ast.dump(self._type)
 
     def _field(self) -> ast.AnnAssign:
-        union = " | ".join(frame.name for frame in self._frames.values())
+        names = [frame.name for frame in self._frames.values()]
+        union = " | ".join(names) if len(names) <= _MAX_CHAIN else f"$Union[{', '.join(names)}]"
         name, me = self.name, self.process.identifier
         if self.ids is None or self._type is None:
             return self.editor.statement(self.line, f"{name}: {union} = {self._initial}")
@@ -327,7 +332,7 @@ class ProcessEmitter:
     ) -> list[ast.stmt]:
         """Return the code that loads the current frame and runs from its target; else `body`."""
         editor, slots = self.editor, self.process.slots
-        is_chain = not body and len(targets) <= _MAX_ELIFS
+        is_chain = not body and len(targets) <= _MAX_CHAIN
         for frame, target in reversed(targets):
             live = (x for x in frame.saved if x in target.live)
             code = editor.statements(

@@ -28,7 +28,14 @@ _HOMES: Final = {
     "dataclass": "dataclasses",
     **dict.fromkeys(lang.PUBLIC_NAMES, "modelcheck.lang"),
     **dict.fromkeys(
-        (*_LAYOUT_CLASSES, "declare_layouts", "element_type", "expect_method", "iteration_keys"),
+        (
+            *_LAYOUT_CLASSES,
+            "declare_layouts",
+            "element_type",
+            "expect_method",
+            "identifier_type",
+            "iteration_keys",
+        ),
         "modelcheck.lang.processes",
     ),
 }
