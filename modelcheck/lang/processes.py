@@ -6,6 +6,7 @@ the decorator runs only where a spec is imported as plain Python.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Annotated, Any, Final, Generic, Literal, TypeAlias, overload
@@ -236,7 +237,11 @@ def iteration_keys(collection: Iterable[object]) -> object:
     """Return what must not change while a `for` iterates over a collection; for a list, nothing."""
     if isinstance(collection, (list, tuple)):
         return ()
-    return frozenset(collection) if isinstance(collection, (set, frozenset)) else tuple(collection)
+    if isinstance(collection, (set, frozenset)):
+        return frozenset(collection)
+    # Only these are known to raise at another size, so the length says nothing about the others.
+    checks_size = type(collection).__iter__ in {dict.__iter__, deque.__iter__}
+    return tuple(collection) if checks_size else (tuple(collection),)
 
 
 def declare_layouts(cls: type, seen: tuple[str, ...], *layouts: ProcessLayout) -> None:

@@ -27,7 +27,7 @@ class Sum(Spec):
     "items",
     [
         "enumerate([self.n, 1, 5], 1)",
-        "zip(range(self.n), reversed([3, 4]), strict=True)",
+        "zip(range(self.n), reversed([3, 4]))",
         "enumerate({self.n: 1, 7: 2}.values())",
     ],
 )

@@ -136,6 +136,11 @@ IDIOMS = {
         "",
         "native",
     ),
+    "a jump through a finally and a with": (
+        "for k in range(2):; with self.held(k):;  try:;   break;  finally:;   self.note(5); yield",
+        MANAGER,
+        "native",
+    ),
     "a lock in a local": (
         (
             "k = 0;m = self.locks[k];k = 1;with (yield from m.acquire()):"
@@ -205,3 +210,10 @@ def test_a_process_may_have_hundreds_of_labels(tmp_path):
     labels = "".join(f"yield 'at{n}';" for n in range(450))
     (path := tmp_path / "spec.py").write_text(source(f"{labels}self.note(1)", ""))
     assert run(["check", str(path), "--engine", "python", "--cross-check", "off"]) == 0
+
+
+def test_no_handler_sees_an_ordered_dict_change_its_size(tmp_path):
+    body = f"try:; for k in self.recent:;  yield;  self.recent[7] = k{CHANGED}"
+    text = source(body, "recent: OrderedDict[int, int] = OrderedDict({0: 1})")
+    (path := tmp_path / "spec.py").write_text(f"from collections import OrderedDict\n{text}")
+    assert run(["check", str(path), "--cross-check", "off"]) == 75

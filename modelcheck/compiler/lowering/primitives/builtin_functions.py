@@ -462,7 +462,12 @@ def _lower_iteration_keys(node: ast.Call, scope: Scope, _expected: Type | None) 
         )
     if any(isinstance(member, ty.SetType) for member in members):
         return _set_constructor_lowering(frozen=True)(node, scope, None)
-    return _lower_tuple_call(node, scope, None)
+    keys = _lower_tuple_call(node, scope, None)
+    if any(isinstance(x, ty.ListType) and x.kind is ty.ListKind.DEQUE for x in members):
+        return keys
+    if any(isinstance(x, ty.MapType) and not (x.is_ordered or x.frozen) for x in members):
+        return keys
+    return ex.MakeRecord((keys,), ty.tuple_type((keys.type,)), span=keys.span)
 
 
 BUILTINS: Final[tuple[tuple[object, CallLowering], ...]] = (

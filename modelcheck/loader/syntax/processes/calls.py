@@ -151,6 +151,8 @@ class CallResolver:
         by_name = {x.arg: x for x in declared if x not in signature.posonlyargs}
         values, keywords = _spread(call)
         given, surplus = dict(zip(positional, values, strict=False)), values[len(positional) :]
+        if all(isinstance(x.value, ast.Constant | ast.Name) for x in keywords):  # in any order
+            keywords.sort(key=lambda x: x.arg not in by_name)
         named = [*takewhile(lambda x: x.arg in by_name, keywords)]
         others = keywords[len(named) :]
         if (

@@ -198,8 +198,9 @@ class ProcessGraph:
 
     def _check_closures(self) -> None:
         """Reject a closure that the next call could change: inlined calls share their cells."""
+        generators = {node.name for node in self.process.generators}
         for call, function in self._calls.items():
-            for closure in lasting_closures(function.node) if function else ():
+            for closure in lasting_closures(function.node, generators) if function else ():
                 start = Node([call.follow, *call.successors])
                 if function and call in reachable(start, lambda x: isinstance(x, Wait)):
                     problem = (

@@ -282,6 +282,8 @@ class Exceptions:
                         is_nonzero = isinstance(right, ast.Constant) and right.value
                         if isinstance(operator, _DIVISIONS) and not is_nonzero:
                             implicit.add(ZeroDivisionError)
+                    case ast.LShift() | ast.RShift() | ast.FormattedValue(format_spec=ast.expr()):
+                        implicit.update((ValueError, _OperandError))
                     case ast.operator() | ast.Lt() | ast.LtE() | ast.Gt() | ast.GtE() | ast.USub():
                         implicit.add(_OperandError)
                     case ast.Tuple(ctx=ast.Store()) | ast.List(ctx=ast.Store()):

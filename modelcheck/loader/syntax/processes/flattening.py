@@ -70,7 +70,9 @@ class FlatProcess(Flattener):
         for item in node.items if isinstance(node, ast.With) else ():
             self.resolver.check_is_acquired(item.context_expr, scope.callers[-1])
         if isinstance(node, ast.With) and (
-            has_yield(node) or unwinding.is_suppression(self, node, scope)
+            has_yield(node)
+            or unwinding.is_suppression(self, node, scope)
+            or (not scope.kept and _leaves_finally(node))
         ):
             return unwinding.flatten_with(self, node, scope)
         # An assignment stores last, so only a `:=` can change an operand.
@@ -138,3 +140,8 @@ class FlatProcess(Flattener):
         chain = (*scope.chain, vars(node)["site"])
         suspension = flat.Suspend(node.lineno, label, chain, hoister.evaluate(value))
         return [*self.block(hoister.code, scope), suspension]
+
+
+def _leaves_finally(node: ast.With) -> bool:
+    """Return whether a jump in a `with` passes a `finally`, which a kept statement cannot."""
+    return any(x for it in walk(node) if getattr(it, "finalbody", None) for x in escapes(it))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Final, NamedTuple, TypeGuard, cast
@@ -239,7 +239,9 @@ def bare_raises(node: ast.AST, name: str = "") -> Iterator[ast.Raise]:
             yield from bare_raises(child, name)
 
 
-def lasting_closures(function: ast.FunctionDef) -> Iterator[ast.expr]:
+def lasting_closures(
+    function: ast.FunctionDef, generators: Collection[str] = ()
+) -> Iterator[ast.expr]:
     """Yield each lambda or generator expression that reads a local, and may outlive the call."""
     names = {*assigned_names(function), *bound_names(walk(function.args))} - {"self"}
     consumed: set[ast.AST] = set()
@@ -250,7 +252,13 @@ def lasting_closures(function: ast.FunctionDef) -> Iterator[ast.expr]:
                 consumed.update((*node.args, *(x.value for x in node.keywords if x.arg == "key")))
         elif isinstance(node, ast.YieldFrom):  # `lambda: self.fetch(key)` is inlined
             lambdas = (x for x in walk(node) if isinstance(x, ast.Lambda))
-            consumed.update(x for x in lambdas if type(x.body) is ast.Call and not x.args.args)
+            consumed.update(
+                x
+                for x in lambdas
+                if type(x.body) is ast.Call
+                and unqualified_name(x.body.func) in generators
+                and not x.args.args
+            )
         elif isinstance(node, ast.For):
             consumed.add(node.iter)
         elif isinstance(node, ast.Lambda | ast.GeneratorExp) and node not in consumed:

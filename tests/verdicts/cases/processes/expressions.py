@@ -1,5 +1,4 @@
-"""`:=`, and `yield from` inside an expression. As in CPython, `+=` reads its target before the call, so an update is lost.
-"""
+"""`:=`, and `yield from` inside an expression. As in CPython, `+=` reads its target before the call, so an update is lost."""
 
 from modelcheck import Spec, Steps, invariant, process
 

@@ -1,5 +1,4 @@
-"""`throw` runs handlers and `finally`; a crash (`crashes=1`) runs neither. Only the crash leaks a permit.
-"""
+"""`throw` runs handlers and `finally`; a crash (`crashes=1`) runs neither. Only the crash leaks a permit."""
 
 from modelcheck import Spec, Steps, action, invariant, process, require
 from modelcheck.components import Semaphore
