@@ -120,7 +120,8 @@ def expected_errors(path: Path, tool: str) -> dict[int, str]:
 
 
 def test_the_cases_include_valid_files_and_mistakes() -> None:
-    assert [len(expected_errors(path, "mypy")) > 20 for path in CASES] == [False, True] + [False] * 5
+    has_many = [len(expected_errors(path, "mypy")) > 20 for path in CASES]
+    assert has_many == [False, True] + [False] * 5
     assert len(SPECS) >= 3
     assert len(SAMPLES) >= 3
 
