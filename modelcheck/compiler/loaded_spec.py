@@ -47,3 +47,8 @@ class LoadedSpec:
     """Each `try` that is presumed to catch nothing: the IR has an evaluation error instead."""
     is_speculative: bool = False
     """Whether its types hold only if the presumptions of `runner.speculation` do."""
+
+    @property
+    def has_presumptions(self) -> bool:
+        """Whether the IR agrees with CPython only where the compiler's presumptions hold."""
+        return self.is_speculative or bool(self.omitted_handlers)

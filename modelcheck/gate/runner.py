@@ -20,7 +20,6 @@ from urllib.parse import quote
 
 from modelcheck.commands.mutate.command import MutateRequest, mutate
 from modelcheck.commands.mutate.report import MutationResult
-from modelcheck.compiler.tiers import require_compiled
 from modelcheck.crosscheck import rules
 from modelcheck.engines.native.search.memory import MemoryBudget
 from modelcheck.engines.options import EngineOptions, Options, default_workers
@@ -52,7 +51,7 @@ from modelcheck.runner.progress_log import ProgressLog
 from modelcheck.runner.request import SpecRequest
 from modelcheck.runner.spec_loading import PreparedSpec, RejectedSpec, resolve_single_target
 from modelcheck.runner.spec_runner import SpecContext, SpecRun, run_on_target
-from modelcheck.runner.speculation import Speculation, check_omitted_handlers
+from modelcheck.runner.speculation import Speculation, check_presumptions
 from modelcheck.semantics.results.verdict import Limits, Reason, Result, relative_to_constraints
 from modelcheck.source.decoding import TomlValue
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
@@ -218,9 +217,8 @@ def _docstring_summaries(outcome: Outcome) -> Iterator[tuple[str, str]]:
 def _search_speculatively(
     job: Job, workers: int | None, _: SpecRequest, context: SpecContext
 ) -> Iterator[tuple[PreparedSpec, Outcome, Result | None]]:
-    # A store has one fixed IR, and a proof must use the IR of `mc prove`.
-    speculation = Speculation(is_enabled=not (job.resources.is_sharded or job.expected.proved))
-    if job.expected.proved:
+    speculation = Speculation(is_enabled=not job.resources.is_sharded)  # a store has one fixed IR
+    if job.expected.proved and job.resources.is_sharded:
         context = replace(context, file=replace(context.file, omits_handlers=True))
     while True:
         with speculation.attempt(context) as presumed:
@@ -240,7 +238,7 @@ def _search_with_and_without_symmetry(
     spec, module, orbits = run.spec, run.spec.loaded.module, None
     limits = context.remaining(context.limits)
     if context.file.omits_handlers and run.should_search:
-        check_omitted_handlers(spec, limits.seconds)
+        check_presumptions(spec, limits.seconds)
     options = Options(limits, keep_going=True, picks_best_traces=False, finds_lassos_early=False)
     engine_options = EngineOptions(workers=workers, liveness_memo={}, cross_check=job.cross_check)
     with run.searching():
@@ -477,7 +475,6 @@ def _check_proofs(
     try:
         from modelcheck.proofs.prove.manifest_proofs import reprove  # z3 is slow to load
 
-        require_compiled(spec.loaded, "`proved` in the manifest")
         proved, undecided, axioms = reprove(spec, names, limits.seconds, for_all, job.cross_check)
         if proved and axioms:
             notes.append(f"in the proof of `{job.spec}`, {unchecked_axioms_text(axioms)}")

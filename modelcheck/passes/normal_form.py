@@ -11,10 +11,12 @@ action pour(j: Jug)                       action pour(j: Jug)
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 
-from modelcheck.ir.expr import Expr, FieldRead, Local
+from modelcheck.ir.expr import Call, Expr, FieldRead, Local
 from modelcheck.ir.module import Claim, GuardedCommand, NormalClaim, NormalModule, Typed
-from modelcheck.ir.stmt import Function
+from modelcheck.ir.stmt import Function, Parameter, Return
+from modelcheck.ir.traversal import walk
 from modelcheck.ir.types import BOOL
 from modelcheck.passes.normalisation import fresh_names, predicated_ops
 from modelcheck.passes.normalisation.let_inlining import fold_selects, inline_lets
@@ -73,9 +75,28 @@ def _to_guarded_command(
         for name, value in zip(changed, values, strict=True)
     ]
     step = GuardedCommand(
-        function.name, function.parameters, tuple(step_clauses), tuple(updates), span=function.span
+        function.name,
+        _inline_domains(function, fields, keep_calls=keep_calls),
+        tuple(step_clauses),
+        tuple(updates),
+        span=function.span,
     )
     return fresh_names.compact_step_names(step, taken, names.hint_for)
+
+
+def _inline_domains(
+    function: Function, fields: Mapping[str, Expr], *, keep_calls: bool
+) -> tuple[Parameter, ...]:
+    """Return the parameters of `function`, with the helpers inlined that their domains call."""
+
+    def inline(parameter: Parameter) -> Parameter:
+        domain = parameter.domain
+        if keep_calls or domain is None or not any(isinstance(x, Call) for x in walk(domain)):
+            return parameter
+        getter = replace(function, body=(Return(domain, span=domain.span),), result=domain.type)
+        return replace(parameter, domain=_to_expression(getter, fields, keep_calls=False))
+
+    return tuple(map(inline, function.parameters))
 
 
 def _normalise_claim(claim: Claim, fields: Mapping[str, Expr], *, keep_calls: bool) -> NormalClaim:
@@ -84,7 +105,12 @@ def _normalise_claim(claim: Claim, fields: Mapping[str, Expr], *, keep_calls: bo
     if keep_calls and claim.over_steps and passes_state_argument(condition):
         condition = _to_expression(function, fields, keep_calls=False)
     return NormalClaim(
-        claim.kind, claim.name, function.parameters, condition, claim.lemma, span=function.span
+        claim.kind,
+        claim.name,
+        _inline_domains(function, fields, keep_calls=keep_calls),
+        condition,
+        claim.lemma,
+        span=function.span,
     )
 
 

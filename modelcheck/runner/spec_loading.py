@@ -234,13 +234,8 @@ def prepare_spec(
             raise ConfigError(*diagnostics)
         overrides = tuple({**dict(overrides), **own}.items())
         # Parameters are substituted as a file is executed, so `file` has the wrong values.
-        file = replace(
-            load_spec_file(target.path, dict(overrides), text=target.text),
-            is_grown=file.is_grown,
-            has_logged_arguments=file.has_logged_arguments,
-            drops_guard_members=file.drops_guard_members,
-            omits_handlers=file.omits_handlers,
-            presumed_integers=file.presumed_integers,
+        file = _with_options_of(
+            file, load_spec_file(target.path, dict(overrides), text=target.text)
         )
     try:
         loaded = with_processes(with_histories(select_tier(file, spec.name)))
@@ -250,6 +245,31 @@ def prepare_spec(
         raise with_remaining_errors(error, target.path, dict(overrides), spec.name) from None
     name, seconds = f"{target.path}::{spec.name}", time.perf_counter() - start
     return PreparedSpec(name, loaded, overrides, seconds, is_variant=spec.variant is not None)
+
+
+def reload_spec(
+    spec: PreparedSpec, parameters: RawParameters, text: str | None = None
+) -> PreparedSpec:
+    """Load the spec's text, or else `text`, for a proof with `parameters` on the same presumptions.
+
+    Raises: `SpecError` and `ConfigError`.
+    """
+    path, _, name = spec.spec.rpartition("::")
+    target = Target(Path(path), name, text=text or spec.loaded.file.source.text)
+    file, (spec_class,) = load_target(target, parameters)
+    file = replace(_with_options_of(spec.loaded.file, file), omits_handlers=True)
+    return prepare_spec(target, parameters, file, spec_class)
+
+
+def _with_options_of(original: LoadedFile, file: LoadedFile) -> LoadedFile:
+    return replace(
+        file,
+        is_grown=original.is_grown,
+        has_logged_arguments=original.has_logged_arguments,
+        drops_guard_members=original.drops_guard_members,
+        omits_handlers=original.omits_handlers,
+        presumed_integers=original.presumed_integers,
+    )
 
 
 def relevant_lemmas(spec: SpecClass) -> tuple[str, ...] | None:

@@ -15,16 +15,17 @@ is, and the spec has processes, the next attempt records sharing, as other comma
 from __future__ import annotations
 
 import re
-from collections.abc import Generator
+from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
-from typing import Final
+from typing import Final, TypeVar
 
 from modelcheck.engines.options import EngineOptions, Options
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.limits import Progress, ProgressObserver
 from modelcheck.loader.errors.expressions import TryStatement
+from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.progress_log import PythonTierStart
 from modelcheck.runner.spec_loading import PreparedSpec
@@ -37,6 +38,8 @@ from modelcheck.semantics.interpreter.environment import (
 )
 from modelcheck.semantics.results.verdict import Limits, Reason
 from modelcheck.source.diagnostic import SpecError
+
+_T = TypeVar("_T")
 
 _FIRST_INTEGERS: Final = frozenset(range(8))
 _MAX_SEARCHED_STATES: Final = 200_000
@@ -73,6 +76,22 @@ class Speculation:
             PRESUMES_COPIES.reset(copies_token)
 
 
+def with_presumptions(file: LoadedFile, work: Callable[[LoadedFile], _T]) -> _T:
+    """Return what `work` makes of the IR of `file`; repeat it whenever a presumption fails.
+
+    Unlike a search, `work` may visit unreachable states.  It must not let `Misspeculation` escape
+    from those, so the interpreter raises it only within `refusing_omitted_handlers`.
+    """
+    integers = _FIRST_INTEGERS if file.presumed_integers is None else file.presumed_integers
+    while True:
+        try:
+            return work(replace(file, omits_handlers=True, presumed_integers=integers))
+        except Misspeculation as error:
+            if not integers:
+                raise
+            integers = _grown(integers, error.text)
+
+
 def _unless_announced(observer: ProgressObserver, progress: Progress) -> None:
     if not isinstance(progress, PythonTierStart):
         observer(progress)
@@ -81,7 +100,7 @@ def _unless_announced(observer: ProgressObserver, progress: Progress) -> None:
 @contextmanager
 def refusing_omitted_handlers(spec: PreparedSpec) -> Generator[None]:
     """Raise `SpecError` (MC124) if the block, which visits reachable states, needs a handler."""
-    token = IS_SPECULATING.set(IS_SPECULATING.get() or bool(spec.loaded.omitted_handlers))
+    token = IS_SPECULATING.set(IS_SPECULATING.get() or spec.loaded.has_presumptions)
     try:
         yield
     except Misspeculation as error:
@@ -92,9 +111,12 @@ def refusing_omitted_handlers(spec: PreparedSpec) -> Generator[None]:
         IS_SPECULATING.reset(token)
 
 
-def check_omitted_handlers(spec: PreparedSpec, timeout_s: float | None = None) -> None:
-    """Raise `SpecError` (MC124) if a short search reaches a handler that the IR lacks."""
-    if spec.loaded.omitted_handlers:
+def check_presumptions(spec: PreparedSpec, timeout_s: float | None = None) -> None:
+    """Test the presumptions of the IR by a short search.
+
+    Raises: `SpecError` (MC124) if it reaches a handler that the IR lacks; `Misspeculation`.
+    """
+    if spec.loaded.has_presumptions:
         limits = Limits(states=_MAX_SEARCHED_STATES, seconds=timeout_s)
         options = Options(
             limits, keep_going=True, properties=frozenset({ClaimKind.EVALUATION.value})

@@ -17,7 +17,7 @@ from modelcheck.manifests.parameters import RawParameters
 from modelcheck.runner import spec_loading
 from modelcheck.runner.isolation import stream_isolated
 from modelcheck.runner.request import NoteCallback
-from modelcheck.runner.speculation import check_omitted_handlers
+from modelcheck.runner.speculation import check_presumptions, with_presumptions
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.tla.module import TlaModule, export_module, variant_module
 
@@ -78,16 +78,19 @@ def _export_class(
     spec: SpecClass,
     request: ExportRequest,
 ) -> TlaModule:
-    file = replace(file, omits_handlers=True)
-    prepared = spec_loading.prepare_spec(
-        target, spec_loading.applicable_parameters(parameters, spec, request.parameters), file, spec
-    )
-    require_compiled(prepared.loaded, "`mc export`")
+    overrides = spec_loading.applicable_parameters(parameters, spec, request.parameters)
+
+    def prepare(presuming: LoadedFile) -> spec_loading.PreparedSpec:
+        prepared = spec_loading.prepare_spec(target, overrides, presuming, spec)
+        require_compiled(prepared.loaded, "`mc export`")
+        check_presumptions(prepared)
+        return prepared
+
+    prepared = with_presumptions(file, prepare)
     about = ast.get_docstring(spec.node) or ""
     if spec.variant is None:
         about = "\n\n".join(filter(None, (ast.get_docstring(file.tree), about)))
     if prepared.loaded.omitted_handlers:
-        check_omitted_handlers(prepared)
         about = f"{about}\n\n{_OMITTED_HANDLERS}".lstrip()
     assumptions = check_assumptions(prepared.program)
     return export_module(

@@ -11,15 +11,14 @@ import builtins
 from collections.abc import Iterable, Sequence
 from collections.abc import Set as AbstractSet
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
-from pathlib import Path
+from dataclasses import dataclass, field
 from textwrap import indent, shorten
 from typing import Final
 
 from modelcheck.ir.claims import IMPLICIT_CLAIMS
 from modelcheck.ir.types import EnumType, RecordType
 from modelcheck.lang import invariant, the
-from modelcheck.runner.spec_loading import PreparedSpec, Target, load_target, prepare_spec
+from modelcheck.runner.spec_loading import PreparedSpec, reload_spec
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 _DECORATOR: Final = "invariant(lemma=True)"
@@ -60,12 +59,8 @@ def add_lemmas(spec: PreparedSpec, methods: Sequence[str]) -> PreparedSpec:
     """
     if not methods:
         return spec
-    path, _, name = spec.spec.rpartition("::")
     try:
-        target = Target(Path(path), name, text=_paste(spec, methods))
-        file, (spec_class,) = load_target(target, spec.parameters)
-        file = replace(file, omits_handlers=True)
-        extended = prepare_spec(target, spec.parameters, file, spec_class)
+        extended = reload_spec(spec, spec.parameters, _paste(spec, methods))
     except (SpecError, ConfigError) as error:
         raise InvalidLemmaError(error.diagnostics[0].message) from error
     except RecursionError as error:

@@ -65,11 +65,13 @@ def _dump_json(content: dict[str, Json]) -> str:
 
 
 def _certificate_to_json(certificate: proof.Certificate) -> dict[str, Json]:
+    integers = certificate.presumed_integers
     return {
         "schema": _SCHEMA.format(version=certificate.version),
         "spec": certificate.spec,
         "spec_hash": certificate.spec_hash,
         "parameters": dict(certificate.parameters),
+        **({} if integers is None else {"presumed_integers": [*sorted(integers)]}),
         "for_all": list(certificate.unknowns),
         "assumptions": dict(certificate.assumptions),
         **({"lemmas": dict(certificate.lemmas)} if certificate.version == LEMMAS_VERSION else {}),
@@ -120,6 +122,7 @@ def _parse_certificate(data: dict[str, object]) -> proof.Certificate:
         spec=_get_string(data, "spec"),
         spec_hash=_get_string(data, "spec_hash"),
         parameters=_get_string_pairs(data, "parameters"),
+        presumed_integers=_get_optional_integers(data, "presumed_integers"),
         unknowns=_get_strings(data, "for_all"),
         assumptions=_get_string_pairs(data, "assumptions"),
         claims=_get_strings(data, "claims"),
@@ -177,6 +180,11 @@ def _get_strings(data: dict[str, object], key: str) -> tuple[str, ...]:
         return texts
     message = f"its `{key}` is not a list of strings"
     raise ValueError(message)
+
+
+def _get_optional_integers(data: dict[str, object], key: str) -> frozenset[int] | None:
+    """Return the integers in a list; `read_certificate` notices that anything else is missing."""
+    return frozenset(x for x in _get_list(data, key) if type(x) is int) if key in data else None
 
 
 def _get_string_pairs(data: dict[str, object], key: str) -> tuple[tuple[str, str], ...]:

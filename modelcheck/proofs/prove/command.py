@@ -43,7 +43,7 @@ from modelcheck.proofs.strengthening.lemma_printer import print_conjuncts
 from modelcheck.runner import spec_runner
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.spec_runner import for_each_spec
-from modelcheck.runner.speculation import check_omitted_handlers
+from modelcheck.runner.speculation import check_presumptions, with_presumptions
 from modelcheck.semantics.results.verdict import Reason, Result
 from modelcheck.source.diagnostic import ConfigError
 
@@ -56,13 +56,21 @@ def prove_all(
     Raises: `ConfigError` if the request is invalid, before any spec is loaded.
     """
     isolates = request.limits.bounds_resources
-    return for_each_spec(request, _prove_if_assumed, on_progress, isolates=isolates)
+    return for_each_spec(request, _prove_speculatively, on_progress, isolates=isolates)
+
+
+def _prove_speculatively(
+    request: ProveRequest, context: spec_runner.SpecContext
+) -> Iterator[spec_runner.SpecResult]:
+    yield with_presumptions(
+        context.file, lambda file: _prove_if_assumed(request, replace(context, file=file))
+    )
 
 
 def _prove_if_assumed(
     request: ProveRequest, context: spec_runner.SpecContext
-) -> Iterator[spec_runner.SpecResult]:
-    run = spec_runner.SpecRun(replace(context, file=replace(context.file, omits_handlers=True)))
+) -> spec_runner.SpecResult:
+    run = spec_runner.SpecRun(context)
     # With symbolic parameters, the assumptions need not hold for the default values.
     if request.for_all or run.should_search:
         ordinary, run.spec = run.spec, form_for_proof(run.spec, request.for_all, find=request.find)
@@ -73,7 +81,7 @@ def _prove_if_assumed(
         outcome = run.outcome(result)
     else:
         outcome = run.skipped_outcome()
-    yield replace(outcome, model=request.model)
+    return replace(outcome, model=request.model)
 
 
 def _prove_spec(
@@ -84,8 +92,9 @@ def _prove_spec(
     keep(request.method)
     _check_selected_claims(spec.loaded.module, request)
     _check_symbolic_parameters(spec, request)
-    if spec.loaded.omitted_handlers and assumptions_hold(spec):
-        check_omitted_handlers(spec, request.limits.seconds)
+    if spec.loaded.has_presumptions and assumptions_hold(spec):
+        check_presumptions(spec, request.limits.seconds)
+        request = replace(request, limits=context.remaining(request.limits))
     with (
         enforced(request.limits.seconds, request.limits.memory_bytes),
         latch_interrupts() as interrupts,

@@ -5,8 +5,8 @@ from __future__ import annotations
 import time
 from collections import deque
 from collections.abc import Callable, Collection, Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, replace
-from pathlib import Path
 from typing import Final
 
 from modelcheck.engines.model import StepError, Transition
@@ -21,8 +21,9 @@ from modelcheck.limits import Deadline
 from modelcheck.proofs.induction.k_induction import EVALUATION
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.iteration_limits import explain_iteration_limits, table_lookups
-from modelcheck.runner.spec_loading import PreparedSpec, Target, load_target, prepare_spec
+from modelcheck.runner.spec_loading import PreparedSpec, reload_spec
 from modelcheck.runner.speculation import refusing_omitted_handlers
+from modelcheck.semantics.interpreter.environment import Misspeculation
 from modelcheck.semantics.results.verdict import Limits, PropertyResult, Reason, Violated
 from modelcheck.semantics.trace import State, Trace
 from modelcheck.source.diagnostic import ConfigError, InternalError, SpecError
@@ -34,14 +35,8 @@ def instantiate_spec(spec: PreparedSpec, values: Mapping[str, int]) -> PreparedS
     """Load the spec's text again, including any added lemmas, with these parameter values."""
     if not values:
         return spec
-    path, _, name = spec.spec.rpartition("::")
     parameters = {**dict(spec.parameters), **{key: str(value) for key, value in values.items()}}
-    target = Target(Path(path), name, text=spec.loaded.file.source.text)
-    file, (cls,) = load_target(target, tuple(parameters.items()))
-    file = replace(
-        file, drops_guard_members=spec.loaded.file.drops_guard_members, omits_handlers=True
-    )
-    return prepare_spec(target, tuple(parameters.items()), file, cls)
+    return reload_spec(spec, tuple(parameters.items()))
 
 
 def instantiate_if_valid(spec: PreparedSpec, values: Mapping[str, int]) -> PreparedSpec | None:
@@ -116,10 +111,10 @@ def _replay_violation(spec: PreparedSpec, name: str, trace: Trace) -> Violated |
 def with_error_message(spec: PreparedSpec, trace: Trace) -> Trace:
     """Fill in CPython's error message for a single step that raises."""
     before, last = trace.steps
-    steps = () if before.state is None else successors(spec.program, before.state)
-    for step in steps:
-        if step.error and (step.action, step.arguments) == (last.action, last.arguments):
-            return Trace((before, step))
+    with suppress(Misspeculation):  # the state may be unreachable
+        for step in () if before.state is None else successors(spec.program, before.state):
+            if step.error and (step.action, step.arguments) == (last.action, last.arguments):
+                return Trace((before, step))
     return trace
 
 

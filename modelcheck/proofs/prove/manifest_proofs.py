@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
+from modelcheck.compiler.tiers import require_compiled
 from modelcheck.host.overrun import enforced
 from modelcheck.limits import CancelledError, Deadline
+from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.proofs.induction.k_induction import EVALUATION, Proved
 from modelcheck.proofs.parametric.symbolic_parameters import sorts_among
+from modelcheck.proofs.prove.counterexamples import assumptions_hold
 from modelcheck.proofs.prove.cross_check import Formulas, walk_encodings
 from modelcheck.proofs.prove.encoding_limits import EncodingLimits
 from modelcheck.proofs.prove.errors import ContradictedProofError
@@ -18,7 +22,8 @@ from modelcheck.proofs.prove.relational_form import form_for_proof
 from modelcheck.proofs.smt.cancellation import translate_z3_errors
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.report.notes import cross_check_note
-from modelcheck.runner.spec_loading import PreparedSpec
+from modelcheck.runner.spec_loading import PreparedSpec, reload_spec
+from modelcheck.runner.speculation import check_presumptions, with_presumptions
 from modelcheck.semantics.results.verdict import Reason
 
 
@@ -44,7 +49,27 @@ def reprove(
 
     Raises: `ConfigError` and `SpecError` as encoding does; `ContradictedProofError`.
     """
-    spec, deadline = form_for_proof(spec, for_all), Deadline.after(timeout_s)
+
+    def prove(file: LoadedFile) -> Reproof:
+        current = replace(spec, loaded=replace(spec.loaded, file=file))
+        if file.presumed_integers != spec.loaded.file.presumed_integers:
+            current = reload_spec(current, spec.parameters)
+        require_compiled(current.loaded, "`proved` in the manifest")
+        if current.loaded.is_speculative and assumptions_hold(current):
+            check_presumptions(current, timeout_s)
+        return _reprove(form_for_proof(current, for_all), names, timeout_s, for_all, cross_check)
+
+    return with_presumptions(spec.loaded.file, prove)
+
+
+def _reprove(
+    spec: PreparedSpec,
+    names: Sequence[str],
+    timeout_s: float | None,
+    for_all: tuple[str, ...],
+    cross_check: int | None,
+) -> Reproof:
+    deadline = Deadline.after(timeout_s)
     limits = EncodingLimits(spec, for_all, deadline)
     try:
         with enforced(timeout_s), translate_z3_errors():

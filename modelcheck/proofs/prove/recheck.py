@@ -49,6 +49,7 @@ from modelcheck.proofs.smt.smtlib import check_quantified_script, check_script
 from modelcheck.proofs.smt.solver import Sat, Unknown
 from modelcheck.proofs.smt.terms import z3
 from modelcheck.runner import spec_loading
+from modelcheck.semantics.interpreter.environment import Misspeculation
 from modelcheck.semantics.results import proof
 from modelcheck.semantics.results.proof import Certificate, InductionProof
 from modelcheck.semantics.results.verdict import RecheckResult, UnknownObligation
@@ -119,10 +120,12 @@ def _assemble(
     inductions: tuple[InductionProof, ...],
 ) -> Certificate:
     proved = {name for induction in inductions for name in induction.claims}
+    integers = spec.loaded.file.presumed_integers
     return Certificate(
         spec=relative_spec_path(spec.spec),
         spec_hash=spec.loaded.hash,
         parameters=spec.parameters,
+        presumed_integers=integers if spec.loaded.is_speculative or not integers else None,
         unknowns=unknowns,
         assumptions=tuple((claim.name, show_expr(claim.condition)) for claim in assumptions),
         claims=tuple(name for name in wanted if name in proved),
@@ -165,6 +168,8 @@ def recheck_certificate(path: Path, spec: str | None, timeout_s: float | None) -
     except CancelledError as error:
         message = "its obligations were not all regenerated"
         return RecheckResult(certificate, (), 0, UnknownObligation((), "", error.reason, message))
+    except Misspeculation:
+        difference = "a presumption of the compiler"
     except certificate_obligations.InvalidCertificateError as error:
         difference = f"the induction of {error}"
     except (InvalidLemmaError, ConfigError) as error:
@@ -250,7 +255,7 @@ def _load_certified_spec(
     target = spec_loading.Target(target.path, name)
     parameters = tuple(pair for pair in certificate.parameters if pair[0] != ORDER_PARAMETER)
     file, (spec_class,) = spec_loading.load_target(target, parameters)
-    file = replace(file, omits_handlers=True)
+    file = replace(file, omits_handlers=True, presumed_integers=certificate.presumed_integers)
     prepared = spec_loading.prepare_spec(target, parameters, file, spec_class)
     require_compiled(prepared.loaded, "`mc prove`")
     if parameters != certificate.parameters:  # the relational form is not valid for every spec

@@ -12,7 +12,6 @@ import ast
 import inspect
 from collections.abc import Iterator
 from dataclasses import replace
-from pathlib import Path
 from typing import Final, cast
 
 from modelcheck.compiler.checks.call_graph import CallGraph
@@ -28,7 +27,7 @@ from modelcheck.loader.user_modules import is_component_module
 from modelcheck.proofs.parametric.symbolic_parameters import sorts_among
 from modelcheck.proofs.prove.counterexamples import confirm_violation, instantiate_spec
 from modelcheck.proofs.prove.errors import NotEncodable
-from modelcheck.runner.spec_loading import PreparedSpec, Target, load_target, prepare_spec
+from modelcheck.runner.spec_loading import PreparedSpec, reload_spec
 from modelcheck.semantics.history_vocabulary import PROOF_ONLY_FIELDS
 from modelcheck.semantics.results.verdict import Result
 from modelcheck.semantics.trace import Trace
@@ -89,11 +88,8 @@ def list_form(spec: PreparedSpec) -> PreparedSpec | None:
 
 def _reload(spec: PreparedSpec, parameters: tuple[tuple[str, str], ...]) -> PreparedSpec | None:
     """Load the other form; return `None` if the spec reads a field that this form lacks."""
-    path, _, name = spec.spec.rpartition("::")
-    target = Target(Path(path), name, text=spec.loaded.file.source.text)
     try:
-        file, (cls,) = load_target(target, parameters)
-        other = prepare_spec(target, parameters, replace(file, omits_handlers=True), cls)
+        other = reload_spec(spec, parameters)
     except SpecError as error:
         if any(isinstance(cause, ImportTimeout) for cause in error.diagnostics):
             raise

@@ -173,5 +173,7 @@ class Certificate:
     """Schema version: 1 lacks the initial-state obligation; 3 is for sorts of unbounded size; 4 is
     2 or 3 with `lemmas`.
     """
+    presumed_integers: frozenset[int] | None = None
+    """The `LoadedFile.presumed_integers` with which the spec was compiled, if they matter."""
     lemmas: tuple[tuple[str, str], ...] = ()
     """The name and source of each inferred lemma, which the proofs add to the spec's class."""
