@@ -278,6 +278,22 @@ def _exit_status_names(body_effects: Effects) -> tuple[str, ...]:
     return (*statuses, *map(_failure_status_name, range(len(body_effects.fails))))
 
 
+def abort_statuses(fold: ex.Fold) -> list[Expr] | None:
+    """Return the values of the last accumulator that abort the step: `disabled`, then failures.
+
+    Returns `None` if the loop may end early in another way.
+    """
+    match fold.until:
+        case None:
+            return []
+        case ex.Compare(ex.Relation.NE, ex.Local(name, ty.EnumType() as type_) as local) if (
+            name == fold.names[-1] and {*type_.members}.isdisjoint(_EXIT_STATUSES.values())
+        ):
+            return [*map(_ExitStatus(type_, local, ()).literal, type_.members[1:])]
+        case _:
+            return None
+
+
 def _failure_status_name(index: int) -> str:
     return "failed" if index == 0 else f"failed_{index + 1}"
 

@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import combinations
-from typing import Final, TypeAlias
+from typing import Final, TypeAlias, cast
 
 from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
@@ -17,10 +17,12 @@ from modelcheck.ir.traversal import rename, walk
 from modelcheck.ir.type_relations import interval_join
 from modelcheck.ir.types import IterableType, ListType, MapType, NeverType, SetType, Type
 from modelcheck.ir.values import tuple_name
-from modelcheck.passes.normalisation.loop_folds import folds_to_comprehensions
+from modelcheck.passes.loop_dependence import has_distinct_iterations, partition_by_iteration
+from modelcheck.passes.normalisation.loop_folds import abort_statuses, folds_to_comprehensions
 from modelcheck.proofs.first_order import bags, cardinality, comparisons, lists
 from modelcheck.proofs.first_order import values as fo
 from modelcheck.proofs.first_order.environment import FirstOrderEnv, guarded_by
+from modelcheck.proofs.first_order.parallel_loops import apply_iterations
 from modelcheck.proofs.first_order.refusals import Unsupported, unsupported_expression
 from modelcheck.proofs.first_order.signature import Signature, exists, forall, match_pattern
 from modelcheck.proofs.first_order.type_predicates import has_rival_members, has_type, widen_bounds
@@ -217,8 +219,33 @@ def _translate(expr: Expr, env: FirstOrderEnv) -> Value:  # noqa: PLR0915  # a c
             return evaluate(body, env.with_local(name, evaluate(value, env)))
         case ex.Fold(until=None) if items := _independent_updates(expr):
             return _make_tuple(_evaluate_all(items, env))
+        case ex.Fold():
+            return _evaluate_parallel_loop(expr, env)
         case _:
             raise unsupported_expression(expr)
+
+
+def _evaluate_parallel_loop(fold: ex.Fold, env: FirstOrderEnv) -> Value:
+    """Translate a loop whose iterations are independent, and end early only to abort the step."""
+    iterable = fold.iterable.operand if isinstance(fold.iterable, ex.Sorted) else fold.iterable
+    aborts = abort_statuses(fold)
+    if aborts is None or not has_distinct_iterations(iterable, unpack=fold.unpack):
+        raise Unsupported.LOOP.error()
+    if (partitions := partition_by_iteration(fold, len(fold.names) - bool(aborts))) is None:
+        raise Unsupported.LOOP.error()
+    starts = _evaluate_all(fold.initial, env)
+    generator = ex.Generator(fold.targets, fold.unpack, iterable, ())
+    result, ends = _make_tuple(starts), list[fo.QuantifiedElement]()
+    for body in _translate_generators([generator], env, is_lazy=bool(aborts)):
+        after = evaluate(fold.step, body.env.with_locals(fold.names, starts))
+        variable = fo.QuantifiedElement(body.bound, body.guard, body.env.locals[fold.targets[0]])
+        result = cast("fo.Struct", apply_iterations(result, after, variable, partitions))
+        ends.append(replace(variable, value=_project_field(after, result.names[-1])))
+    # The order decides between two aborts.  Failures come last, and so are never hidden.
+    for status in _evaluate_all(aborts, env):
+        occurs = contains(fo.Stream(tuple(ends)), status, env.signature)
+        result = _make_tuple((*result.parts[:-1], fo.ite_value(occurs, status, result.parts[-1])))
+    return result
 
 
 def _independent_updates(fold: ex.Fold) -> tuple[Expr, ...] | None:

@@ -131,8 +131,6 @@ class Unsupported(Enum):
 def unsupported_expression(expr: ex.Expr) -> EncodingError:
     """Return the error for a kind of expression that has no translation."""
     match expr:
-        case ex.Fold():
-            return Unsupported.LOOP.error()
         case ex.Sorted() | ex.Reversed():
             return Unsupported.SORTED.error()
         case ex.Range():
