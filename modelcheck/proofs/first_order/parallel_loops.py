@@ -62,6 +62,11 @@ def _take_entries(
             result = fo.ite_value(runs, fo.substitute(after, substitution), result)
         return result
 
+    def has_key(key: Value) -> smt.Formula:
+        # Totality is recognised syntactically, and a loop that fills a dict leaves `key == key`.
+        formula = cast("fo.MapFunction", from_owner(key)).has_key(key)
+        return smt.z3.is_true(smt.z3.simplify(smt.as_term(formula))) or formula
+
     match before, after:
         case fo.SetPredicate(old), fo.SetPredicate(new):
             return fo.SetPredicate(
@@ -75,7 +80,7 @@ def _take_entries(
         case fo.MapFunction(old), fo.MapFunction(new) if type(before) is type(after):
             return fo.MapFunction(
                 interval_join(old, new),
-                lambda k: cast("fo.MapFunction", from_owner(k)).has_key(k),
+                has_key,
                 lambda k: cast("fo.MapFunction", from_owner(k)).value_at(k),
             )
         case _:
