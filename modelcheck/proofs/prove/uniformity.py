@@ -167,10 +167,11 @@ def check_uniform(
 def _neighbours(spec: PreparedSpec, names: tuple[str, ...]) -> Iterator[tuple[str, PreparedSpec]]:
     """Yield each parameter with the spec in which only it differs: two changes could cancel out."""
     declared = {parameter.name: parameter.value for parameter in spec.loaded.file.parameters}
-    for name in dict.fromkeys(names):
+    for name in filter(names.__contains__, declared):
         value = cast("int", declared[name])
-        other = _load_if_valid(spec, name, value + 1)
-        yield name, other or instantiate_spec(spec, {name: value - 1})
+        other = _load_if_valid(spec, name, value + 1) or _load_if_valid(spec, name, value - 1)
+        # The error to show is that of the larger value: the smaller may only be an empty sort.
+        yield name, other or instantiate_spec(spec, {name: value + 1})
         # A distant value exposes a quotient such as `N // 3`. Tables may differ there, since a
         # proof shows that their lookups do not miss.
         if not table_lookups(spec.loaded.module):

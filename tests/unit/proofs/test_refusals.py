@@ -9,7 +9,7 @@ import pytest
 from support.sorted_specs import proved_for_all, write_spec
 
 from modelcheck.proofs.first_order.refusals import Unsupported
-from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.diagnostic import ConfigError, SpecError
 
 HERE: Final = "  # here"
 
@@ -236,3 +236,13 @@ def test_the_rewrite_of_a_refusal_is_proved(name: str, tmp_path: Path) -> None:
     refusal = REFUSALS[name]
     path = write_spec(tmp_path, refusal.refused | refusal.rewritten)
     assert proved_for_all(path) >= {"claim", "evaluation"}
+
+
+@pytest.mark.parametrize("names", [("T", "Q"), ("Q", "T")])
+def test_the_refusal_does_not_depend_on_the_order_of_the_names(tmp_path, names):
+    parts = {
+        "top": "class T(Ordered, size=1): ...\nclass Q(Ordered, size=1): ...",
+        "members": "only: T = the(T)\nother: int = 1 // (2 - len(Q))",
+    }
+    with pytest.raises(SpecError, match="found 2 elements"):
+        proved_for_all(write_spec(tmp_path, parts), names)
