@@ -78,12 +78,14 @@ class Require(Located):
 class Fail(Located):
     """`fail(why)`: raises an evaluation error.  `asserted` if it comes from an `assert`.
 
-    With `is_limit`, CPython does not raise: a `while` loop goes on beyond its iteration limit.
+    With `is_limit`, CPython does not raise: a `while` loop goes on beyond its iteration limit or,
+    with `is_recursion`, a helper beyond its depth limit.
     """
 
     why: str
     asserted: bool = field(default=False, kw_only=True)
     is_limit: bool = added_field(False, compare=False)
+    is_recursion: bool = added_field(False, compare=False)
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
+import dataclasses
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, ItemsView, Iterable, KeysView, Mapping, Sequence, ValuesView
-from enum import Enum
+from enum import Enum, IntEnum, auto
 from functools import lru_cache
 from operator import attrgetter
-from typing import Any, Final, TypeAlias
+from typing import Any, Final, TypeAlias, TypeVar
 
-from modelcheck.lang.sorts import Sort, SortMeta
+from modelcheck.lang.sorts import Ordered, Sort, SortMeta
 from modelcheck.lang.values import Map, VariadicTuple
 
+_T = TypeVar("_T")
 _Any: TypeAlias = Any  # an object of the user's program, known only at run time
 
 # Aliases that do not narrow their argument: narrowing an `_Any` to `set` would give the type
@@ -140,3 +142,56 @@ _SORTERS: Final[Mapping[type, Callable[[_Any], Sequence[_Any]]]] = {
     type(_DICT.values()): _values_by_sorted_key,
     ValuesView: _values_by_sorted_key,
 }
+
+
+# --- The order of `least`.  Unlike `place_of`, it must not tell a tuple of the state from an equal
+# one that a step has built, nor an `IntEnum` from its number: the result is part of the behaviour.
+
+
+class Kind(IntEnum):
+    """The kinds of values, in the order of `least`."""
+
+    NONE = auto()
+    NUMBER = auto()
+    STRING = auto()
+    NAMED = auto()
+    SEQUENCE = auto()
+    SET = auto()
+    MAPPING = auto()
+
+
+def least(items: Iterable[_T]) -> _T:
+    """Return the first of `items` in a fixed order of all values, even those without `<`.
+
+    Raises: `ValueError` if there is none; `TypeError` if one contains an element of a symmetric
+    sort, or an object that is not a value of the language.
+    """
+    listed = list(items)
+    if not listed:
+        message = "least(...) found no element"
+        raise ValueError(message)
+    return min(listed, key=_least_key)
+
+
+def _least_key(value: _Any) -> Place:
+    name = class_of(value).__name__
+    if value is None:
+        return (Kind.NONE,)
+    if is_a(value, (int, str)):
+        return Kind.STRING if is_a(value, str) else Kind.NUMBER, value
+    if is_a(value, (Enum, Ordered)):
+        return Kind.NAMED, name, member_index(value)
+    if dataclasses.is_dataclass(class_of(value)):
+        parts = (getattr(value, x.name) for x in dataclasses.fields(value) if x.compare)
+        return Kind.NAMED, name, *map(_least_key, parts)
+    if is_a(value, (tuple, list, deque)):
+        rank = (Kind.NAMED, name) if hasattr(value, "_fields") else (Kind.SEQUENCE, len(value))
+        return *rank, *map(_least_key, value)
+    if is_a(value, (set, frozenset)):
+        return Kind.SET, len(value), *sorted(map(_least_key, value))
+    if is_a(value, Mapping):
+        keys = sorted((k for k in value if not is_a(value, Counter) or value[k]), key=_least_key)
+        return Kind.MAPPING, len(keys), *map(_least_key, (*keys, *(value[k] for k in keys)))
+    kind = "the symmetric sort" if is_a(value, Sort) else "type"
+    message = f"least(...) cannot order values of {kind} {name}"
+    raise TypeError(message)

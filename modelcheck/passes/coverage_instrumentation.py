@@ -25,6 +25,7 @@ from modelcheck.ir.expr import Expr
 from modelcheck.ir.module import Claim, Module
 from modelcheck.ir.stmt import Break, Continue, For, If, Return, Stmt
 from modelcheck.ir.traversal import Node, walk
+from modelcheck.passes.effects import may_recurse
 from modelcheck.semantics.results.vacuity import (
     ConstantGuard,
     EarlyReturn,
@@ -169,7 +170,7 @@ class _Instrumenter:
                 reason = EmptyDomain(generators[0].iterable, conditions)
                 path = _PathContext(expected, parent, reason)
                 return replace(expr, body=self.probe_obligation(body, path))
-            case ex.Call(function):
+            case ex.Call(function) if not may_recurse(function):  # deep levels are rarely reached
                 body, _ = self.instrument_block(function.body, _PathContext(expected, parent))
                 return replace(expr, function=replace(function, body=body))
             case _:

@@ -64,6 +64,11 @@ def block_effects(body: Iterable[Stmt]) -> Effects:
     return total
 
 
+def may_recurse(function: st.Function) -> bool:
+    """Return whether a helper is an unrolled recursion, or calls one."""
+    return any(isinstance(x, st.Fail) and x.is_recursion for x in walk_with_callees(*function.body))
+
+
 def may_disable_or_fail(function: st.Function) -> bool:
     """Return whether the function, or a transitive callee, contains a guard or `fail`."""
     return any(isinstance(node, st.Require | st.Fail) for node in walk_with_callees(*function.body))

@@ -37,21 +37,28 @@ from modelcheck.ir.types import Type
 BoundsEnv: TypeAlias = Mapping[str, Type]
 """The bounded type of each local."""
 
+_Memo: TypeAlias = dict[tuple[object, ...], Type]
+"""The result of each call within one query, which is otherwise exponential in the call depth."""
+
 _WIDENING_THRESHOLD: Final = 4
 """The number of fixpoint iterations after which growing bounds are dropped."""
 
 
 def infer_bounds(expr: Expr, env: BoundsEnv) -> Type:
     """Return a type that contains every value of `expr`, given the bounds of locals."""
-    return _RangeEvaluator(env).infer(expr)
+    return _RangeEvaluator(env, {}).infer(expr)
 
 
 def infer_local_bounds(function: st.Function, parameters: BoundsEnv) -> dict[str, Type]:
     """Return the bounds of every local and parameter, by fixpoint iteration."""
+    return _local_bounds(function, parameters, {})
+
+
+def _local_bounds(function: st.Function, parameters: BoundsEnv, memo: _Memo) -> dict[str, Type]:
     env: dict[str, Type] = dict(parameters)
     for iteration in range(_WIDENING_THRESHOLD * 2):
         before = dict(env)
-        _propagate_bounds(function.body, env)
+        _propagate_bounds(function.body, env, memo)
         if env == before:
             return env
         if iteration >= _WIDENING_THRESHOLD:
@@ -64,14 +71,22 @@ def infer_local_bounds(function: st.Function, parameters: BoundsEnv) -> dict[str
 
 def infer_result_bounds(function: st.Function, parameters: BoundsEnv) -> Type:
     """Return a type that contains every value that the function can return."""
-    env = infer_local_bounds(function, parameters)
-    return _return_value_bounds(function.body, env)
+    return _result_bounds(function, parameters, {})
+
+
+def _result_bounds(function: st.Function, parameters: BoundsEnv, memo: _Memo) -> Type:
+    key = id(function), *parameters.values()
+    if key not in memo:
+        env = _local_bounds(function, parameters, memo)
+        memo[key] = _return_value_bounds(function.body, env, memo)
+    return memo[key]
 
 
 class _RangeEvaluator:
     """Abstract evaluation of expressions over intervals."""
 
-    def __init__(self, env: BoundsEnv) -> None:
+    def __init__(self, env: BoundsEnv, memo: _Memo) -> None:
+        self.memo = memo
         self.env = env
 
     def infer(self, expr: Expr) -> Type:  # noqa: PLR0915  # one case per node
@@ -125,9 +140,9 @@ class _RangeEvaluator:
             case ex.Call(function=function, arguments=arguments):
                 pairs = zip(function.parameters, arguments, strict=True)
                 types = {parameter.name: self.infer(argument) for parameter, argument in pairs}
-                return infer_result_bounds(function, types)
+                return _result_bounds(function, types, self.memo)
             case ex.Let(name=name, value=value, body=body):
-                return _RangeEvaluator({**self.env, name: self.infer(value)}).infer(body)
+                return _RangeEvaluator({**self.env, name: self.infer(value)}, self.memo).infer(body)
             case ex.MakeTuple(items=items):
                 return ty.TupleType(tuple(map(self.infer, items)))
             case ex.TupleItem(operand=operand, index=index):
@@ -240,9 +255,9 @@ class _RangeEvaluator:
     def bind_generators(self, generators: tuple[ex.Generator, ...]) -> _RangeEvaluator:
         env = dict(self.env)
         for generator in generators:
-            element = element_type(_RangeEvaluator(env).infer(generator.iterable))
+            element = element_type(_RangeEvaluator(env, self.memo).infer(generator.iterable))
             env.update(target_types(generator.targets, element, unpack=generator.unpack))
-        return _RangeEvaluator(env)
+        return _RangeEvaluator(env, self.memo)
 
     def _max_iterations(self, generators: tuple[ex.Generator, ...]) -> int | None:
         scope, iterations = self, 1
@@ -352,26 +367,28 @@ def _range_element_bounds(start: ty.IntType, stop: ty.IntType, step: ty.IntType)
     return ty.INT
 
 
-def _propagate_bounds(body: tuple[Stmt, ...], env: dict[str, Type]) -> None:
+def _propagate_bounds(body: tuple[Stmt, ...], env: dict[str, Type], memo: _Memo) -> None:
     for statement in body:
         match statement:
             case st.Assign(st.LocalPlace(name), value) | st.CallStmt(value, st.LocalPlace(name)):
-                env[name] = interval_join(env.get(name, ty.NEVER), infer_bounds(value, env))
+                env[name] = interval_join(
+                    env.get(name, ty.NEVER), _RangeEvaluator(env, memo).infer(value)
+                )
             case st.Assign(place=st.KeyPlace() as place, value=value):
-                _join_item_store(place, infer_bounds(value, env), env)
+                _join_item_store(place, _RangeEvaluator(env, memo).infer(value), env, memo)
             case st.If(then=then, otherwise=otherwise):
-                _propagate_bounds(then, env)
-                _propagate_bounds(otherwise, env)
+                _propagate_bounds(then, env, memo)
+                _propagate_bounds(otherwise, env, memo)
             case st.For(targets=targets, unpack=unpack, iterable=iterable, body=inner):
-                element = element_type(infer_bounds(iterable, env))
+                element = element_type(_RangeEvaluator(env, memo).infer(iterable))
                 for name, type_ in target_types(targets, element, unpack=unpack).items():
                     env[name] = interval_join(env.get(name, ty.NEVER), type_)
-                _propagate_bounds(inner, env)
+                _propagate_bounds(inner, env, memo)
             case _:
                 pass
 
 
-def _join_item_store(place: st.KeyPlace, value: Type, env: dict[str, Type]) -> None:
+def _join_item_store(place: st.KeyPlace, value: Type, env: dict[str, Type], memo: _Memo) -> None:
     """Join the key and value of a possibly nested item assignment into the local's type."""
     path: list[st.KeyPlace] = [place]
     while isinstance(path[-1].base, st.KeyPlace):
@@ -385,12 +402,12 @@ def _join_item_store(place: st.KeyPlace, value: Type, env: dict[str, Type]) -> N
             return interval_join(type_, value)
         match type_:
             case ty.MapType(key=key, value=item):
-                wider = interval_join(key, infer_bounds(steps[-1].key, env))
+                wider = interval_join(key, _RangeEvaluator(env, memo).infer(steps[-1].key))
                 return ty.MapType(wider, join_at_path(item, steps[:-1]), frozen=type_.frozen)
             case ty.ListType(element=element):
                 return ty.ListType(join_at_path(element, steps[:-1]), type_.max_length)
             case ty.BagType(element=element, max_count=count):
-                wider = interval_join(element, infer_bounds(steps[-1].key, env))
+                wider = interval_join(element, _RangeEvaluator(env, memo).infer(steps[-1].key))
                 return ty.BagType(wider, max_bound(count, _as_int_type(value).high))
             case _:
                 return type_
@@ -398,17 +415,20 @@ def _join_item_store(place: st.KeyPlace, value: Type, env: dict[str, Type]) -> N
     env[root.name] = join_at_path(env.get(root.name, root.type), path)
 
 
-def _return_value_bounds(body: tuple[Stmt, ...], env: BoundsEnv) -> Type:
+def _return_value_bounds(body: tuple[Stmt, ...], env: BoundsEnv, memo: _Memo) -> Type:
     joined: Type = ty.NEVER
     for statement in body:
         match statement:
             case st.Return(value=value) if value is not None:
-                joined = interval_join(joined, infer_bounds(value, env))
+                joined = interval_join(joined, _RangeEvaluator(env, memo).infer(value))
             case st.If(then=then, otherwise=otherwise):
-                branches = _return_value_bounds(then, env), _return_value_bounds(otherwise, env)
+                branches = (
+                    _return_value_bounds(then, env, memo),
+                    _return_value_bounds(otherwise, env, memo),
+                )
                 joined = interval_join(joined, interval_join(*branches))
             case st.For(body=inner):
-                joined = interval_join(joined, _return_value_bounds(inner, env))
+                joined = interval_join(joined, _return_value_bounds(inner, env, memo))
             case _:
                 pass
     return joined

@@ -14,15 +14,21 @@ from modelcheck.source.diagnostic import InternalError, SpecError
 from modelcheck.source.span import Span
 
 
-def limited_loops(module: Module) -> list[Span]:
-    """Return the conditions of the `while` loops that have an iteration limit.
+def limited_loops(module: Module) -> list[WhileLoop]:
+    """Return a diagnostic for each `while` loop and recursive call that is unrolled to a limit.
 
     The IR lacks the steps that exceed a limit, so with such a loop nothing is proved unless
     `evaluation` is.
     """
     graph = CallGraph()
     nodes = (node for function in graph.all_functions(module) for node in graph.nodes(function))
-    return sorted({node.span for node in nodes if isinstance(node, Fail) and node.is_limit})
+    limits = {(x.span, x.is_recursion) for x in nodes if isinstance(x, Fail) and x.is_limit}
+    return [
+        WhileLoop("recursion", "go deeper than it is unrolled", span=span)
+        if is_recursion
+        else WhileLoop(span=span)
+        for span, is_recursion in sorted(limits)
+    ]
 
 
 def table_lookups(
@@ -45,7 +51,7 @@ def explain_iteration_limits(module: Module, *, is_evaluation_error: bool) -> Ge
     try:
         yield
     except InternalError:
-        spans = limited_loops(module)
-        if not spans or not is_evaluation_error:
+        loops = limited_loops(module)
+        if not loops or not is_evaluation_error:
             raise
-        raise SpecError(*(WhileLoop(span=span) for span in spans)) from None
+        raise SpecError(*loops) from None

@@ -8,6 +8,7 @@ from typing import Final
 from modelcheck.compiler.lowering.calls.call_expressions import lower_call_allowing_effects
 from modelcheck.compiler.lowering.calls.closures import define_closure
 from modelcheck.compiler.lowering.calls.process_checks import lower_expect_method
+from modelcheck.compiler.lowering.calls.recursion import guess_result
 from modelcheck.compiler.lowering.calls.sequential import desugar_outcome_loop
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.arguments import match_arguments
@@ -41,6 +42,7 @@ from modelcheck.lang import fail, require
 from modelcheck.lang.processes import expect_method
 from modelcheck.loader.errors import expressions
 from modelcheck.loader.errors.typing import TypeMismatch
+from modelcheck.passes.effects import may_recurse
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import is_generated, is_in_source_order
 
@@ -234,6 +236,8 @@ def _lower_expression_statement(value: ast.expr, scope: Scope) -> Block:
         raise _unused_value_error(value, scope)
     if has_effect(call.function):
         scope.invalidate_field_narrowing()
+    elif may_recurse(call.function):
+        pass  # its effect may lie beyond the depth limit
     elif call.function.result is not None and not is_generated(value):  # as for `__enter__`
         raise _unused_value_error(value, scope)
     return (CallStmt(call, None, span=span),), True
@@ -303,7 +307,12 @@ def _lower_inferred_result(node: ast.expr | ast.Return, scope: Scope) -> Expr:
     if isinstance(node, ast.Return):
         value: Expr = none(span)
     else:
-        value = dispatch.lower_expr(node, scope, None if known == NEVER else known)
+        try:
+            value = dispatch.lower_expr(node, scope, None if known == NEVER else known)
+        except LoweringError as error:
+            if scope.context.calls.is_in_cycle and not isinstance(error, NeedsStatement):
+                scope.return_type = merge_types(known, guess_result(node, scope)) or known
+            raise
     if isinstance(value.type, IterableType):
         hint = "return a list: `list(...)`"
         raise LoweringError(TypeMismatch("a collection", "an iterator", hint, span=span))

@@ -124,14 +124,15 @@ class NotAValue(NotCompilable):
 
 
 class RecursiveHelper(Rewritable):
-    """A helper calls itself, directly or through others."""
+    """A helper calls itself, directly or through others, and cannot be unrolled."""
 
     code = "MC123"
-    message_template = "cannot compile recursive function `{name}`: {path}"
-    help_template = "replace the recursion with a loop"
+    message_template = "cannot compile recursive function `{name}`: {problem}"
+    help_template = "{instead}"
 
     name: str
-    path: str
+    problem: str
+    instead: str = "replace the recursion with a loop"
 
 
 class UnknownMethod(NotCompilable):
@@ -256,13 +257,16 @@ class OldOutsideStep(Diagnostic):
 
 
 class WhileLoop(Rewritable):
-    """A `while` loop may run for more iterations than a solver unrolls."""
+    """A `while` loop or a recursion may go further than a solver unrolls it."""
 
     code = "MC120"
-    message_template = "this `while` may run for more iterations than are unrolled"
+    message_template = "this {construct} may {excess}"
     help_template = (
         "write `for _ in range(n):` with a `break`, where `n` bounds the number of iterations"
     )
+
+    construct: str = "`while`"
+    excess: str = "run for more iterations than are unrolled"
 
 
 class LoopElse(Rewritable):

@@ -19,7 +19,7 @@ from modelcheck.ir.expr import Expr
 from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.type_relations import unbounded_join
 from modelcheck.ir.types import NONE, BagType, ListType, MapType, Type
-from modelcheck.passes.effects import may_disable_or_fail, never_falls_through
+from modelcheck.passes.effects import may_disable_or_fail, may_recurse, never_falls_through
 from modelcheck.passes.expr_properties import is_nondeterministic, is_small, is_trivial
 from modelcheck.passes.normalisation import predicated_ops
 from modelcheck.passes.normalisation.fresh_names import NameSupply
@@ -187,7 +187,10 @@ class SymbolicExecutor(ABC):
     def _translate_operand(self, value: Expr) -> Expr:
         """Translate a statement's operand, inlining a helper that may disable or fail."""
         if isinstance(value, ex.Call) and may_disable_or_fail(value.function):
-            return self._execute_call(value)
+            # The levels of a recursion would each repeat the path conditions of all the outer ones.
+            return (
+                self.translate(value) if may_recurse(value.function) else self._execute_call(value)
+            )
         return self.translate(value)
 
     def emit_guard(self, test: Expr, span: Span) -> None:

@@ -111,8 +111,7 @@ class EncodingLimits:
         if self._table_miss is None:
             why = describe_searches(search_loops(self.spec))
         if loops := limited_loops(self.spec.loaded.module):
-            line = loops[0].line
-            why = f"the `while` in line {line} may run for more iterations than are unrolled"
+            why = f"the {loops[0].construct} in line {loops[0].span.line} may {loops[0].excess}"
         if spans := self.spec.loaded.omitted_handlers.values():
             why = f"line {min(spans).line} may raise an exception whose handler is not compiled"
         if not self.may_be_reached:

@@ -12,19 +12,19 @@ from copy import copy, deepcopy
 from types import BuiltinFunctionType, FunctionType
 from typing import Final, cast
 
-from modelcheck.compiler.lowering.calls import functions
+from modelcheck.compiler.lowering.calls import functions, recursion
 from modelcheck.compiler.lowering.calls.helper_calls import Helper
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core import scope as scopes
 from modelcheck.compiler.lowering.core.arguments import match_arguments, signature_error
-from modelcheck.compiler.lowering.core.context import LoweringError
+from modelcheck.compiler.lowering.core.context import LoweringError, SpecialisationKey
 from modelcheck.compiler.lowering.core.effects import has_effect, is_mutable_inside, may_mutate
 from modelcheck.compiler.lowering.primitives.higher_order import inline_function
 from modelcheck.compiler.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.compiler.lowering.resolution.source_lookup import find_definition, named_lambda
 from modelcheck.ir.expr import Call, Expr
 from modelcheck.ir.types import NONE
-from modelcheck.loader.errors.expressions import NestedDefinition, RecursiveHelper
+from modelcheck.loader.errors.expressions import NestedDefinition
 from modelcheck.loader.syntax.leading_guards import names_in
 from modelcheck.loader.syntax.traversal import located, walk
 
@@ -72,9 +72,6 @@ def lower_closure_call(definition: ast.FunctionDef, node: ast.Call, scope: scope
     span = scope.span(node)
     unsupported = LoweringError(NestedDefinition(definition.name, span=span))
     call = f"{scope.call_stack[0]}.<locals>.{definition.name}"
-    if call in scope.call_stack:
-        path = " -> ".join(caller.rpartition(".")[2] for caller in (*scope.call_stack, call))
-        raise LoweringError(RecursiveHelper(definition.name, path, span=span))
     names = [arg.arg for arg in definition.args.args]
     free = _free_names(definition, scope.closures, set())
     captured = sorted(free & {*scope.locals, *scope.local_names} - scope.closures.keys())
@@ -102,7 +99,13 @@ def lower_closure_call(definition: ast.FunctionDef, node: ast.Call, scope: scope
     )
     parameters = tuple(zip((*names, *captured), types, strict=True))
     result = functions.unannotated_result(definition)
-    function = functions.lower_function(lifted, parameters, result, callee_scope)
+    # A generated definition is a new object at each call, so its text identifies it.
+    code = (scope.span(definition), *map(ast.dump, (definition, *callee_scope.closures.values())))
+    key = SpecialisationKey(
+        code, scope.instance, parameters, scope.reads_pre_state, scope.allows_old
+    )
+    callee = recursion.Callee(key, lifted, result, callee_scope, span)
+    function = recursion.specialise(callee, is_cached=False)
     shares_objects = any(is_mutable_inside(argument.type) for argument in arguments)
     if (may_mutate(function) and shares_objects) or scope.init_arguments:
         raise unsupported

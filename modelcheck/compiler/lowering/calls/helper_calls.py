@@ -9,7 +9,7 @@ from inspect import Parameter, getattr_static, signature
 from types import FunctionType
 from typing import Any, NamedTuple, Never, NoReturn, TypeVar
 
-from modelcheck.compiler.lowering.calls import functions
+from modelcheck.compiler.lowering.calls import functions, recursion
 from modelcheck.compiler.lowering.calls.components import lower_defaults, violated_precondition
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.arguments import check_evaluation_order
@@ -18,6 +18,7 @@ from modelcheck.compiler.lowering.core.context import (
     Instance,
     LoweringContext,
     LoweringError,
+    SpecialisationKey,
 )
 from modelcheck.compiler.lowering.core.effects import is_mutable_inside
 from modelcheck.compiler.lowering.core.method_rewrites import is_load
@@ -205,13 +206,13 @@ def lower_generator_call(helper: Helper, node: ast.Call, scope: Scope) -> Expr |
 def lower_helper_call(helper: Helper, node: ast.Call, scope: Scope) -> Call:
     """Lower a call, specialising the helper for the argument types.
 
-    Raises: `LoweringError` if the arguments do not match or the helper is recursive.
+    Raises: `LoweringError` if the arguments do not match or recursion cannot be unrolled.
     """
     span = scope.span(node)
-    frame = bind_call(helper, node, scope)
+    frame = bind_call(helper, node, scope, may_recurse=True)
     if returns_formula(helper.function, scope.context.loaded):
         raise LoweringError(FormulaAsValue(ast.unparse(node), span=span))
-    function = _specialise_helper(helper, frame)
+    function = _specialise_helper(helper, frame, span)
     functions.check_result_is_known(function)
     if helper.instance not in {scope.instance, scope.context.root}:
         reason = violated_precondition(function, frame.arguments)
@@ -223,10 +224,12 @@ def lower_helper_call(helper: Helper, node: ast.Call, scope: Scope) -> Call:
     return Call(function, arguments, helper.reads_pre_state, function.result or NONE, span=span)
 
 
-def bind_call(helper: Helper, node: ast.Call, scope: Scope) -> CallFrame:
+def bind_call(
+    helper: Helper, node: ast.Call, scope: Scope, *, may_recurse: bool = False
+) -> CallFrame:
     """Bind the arguments of a call and create the callee's scope, without declaring them in it.
 
-    Raises: `LoweringError` if the arguments do not match or the helper is recursive.
+    Raises: `LoweringError` if the arguments do not match, or for recursion without `may_recurse`.
     """
     span = scope.span(node)
     unit, definition = find_definition(helper.function, scope.context, span, ast.unparse(node.func))
@@ -234,7 +237,7 @@ def bind_call(helper: Helper, node: ast.Call, scope: Scope) -> CallFrame:
     definition = helper.definition or with_plain_parameters(definition)
     names = _parameter_names(definition, unit, is_method=helper.owner is not None)
     calls = (*scope.call_stack, helper.instance.qualified_name(qualified_name(helper.function)))
-    if calls[-1] in scope.call_stack:
+    if calls[-1] in scope.call_stack and not may_recurse:
         path = " -> ".join(call.rpartition(".")[2] for call in calls)
         raise LoweringError(RecursiveHelper(definition.name, path, span=span))
     hints = _annotations(helper.function, names, scope.context)
@@ -374,7 +377,7 @@ def _lower_default(helper: Helper, parameter: str, node: ast.Call, scope: Scope)
     return Literal(*default, span=span)
 
 
-def _specialise_helper(helper: Helper, frame: CallFrame) -> Function:
+def _specialise_helper(helper: Helper, frame: CallFrame, span: Span) -> Function:
     definition, parameters, scope = frame.definition, frame.parameters, frame.scope
     result = _return_type(frame.return_annotation, frame.type_arguments, definition, scope)
     if helper.receiver is not None:  # the `self` of a record is an ordinary parameter
@@ -383,11 +386,10 @@ def _specialise_helper(helper: Helper, frame: CallFrame) -> Function:
         scope.self_name = None
         if name not in function_locals(definition):
             scope.receiver = Local(name, type_)
-    key = helper.function, helper.instance, parameters, helper.reads_pre_state, scope.allows_old
-    lowered = scope.context.functions
-    if key not in lowered:
-        lowered[key] = functions.lower_function(definition, parameters, result, scope)
-    return lowered[key]
+    key = SpecialisationKey(
+        helper.function, helper.instance, parameters, helper.reads_pre_state, scope.allows_old
+    )
+    return recursion.specialise(recursion.Callee(key, definition, result, scope, span))
 
 
 def _type_variables(annotation: object) -> set[object]:

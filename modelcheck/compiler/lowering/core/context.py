@@ -9,6 +9,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
+from itertools import dropwhile
 from typing import Any, NamedTuple, TypeAlias
 
 from modelcheck.compiler.lowering.core.inference import Inference
@@ -99,10 +100,43 @@ class LoweringError(Exception):
         self.diagnostic = diagnostic
 
 
-SpecialisationKey: TypeAlias = tuple[object, Instance, tuple[tuple[str, Type], ...], bool, bool]
-"""Cache key of a specialised helper: the function, its `self`, its parameter types, whether it
-reads the pre-state, and whether it is called from a step claim.
-"""
+class SpecialisationKey(NamedTuple):
+    """The cache key of a specialised helper; `depth` selects one level of a recursive one."""
+
+    function: object
+    instance: Instance
+    parameters: tuple[tuple[str, Type], ...]
+    reads_pre_state: bool
+    allows_old: bool
+    depth: int | None = None
+
+
+@dataclass
+class ActiveCalls:
+    """The helpers being lowered, and the cycles of the call graph that have been found."""
+
+    stack: list[tuple[object, int]] = field(default_factory=list[tuple[object, int]])
+    """Each helper, outermost first, with the depth that is left for its recursive calls."""
+    cycles: dict[object, set[object]] = field(default_factory=dict[object, set[object]])
+    """The strongly connected component of each recursive helper."""
+    results: dict[object, Type | None] = field(default_factory=dict[object, Type | None])
+    """The result types of their shallowest levels."""
+
+    @property
+    def is_in_cycle(self) -> bool:
+        return bool(self.stack) and self.stack[-1][0] in self.cycles
+
+    def observe_call(self, callee: object) -> bool:
+        """Record the cycle that a call closes; return whether `callee` is being lowered."""
+        callers, known = [caller for caller, _ in self.stack], self.cycles.get(callee, [callee])
+        path = dropwhile(lambda caller: caller not in known, callers)
+        cycle = {member for caller in path for member in self.cycles.get(caller, [caller])}
+        self.cycles |= dict.fromkeys(cycle, cycle)
+        return callee in callers
+
+    def continues_cycle(self, callee: object) -> bool:
+        """Return whether `callee` is known to lead back to a helper that is being lowered."""
+        return any(caller in self.cycles.get(callee, ()) for caller, _ in self.stack)
 
 
 class Visitors(NamedTuple):
@@ -134,6 +168,7 @@ class LoweringContext:
         default_factory=dict["SpecialisationKey", Function]
     )
     """Cache of lowered helpers."""
+    calls: ActiveCalls = field(default_factory=ActiveCalls)
     records_in_progress: tuple[type, ...] = ()
     has_defaultdicts: bool = False
     has_ordered_dicts: bool = False

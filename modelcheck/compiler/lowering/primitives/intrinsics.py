@@ -15,6 +15,7 @@ from modelcheck.compiler.lowering.core.scope import FunctionKind, Scope
 from modelcheck.compiler.lowering.expressions import collection_literals, comprehensions
 from modelcheck.compiler.lowering.expressions.member_access import is_old_self
 from modelcheck.compiler.lowering.expressions.records import lower_replace
+from modelcheck.compiler.lowering.primitives.least import lower_least
 from modelcheck.compiler.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.compiler.lowering.resolution.source_lookup import annotation_spans, find_definition
 from modelcheck.compiler.lowering.resolution.type_analysis import erased_type
@@ -34,6 +35,7 @@ from modelcheck.lang import (
     happened,
     implies,
     leads_to,
+    least,
     old,
     one,
     oneof,
@@ -234,6 +236,7 @@ INTRINSICS: Final[tuple[tuple[object, CallLowering], ...]] = (
     (oneof, _lower_oneof),
     (subsets, _lower_subsets),
     (the, _lower_unique_element),
+    (least, lower_least),
     (Map, _lower_frozen_map),
     (old, _reject_old_as_value),
     (happened, _lower_happened),

@@ -42,6 +42,10 @@ class Bailout(Enum):
         "a loop or a bitwise operation exceeds the iteration limit of compiled code",
         "write a `for` loop over a `range` that is long enough",
     )
+    RECURSION = (
+        "a recursion exceeds the depth limit of compiled code",
+        "replace the recursion with a loop",
+    )
     DISABLED = (
         "a `oneof` without options disables the step inside an unordered `any`, `all` or `in`",
         "make the choice in a statement of its own, if it is evaluated in every case",

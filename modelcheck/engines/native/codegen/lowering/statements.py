@@ -53,6 +53,8 @@ def _emit_statement(context: LoweringContext, statement: Stmt, scope: EmitScope)
             _emit_assignment(context, place, context.emit_value(value, scope), scope)
         case st.Require(test=test):
             emitter.disable_unless(context.emit_condition(test, scope))
+        case st.Fail(is_recursion=True):
+            emitter.jump(emitter.bailout_block(Bailout.RECURSION))
         case st.Fail(is_limit=is_limit):
             emitter.jump(emitter.bailout_block(Bailout.ITERATIONS if is_limit else Bailout.ERROR))
         case st.If(test=test, then=then, otherwise=otherwise):
