@@ -32,6 +32,7 @@ from modelcheck.source.span import SourceFile, Span
 
 if TYPE_CHECKING:
     from modelcheck.runtime.description import ActionGuards
+    from modelcheck.semantics.trace import State
 
 
 @dataclass(frozen=True)
@@ -64,6 +65,10 @@ class PreparedSpec:
     omits_lemmas: bool = False
     transformed: Program | None = field(default=None, repr=False)
     """The program to search in place of the spec's own."""
+    enumerations: dict[object, tuple[int, list[State] | None]] = field(
+        default_factory=dict, repr=False, compare=False
+    )
+    """A cache for proofs, shared by copies: for each model, a limit and the states within it."""
 
     @property
     def program(self) -> Program:
@@ -258,7 +263,8 @@ def reload_spec(
     target = Target(Path(path), name, text=text or spec.loaded.file.source.text)
     file, (spec_class,) = load_target(target, parameters)
     file = replace(_with_options_of(spec.loaded.file, file), omits_handlers=True)
-    return prepare_spec(target, parameters, file, spec_class)
+    reloaded = prepare_spec(target, parameters, file, spec_class)
+    return replace(reloaded, enumerations=spec.enumerations)
 
 
 def _with_options_of(original: LoadedFile, file: LoadedFile) -> LoadedFile:

@@ -6,7 +6,7 @@ them.  They never restrict the spec: a result counts only if no relevant step ex
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Final
@@ -23,7 +23,7 @@ from modelcheck.proofs.smt.integers import BitVectorEncoding, UnboundedIntEncodi
 from modelcheck.proofs.smt.solver import Sat, Solver, unwrap_or_cancel
 from modelcheck.proofs.smt.terms import conj, disj_all, neg
 from modelcheck.proofs.values.algebra import EncodingError, check_unrollable
-from modelcheck.proofs.values.bound_inference import infer_bounds
+from modelcheck.proofs.values.bound_inference import infer_bounds, narrow_type
 from modelcheck.semantics.interpreter.transition_system import (
     normal_initial_states,
     normal_successors,
@@ -136,6 +136,18 @@ def encode_with_inferred_bounds(normal: NormalModule, deadline: Deadline) -> Sym
         if _is_finite(normal):
             raise
     return encode_bounded(with_inductive_bounds(normal, deadline, bounds_integers=True), deadline)
+
+
+def encode_for_states(
+    normal: NormalModule, states: Sequence[State], deadline: Deadline
+) -> SymbolicSystem:
+    """Encode a spec in the least types that have `states`; a step that leaves them raises."""
+    fields = tuple(
+        replace(field, type=narrow_type(field.type, [state[index] for state in states]))
+        for index, field in enumerate(normal.module.fields)
+    )
+    normal = replace(normal, module=Typed(replace(normal.module, fields=fields)))
+    return encode_system(normal, BitVectorEncoding(), check_cancelled=deadline.check_cancelled)
 
 
 def _is_finite(normal: NormalModule) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator
+from collections.abc import Generator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
@@ -31,6 +31,7 @@ from modelcheck.proofs.smt.solver import Unknown, Unsat
 from modelcheck.proofs.strengthening.process_queries import saved_locals
 from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.runner.spec_loading import PreparedSpec
+from modelcheck.semantics.trace import State
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.quoting import quote_names
 from modelcheck.source.span import NO_SPAN
@@ -77,6 +78,17 @@ def encode_spec(
         named = ", ".join(f"`{claim.claim.name}`" for claim in claims)
         raise ConfigError(ContradictoryAssumptions(", ".join(for_all), spec.spec, named))
     return context
+
+
+def encode_within(spec: PreparedSpec, states: Sequence[State], deadline: Deadline) -> ProofContext:
+    """Encode a spec over bit-vectors, within the exact bounds of `states`.
+
+    A proof in this context is void unless `evaluation` is proved in it too.
+    Raises: as `encode_spec` does.
+    """
+    with reporting_encoding_errors(spec), current_latch().deferred():
+        system = finite_fields.encode_for_states(_normalise_spec(spec), states, deadline)
+    return ProofContext(Unrolling(system), assumptions=True, deadline=deadline)
 
 
 @contextmanager

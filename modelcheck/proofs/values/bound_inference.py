@@ -7,14 +7,18 @@ The encoding needs a bound on every list, and on every integer in a set element 
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from itertools import chain
+from typing import Any
 
 from modelcheck.ir import types as ty
 from modelcheck.ir.bit_width import is_bounded
+from modelcheck.ir.type_relations import union_members
 from modelcheck.ir.types import Type
-from modelcheck.ir.values import BagValue, MapValue, Record, Value
-from modelcheck.semantics.interpreter.domains import is_instance
+from modelcheck.ir.values import BagValue, MapValue, Record, Value, sorted_canonically
+from modelcheck.proofs.values.flattening import ListedKeys
+from modelcheck.semantics.interpreter.domains import bounds_violation, is_instance
 
 
 def infer_bounds(
@@ -81,6 +85,50 @@ def infer_bounds(
             return replace(type_, element=part(element, elements), max_length=max_length)
         case _:
             return type_
+
+
+def narrow_type(type_: Type, values: Iterable[Value]) -> Type:
+    """Return the least subtype of `type_` that has `values`, which must be of `type_`.
+
+    Declared bounds shrink too, and a collection keeps only the keys that occur.
+    """
+    distinct: set[Any] = {*values}
+    match type_:
+        case ty.IntType(low, high):
+            distinct = distinct or {next((end for end in (low, high) if end is not None), 0)}
+            return ty.IntType(int(min(distinct)), int(max(distinct)))
+        case ty.RecordType(fields=fields):
+            narrowed = (
+                (name, narrow_type(inner, [record.values[index] for record in distinct]))
+                for index, (name, inner) in enumerate(fields)
+            )
+            return replace(type_, fields=tuple(narrowed))
+        case ty.UnionType(options):
+            members = (narrow_type(of, [x for x in distinct if _has_type(x, of)]) for of in options)
+            return ty.UnionType(tuple(members))
+        case ty.SetType(element):
+            return replace(type_, element=_listed_keys(element, {*chain(*distinct)}))
+        case ty.MapType(key, value):
+            items = [item for table in distinct for item in table.items]
+            key = _listed_keys(key, {at for at, _ in items})
+            return replace(type_, key=key, value=narrow_type(value, (item for _, item in items)))
+        case ty.BagType(element):
+            items = [item for bag in distinct for item in bag.counts]
+            element = _listed_keys(element, {at for at, _ in items})
+            return ty.BagType(element, max((count for _, count in items), default=0))
+        case ty.ListType(element):
+            element = narrow_type(element, chain(*distinct))
+            return replace(type_, element=element, max_length=max(map(len, distinct), default=0))
+        case _:
+            return type_
+
+
+def _has_type(value: Value, type_: Type) -> bool:
+    return is_instance(value, type_) and bounds_violation(value, type_, "") is None
+
+
+def _listed_keys(type_: Type, keys: set[Value]) -> ListedKeys:
+    return ListedKeys(union_members(narrow_type(type_, keys)), tuple(sorted_canonically(keys)))
 
 
 def _integer_bounds(type_: ty.IntType, numbers: Sequence[int], *, is_exact: bool) -> ty.IntType:

@@ -124,12 +124,22 @@ def _unsupported_field(type_: Type) -> EncodingError:
     return EncodingError(f"a field of type {ty.show_type(type_)}")
 
 
+@dataclass(frozen=True, slots=True)
+class ListedKeys(ty.UnionType):
+    """The key type of a collection that has leaves only for `values`, in canonical order."""
+
+    values: tuple[Value, ...] = field(hash=False)
+
+
 @cache
 def key_domain(type_: Type) -> tuple[Value, ...]:
     """Return all values of a type, in canonical order.
 
     Raises: `EncodingError` if there are more than `MAX_KEYS`.
     """
+    if isinstance(type_, ListedKeys):
+        check_unrollable(len(type_.values), "different members or keys of a set or dict", MAX_KEYS)
+        return type_.values
     if cardinality(type_) > MAX_KEYS:
         message = f"a set or dict over {ty.show_type(type_)}, which has more than {MAX_KEYS} values"
         raise EncodingError(message)
