@@ -99,7 +99,8 @@ def evaluate(expr: Expr, env: SymbolicEnv) -> Symbolic:  # noqa: PLR0915  # a ca
             case ex.Negate(operand):
                 return numbers.minus(concrete(0), evaluate_int(operand, env))
             case ex.SetBinary(op, left, right):
-                return collections.set_operation(op, evaluate(left, env), evaluate(right, env))
+                left_value, right_value = evaluate(left, env), evaluate(right, env)
+                return collections.set_operation(op, left_value, right_value, algebra)
             case ex.BagBinary(op, left, right):
                 left_value, right_value = evaluate(left, env), evaluate(right, env)
                 return collections.bag_operation(op, left_value, right_value, algebra)

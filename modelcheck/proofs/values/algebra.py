@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
+from collections.abc import Collection, Callable, Generator, Iterable, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from itertools import zip_longest
@@ -15,7 +15,7 @@ from modelcheck.proofs.smt.cancellation import CancellationCheck, never_cancel
 from modelcheck.proofs.smt.integers import SymbolicInt, concrete
 from modelcheck.proofs.smt.terms import Formula, conj, conj_all, disj, disj_all, iff, ite, neg
 from modelcheck.proofs.values import types
-from modelcheck.proofs.values.types import ByLength, Entries, Guarded, Symbolic
+from modelcheck.proofs.values.types import Key, Members, Counts, has_symbolic_key, ByLength, Entries, Guarded, Symbolic
 from modelcheck.semantics.interpreter.domains import enumerate_type
 from modelcheck.source.span import NO_SPAN, Span
 
@@ -77,6 +77,8 @@ class Algebra:
     atoms: Mapping[str, tuple[Atom, ...]]
     check_cancelled: CancellationCheck = field(default=never_cancel, compare=False)
     """Called between operations, which can be slow on large values."""
+    keeps_keys_symbolic: bool = False
+    """Whether a key with many cases stays symbolic.  Certificates depend on the choice."""
     _sizes: dict[Symbolic, SymbolicInt] = field(
         default_factory=dict[Symbolic, SymbolicInt], compare=False
     )
@@ -174,7 +176,7 @@ class Algebra:
         return tuple(self.ite(test, *pair) for pair in zip(then, otherwise, strict=True))
 
     def _ite_maps(self, test: Formula, then: Entries, otherwise: Entries) -> types.SymbolicMap:
-        merged: dict[Value, Guarded] = {}
+        merged: dict[Key, Guarded] = {}
         for key in dict.fromkeys((*then, *otherwise)):
             in_left, left = then.get(key, _ABSENT)
             in_right, right = otherwise.get(key, _ABSENT)
@@ -263,6 +265,7 @@ class Algebra:
                 return len(a) == len(b) and conj_all(map(self.equal, a, b))
             case types.SymbolicSet(a), types.SymbolicSet(b):
                 keys = dict.fromkeys((*a, *b))
+                a, b = self.members_at(a, keys), self.members_at(b, keys)
                 return conj_all(iff(a.get(key, False), b.get(key, False)) for key in keys)
             case types.SymbolicMap(a), types.SymbolicMap(b):
                 return self._maps_equal(a, b)
@@ -274,6 +277,7 @@ class Algebra:
                 )
             case types.SymbolicBag(a), types.SymbolicBag(b):
                 keys, zero = dict.fromkeys((*a, *b)), concrete(0)
+                a, b = self.counts_at(a, keys), self.counts_at(b, keys)
                 return conj_all(
                     self.numbers.equal(a.get(key, zero), b.get(key, zero)) for key in keys
                 )
@@ -282,15 +286,17 @@ class Algebra:
 
     def _maps_equal(self, left: Entries, right: Entries) -> Formula:
         conjuncts: list[Formula] = []
-        for key in dict.fromkeys((*left, *right)):
+        keys = dict.fromkeys((*left, *right))
+        left, right = self.entries_at(left, keys), self.entries_at(right, keys)
+        for key in keys:
             (in_left, a), (in_right, b) = left.get(key, _ABSENT), right.get(key, _ABSENT)
             conjuncts.append(iff(in_left, in_right))
             if key in left and key in right:
                 conjuncts.append(disj(neg(in_left), neg(in_right), self.equal(a, b)))
         return conj_all(conjuncts)
 
-    def equals_concrete(self, value: Symbolic, wanted: Value) -> Formula:
-        """Encode equality with a concrete value."""
+    def equals_concrete(self, value: Symbolic, wanted: Key) -> Formula:
+        """Encode equality with a key, which is usually concrete."""
         return self.equal(value, types.lift(wanted))
 
     def less(self, left: Symbolic, right: Symbolic, *, or_equal: bool) -> Formula:
@@ -321,10 +327,12 @@ class Algebra:
             case types.SymbolicList() as a, types.SymbolicList() as b:
                 return self._list_less(a, b, or_equal=or_equal)
             case types.SymbolicSet(a), types.SymbolicSet(b):
+                b = self.members_at(b, a)
                 inside = conj_all(disj(neg(a[key]), b.get(key, False)) for key in a)
                 return inside if or_equal else conj(inside, neg(self.equal(left, right)))
             case types.SymbolicBag(a), types.SymbolicBag(b):
                 keys, zero = dict.fromkeys((*a, *b)), concrete(0)
+                a, b = self.counts_at(a, keys), self.counts_at(b, keys)
                 inside = conj_all(
                     neg(self.numbers.less(b.get(key, zero), a.get(key, zero))) for key in keys
                 )
@@ -396,6 +404,45 @@ class Algebra:
                 raise EncodingError(message)
 
     # Containers
+
+    def entries_at(self, entries: Entries, keys: Collection[Key]) -> Entries:
+        """Return a table in which each of `keys` finds the entry of any key that equals it."""
+        if not has_symbolic_key(entries, keys):
+            return entries
+        symbolic = [key for key in entries if isinstance(key, Symbolic)]
+        found: dict[Key, Guarded] = {}
+        for key in keys:
+            wanted, cases = types.lift(key), list[Guarded]()
+            for slot in entries if isinstance(key, Symbolic) else (*symbolic, key):
+                present, value = entries.get(slot, _ABSENT)
+                test = conj(present, slot is key or self.equals_concrete(wanted, slot))
+                if test is not False:
+                    cases.append((test, value))
+            if cases:
+                found[key] = disj_all(test for test, _ in cases), self.select(cases)
+        return found
+
+    def members_at(self, members: Members, keys: Collection[Key]) -> Members:
+        """Like `entries_at`, for a set."""
+        if not has_symbolic_key(members, keys):
+            return members
+        entries = {key: (present, _ABSENT[1]) for key, present in members.items()}
+        return {key: present for key, (present, _) in self.entries_at(entries, keys).items()}
+
+    def counts_at(self, counts: Counts, keys: Collection[Key]) -> Counts:
+        """Like `entries_at`, for a bag."""
+        if not has_symbolic_key(counts, keys):
+            return counts
+        numbers, zero = self.numbers, concrete(0)
+        entries = {key: (neg(numbers.equal(n, zero)), n) for key, n in counts.items()}
+        found = self.entries_at(entries, keys).items()
+        return {key: numbers.ite(present, self.to_int(n), zero) for key, (present, n) in found}
+
+    def is_among(self, key: Key, others: Iterable[Key]) -> Formula:
+        """Encode that `key` is symbolic and equals one of `others`."""
+        if not isinstance(key, Symbolic):
+            return False
+        return disj_all(self.equals_concrete(key, other) for other in others)
 
     def elements(self, value: Symbolic) -> tuple[Guarded, ...]:
         """Return the elements in iteration order, each with its presence condition.
@@ -509,10 +556,10 @@ class Algebra:
                 )
 
     def _test_key(
-        self, element: Symbolic, test: Callable[[Value], Formula], keys: Iterable[Value]
+        self, element: Symbolic, test: Callable[[Key], Formula], keys: Collection[Key]
     ) -> Formula:
         constant = self.try_concrete(element)
-        if constant is not None:
+        if constant is not None and not has_symbolic_key(keys):
             return test(constant[0])
         return disj_all(conj(self.equals_concrete(element, key), test(key)) for key in keys)
 
@@ -530,6 +577,10 @@ class Algebra:
             case types.SymbolicRecord(type_name, names, parts):
                 if (values := self._try_concrete_all(parts)) is not None:
                     return (Record(type_name, names, values),)
+            case types.SymbolicSet(keys) | types.SymbolicMap(keys) | types.SymbolicBag(keys) if (
+                has_symbolic_key(keys)
+            ):
+                pass
             case types.SymbolicSet(contents):
                 if all(isinstance(present, bool) for present in contents.values()):
                     return (frozenset(key for key, is_present in contents.items() if is_present),)

@@ -88,11 +88,11 @@ def infer_bounds(
 
 
 def narrow_type(type_: Type, values: Iterable[Value]) -> Type:
-    """Return the least subtype of `type_` that has `values`, which must be of `type_`.
+    """Return the least subtype of `type_` that has those of `values` that are of `type_`.
 
     Declared bounds shrink too, and a collection keeps only the keys that occur.
     """
-    distinct: set[Any] = {*values}
+    distinct: set[Any] = {x for x in {*values} if bounds_violation(x, type_, "") is None}
     match type_:
         case ty.IntType(low, high):
             distinct = distinct or {next((end for end in (low, high) if end is not None), 0)}
@@ -104,8 +104,7 @@ def narrow_type(type_: Type, values: Iterable[Value]) -> Type:
             )
             return replace(type_, fields=tuple(narrowed))
         case ty.UnionType(options):
-            members = (narrow_type(of, [x for x in distinct if _has_type(x, of)]) for of in options)
-            return ty.UnionType(tuple(members))
+            return ty.UnionType(tuple(narrow_type(option, distinct) for option in options))
         case ty.SetType(element):
             return replace(type_, element=_listed_keys(element, {*chain(*distinct)}))
         case ty.MapType(key, value):
@@ -123,8 +122,6 @@ def narrow_type(type_: Type, values: Iterable[Value]) -> Type:
             return type_
 
 
-def _has_type(value: Value, type_: Type) -> bool:
-    return is_instance(value, type_) and bounds_violation(value, type_, "") is None
 
 
 def _listed_keys(type_: Type, keys: set[Value]) -> ListedKeys:

@@ -4,13 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain, compress, product
-from typing import TypeVar, cast
+from math import prod
+from typing import Final, TypeVar, cast
 
 from modelcheck.ir.values import BagValue, MapValue, Record, Value
 from modelcheck.proofs.smt.integers import SymbolicInt, concrete
 from modelcheck.proofs.smt.terms import Formula, conj, conj_all, neg
 from modelcheck.proofs.values import types
 from modelcheck.proofs.values.algebra import MAX_CASES, Algebra, EncodingError
+
+_MAX_KEY_CASES: Final = 32
+"""Beyond this, comparing a key with those of its container is cheaper than splitting it."""
 
 _Case = TypeVar("_Case")
 
@@ -23,6 +27,32 @@ def case_split(value: types.Symbolic, algebra: Algebra) -> list[tuple[Formula, V
     cases = list(_enumerate_cases(value, algebra))
     _check_case_limit([len(cases)])
     return cases
+
+
+def key_cases(key: types.Symbolic, algebra: Algebra) -> Sequence[tuple[Formula, types.Key]]:
+    """Return the entries of a container that `key` may denote: its cases, or else itself."""
+    if algebra.keeps_keys_symbolic and _count_cases(key, algebra) > _MAX_KEY_CASES:
+        return [(True, key)]
+    return case_split(key, algebra)
+
+
+def _count_cases(value: types.Symbolic, algebra: Algebra) -> int:
+    """Estimate the number of cases of `value`."""
+    match value:
+        case _ if algebra.try_concrete(value) is not None:
+            return 1
+        case types.SymbolicBool():
+            return 2
+        case SymbolicInt(low=int() as low, high=int() as high):
+            return high - low + 1
+        case types.SymbolicEnum(_, index):
+            return _count_cases(index, algebra)
+        case types.SymbolicRecord(parts=parts) | types.SymbolicTuple(parts):
+            return prod(_count_cases(part, algebra) for part in parts)
+        case types.GuardedUnion(alternatives):
+            return sum(_count_cases(option, algebra) for _, option in alternatives)
+        case _:
+            return MAX_CASES
 
 
 def _enumerate_cases(value: types.Symbolic, algebra: Algebra) -> Iterable[tuple[Formula, Value]]:
@@ -55,6 +85,11 @@ def _enumerate_cases(value: types.Symbolic, algebra: Algebra) -> Iterable[tuple[
                 for guard, option in alternatives
                 for inner, case in _enumerate_cases(option, algebra)
             ]
+        case types.SymbolicSet(keys) | types.SymbolicMap(keys) | types.SymbolicBag(keys) if (
+            types.has_symbolic_key(keys)
+        ):
+            message = f"a value with more than {MAX_CASES} cases"
+            raise EncodingError(message)
         case types.SymbolicSet(contents):
             cases = _set_cases(contents)
         case types.SymbolicMap(contents):

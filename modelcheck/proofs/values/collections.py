@@ -12,9 +12,9 @@ from modelcheck.proofs.smt.integers import SymbolicInt, concrete, count_true
 from modelcheck.proofs.smt.terms import Formula, conj, conj_all, disj, disj_all, ite, neg
 from modelcheck.proofs.values import types
 from modelcheck.proofs.values.algebra import MAX_CASES, Algebra, EncodingError, guarded_alternatives
-from modelcheck.proofs.values.case_splitting import case_split
+from modelcheck.proofs.values.case_splitting import key_cases
 from modelcheck.proofs.values.lists import delete_item, get_item, make_list, set_item
-from modelcheck.proofs.values.types import Entries, Guarded, PartialValue, Symbolic, lift, type_tag
+from modelcheck.proofs.values.types import Key, Counts, Members, has_symbolic_key, Entries, Guarded, PartialValue, Symbolic, lift, type_tag
 
 
 def unpack(value: Symbolic, algebra: Algebra) -> tuple[Symbolic, ...]:
@@ -84,7 +84,7 @@ def get_or_default(
 
 def _matching_entries(contents: Entries, key: Symbolic, algebra: Algebra) -> list[Guarded]:
     """Return the values that may be stored under `key`, each with its condition."""
-    constant = algebra.try_concrete(key)
+    constant = None if has_symbolic_key(contents) else algebra.try_concrete(key)
     wanted = contents if constant is None else [slot for slot in constant if slot in contents]
     results = [
         (conj(algebra.equals_concrete(key, slot), contents[slot][0]), contents[slot][1])
@@ -94,9 +94,11 @@ def _matching_entries(contents: Entries, key: Symbolic, algebra: Algebra) -> lis
 
 
 def _lookup_in_bag(
-    contents: Mapping[Value, SymbolicInt], key: Symbolic, algebra: Algebra
+    contents: Counts, key: Symbolic, algebra: Algebra
 ) -> SymbolicInt:
     result = concrete(0)
+    if has_symbolic_key(contents):
+        return algebra.counts_at(contents, [key]).get(key, result)
     for slot, number in contents.items():
         result = algebra.numbers.ite(algebra.equals_concrete(key, slot), number, result)
     return result
@@ -110,7 +112,11 @@ def store(container: Symbolic, key: Symbolic, value: Symbolic, algebra: Algebra)
         case types.SymbolicBag(contents):
             counts = dict(contents)
             number = algebra.to_int(value)
-            for test, slot in case_split(key, algebra):
+            cases = key_cases(key, algebra)
+            for slot in _aliases(contents, cases):
+                is_key = algebra.equals_concrete(key, slot)
+                counts[slot] = algebra.numbers.ite(is_key, concrete(0), counts[slot])
+            for test, slot in cases:
                 before = counts.get(slot, concrete(0))
                 counts[slot] = algebra.numbers.ite(test, number, before)
             return PartialValue(types.SymbolicBag(counts))
@@ -122,12 +128,22 @@ def store(container: Symbolic, key: Symbolic, value: Symbolic, algebra: Algebra)
             )
 
 
+def _aliases(keys: Iterable[Key], cases: Iterable[tuple[Formula, Key]]) -> list[Key]:
+    """Return the keys that may equal one of `cases` without being it, which a store must clear."""
+    is_symbolic = has_symbolic_key(key for _, key in cases)
+    return [key for key in keys if is_symbolic or isinstance(key, Symbolic)]
+
+
 def _with_entry(
     contents: Entries, key: Symbolic, value: Symbolic, algebra: Algebra, *, condition: Formula
 ) -> types.SymbolicMap:
     """Return the map with `key` set to `value` if `condition` holds."""
-    merged = dict(contents)
-    for is_key, slot in case_split(key, algebra):
+    merged, cases = dict(contents), key_cases(key, algebra)
+    for slot in _aliases(contents, cases):
+        present, before = contents[slot]
+        is_replaced = conj(condition, algebra.equals_concrete(key, slot))
+        merged[slot] = (conj(present, neg(is_replaced)), before)
+    for is_key, slot in cases:
         test = conj(condition, is_key)
         present, before = merged.get(slot, (False, value))
         updated = value if present is False else algebra.ite(test, value, before)
@@ -161,10 +177,12 @@ def remove_key(container: Symbolic, key: Symbolic, algebra: Algebra) -> PartialV
             )
 
 
-def set_operation(op: SetOp, left: Symbolic, right: Symbolic) -> types.SymbolicSet:
+def set_operation(op: SetOp, left: Symbolic, right: Symbolic, algebra: Algebra) -> types.SymbolicSet:
     """Encode `left op right` for sets."""
     left_contents, right_contents = _set_members(left), _set_members(right)
-    result: dict[Value, Formula] = {}
+    result: dict[Key, Formula] = {}
+    if has_symbolic_key(left_contents, right_contents):
+        right_contents = _align_members(left_contents, right_contents, algebra)
     for key in dict.fromkeys((*left_contents, *right_contents)):
         a, b = left_contents.get(key, False), right_contents.get(key, False)
         match op:
@@ -181,10 +199,19 @@ def set_operation(op: SetOp, left: Symbolic, right: Symbolic) -> types.SymbolicS
     )
 
 
-def _set_members(value: Symbolic) -> Mapping[Value, Formula]:
+def _align_members(left: Members, right: Members, algebra: Algebra) -> Members:
+    """Return `right`, with each common member under the key that it has in `left`."""
+    in_left, in_right = algebra.members_at(left, right), algebra.members_at(right, left)
+    aligned = {key: conj(present, neg(in_left.get(key, False))) for key, present in right.items()}
+    for key, present in left.items():
+        aligned[key] = disj(aligned.get(key, False), conj(present, in_right.get(key, False)))
+    return aligned
+
+
+def _set_members(value: Symbolic) -> Members:
     if isinstance(value, types.SymbolicSet):
         return value.members
-    merged: dict[Value, Formula] = {}
+    merged: dict[Key, Formula] = {}
     for guard, option in _union_alternatives(value):
         for key, present in _set_members(option).items():
             merged[key] = disj(merged.get(key, False), conj(guard, present))
@@ -197,8 +224,11 @@ def bag_operation(
     """Encode `left op right` for bags; only `update` keeps negative counts."""
     left_contents, right_contents = _bag_counts(left), _bag_counts(right)
     numbers, zero = algebra.numbers, concrete(0)
-    result: dict[Value, SymbolicInt] = {}
-    for key in dict.fromkeys((*left_contents, *right_contents)):
+    result: dict[Key, SymbolicInt] = {}
+    keys = dict.fromkeys((*left_contents, *right_contents))
+    left_contents = algebra.counts_at(left_contents, keys)
+    right_contents = algebra.counts_at(right_contents, keys)
+    for key in _symbolic_last(keys):
         a, b = left_contents.get(key, zero), right_contents.get(key, zero)
         match op:
             case BagOp.SUM | BagOp.UPDATE:
@@ -211,11 +241,15 @@ def bag_operation(
                 combined = numbers.ite(numbers.less(b, a), b, a)
         if op is not BagOp.UPDATE:
             combined = numbers.ite(numbers.less(combined, zero), zero, combined)
-        result[key] = combined
+        result[key] = numbers.ite(algebra.is_among(key, result), zero, combined)
     return types.SymbolicBag(result)
 
 
-def _bag_counts(value: Symbolic) -> Mapping[Value, SymbolicInt]:
+def _symbolic_last(keys: Iterable[Key]) -> list[Key]:
+    return sorted(keys, key=lambda key: isinstance(key, Symbolic))
+
+
+def _bag_counts(value: Symbolic) -> Counts:
     if isinstance(value, types.SymbolicBag):
         return value.counts
     message = f"{type_tag(value)[0]} as a bag"
@@ -262,13 +296,22 @@ def make_bag(elements: Iterable[Guarded], algebra: Algebra) -> types.SymbolicBag
     )
 
 
-def _occurrences(elements: Iterable[Guarded], algebra: Algebra) -> dict[Value, list[Formula]]:
-    """Return for each concrete value the conditions under which an element is present as it."""
-    conditions: dict[Value, list[Formula]] = {}
+def _occurrences(elements: Iterable[Guarded], algebra: Algebra) -> dict[Key, list[Formula]]:
+    """Return for each key the conditions under which an element is present as it."""
+    conditions: dict[Key, list[Formula]] = {}
     for guard, element in elements:
-        for test, value in case_split(element, algebra):
+        for test, value in key_cases(element, algebra):
             conditions.setdefault(value, []).append(conj(guard, test))
-    return conditions
+    merged: dict[Key, list[Formula]] = {}
+    for key in _symbolic_last(conditions):
+        tests = conditions[key]
+        if isinstance(key, Symbolic):  # its occurrences count for the first key that equals it
+            for other, occurrences in merged.items():
+                is_equal = algebra.equals_concrete(key, other)
+                occurrences.extend(conj(test, is_equal) for test in tests)
+                tests = [conj(test, neg(is_equal)) for test in tests]
+        merged[key] = tests
+    return merged
 
 
 def count_occurrences(container: Symbolic, element: Symbolic, algebra: Algebra) -> SymbolicInt:

@@ -7,7 +7,7 @@ an inactive union member) are padded with their least value.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cache
 from itertools import islice, product
@@ -19,7 +19,7 @@ from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import BagValue, MapValue, Record, Value, format_value, sorted_canonically
 from modelcheck.proofs.smt.integers import SymbolicInt, concrete, less_or_equal
-from modelcheck.proofs.smt.terms import Formula, conj, conj_all, disj_all, ite, neg
+from modelcheck.proofs.smt.terms import Formula, conj, conj_all, disj, disj_all, ite, neg
 from modelcheck.proofs.values import types
 from modelcheck.proofs.values.algebra import (
     MAX_COPIES,
@@ -389,7 +389,8 @@ class _Flattener:
                 return FlattenedValue(leaf_values, conj_all(result.fits for result in results))
             case ty.SetType(element), types.SymbolicSet(contents):
                 domain = dict.fromkeys(key_domain(element))
-                outside = conj_all(neg(test) for key, test in contents.items() if key not in domain)
+                outside = conj_all(self._within(domain, contents))
+                contents = self.algebra.members_at(contents, domain)
                 return FlattenedValue(tuple(contents.get(key, False) for key in domain), outside)
             case ty.MapType() as map_type, types.SymbolicMap(contents):
                 return self._flatten_map(map_type, contents)
@@ -401,9 +402,15 @@ class _Flattener:
             case _:
                 return FlattenedValue(padding(type_), fits=False)
 
+    def _within(self, domain: Collection[Value], members: types.Members) -> list[Formula]:
+        """Encode for each member that it is absent, unless it is in `domain`."""
+        others = ((key, present) for key, present in members.items() if key not in domain)
+        return [disj(neg(present), self.algebra.is_among(key, domain)) for key, present in others]
+
     def _flatten_map(self, type_: ty.MapType, entries: Entries) -> FlattenedValue:
         domain, pad = dict.fromkeys(key_domain(type_.key)), padding(type_.value)
-        fits = [neg(present) for key, (present, _) in entries.items() if key not in domain]
+        fits = self._within(domain, {key: present for key, (present, _) in entries.items()})
+        entries = self.algebra.entries_at(entries, domain)
         leaf_values: list[LeafTerm] = []
         for key in domain:
             present, value = entries.get(key, (False, types.SymbolicNone()))
@@ -440,18 +447,20 @@ class _Flattener:
         return FlattenedValue((length, *flat), conj_all(fits))
 
     def _flatten_bag(
-        self, element: Type, capacity: int | None, counts: Mapping[Value, SymbolicInt]
+        self, element: Type, capacity: int | None, counts: types.Counts
     ) -> FlattenedValue:
         numbers = self.algebra.numbers
         domain = dict.fromkeys(key_domain(element))
         fits: list[Formula] = []
         for key, number in counts.items():
-            if key in domain:
+            if key in domain or isinstance(key, Symbolic):
                 fits.append(less_or_equal(numbers, concrete(0), number))
                 if capacity is not None:
                     fits.append(less_or_equal(numbers, number, concrete(capacity)))
-            else:
-                fits.append(numbers.equal(number, concrete(0)))
+            if key not in domain:
+                is_absent = numbers.equal(number, concrete(0))
+                fits.append(disj(is_absent, self.algebra.is_among(key, domain)))
+        counts = self.algebra.counts_at(counts, domain)
         return FlattenedValue(tuple(counts.get(key, concrete(0)) for key in domain), conj_all(fits))
 
 

@@ -1,13 +1,14 @@
 """Symbolic values: finite structures with z3 terms at their leaves.
 
-A container's possible keys are concrete; only their presence and associated values are symbolic.
+A container has an entry for each possible key.  Keys are concrete, except that one with too many
+cases may stay symbolic.  No two entries that are present (in a bag, non-zero) have equal keys.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from typing import TypeAlias, assert_never
+from typing import Final, get_args, TypeAlias, assert_never
 
 from modelcheck.ir import types as ty
 from modelcheck.ir import values as val
@@ -59,14 +60,14 @@ class GuardedUnion:
 class SymbolicSet:
     """A set: the membership condition of each possible element."""
 
-    members: Mapping[Value, Formula]
+    members: Mapping[Key, Formula]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class SymbolicMap:
     """A map: the presence condition and value of each possible key."""
 
-    entries: Mapping[Value, tuple[Formula, Symbolic]]
+    entries: Mapping[Key, tuple[Formula, Symbolic]]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -80,7 +81,7 @@ class SymbolicList:
 class SymbolicBag:
     """A bag: the count of each possible element."""
 
-    counts: Mapping[Value, SymbolicInt]
+    counts: Mapping[Key, SymbolicInt]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -121,9 +122,15 @@ Symbolic: TypeAlias = (
     | SymbolicRange
 )
 
+_SYMBOLIC_CLASSES: Final = frozenset(get_args(Symbolic))
+
+Key: TypeAlias = Value | Symbolic
+"""A member of a set or bag, or a key of a map.  A symbolic one is hashed by identity."""
 Guarded: TypeAlias = tuple[Formula, Symbolic]
 """A value, and the condition under which it is present or selected."""
-Entries: TypeAlias = Mapping[Value, Guarded]
+Entries: TypeAlias = Mapping[Key, Guarded]
+Members: TypeAlias = Mapping[Key, Formula]
+Counts: TypeAlias = Mapping[Key, SymbolicInt]
 ByLength: TypeAlias = Mapping[int, tuple[Formula, tuple[Symbolic, ...]]]
 
 
@@ -135,7 +142,7 @@ class PartialValue:
     error_condition: Formula = False
 
 
-def lift(value: Value) -> Symbolic:
+def lift(value: Key) -> Symbolic:
     """Convert a concrete value to a symbolic one."""
     match value:
         case bool():
@@ -158,6 +165,13 @@ def lift(value: Value) -> Symbolic:
             return SymbolicMap({key: (True, lift(item)) for key, item in items})
         case val.BagValue(counts):
             return SymbolicBag({key: concrete(number) for key, number in counts})
+        case _:
+            return value
+
+
+def has_symbolic_key(*containers: Iterable[Key]) -> bool:
+    """Return whether different keys of these containers may be equal."""
+    return not all(_SYMBOLIC_CLASSES.isdisjoint(map(type, keys)) for keys in containers)
 
 
 def placeholder_value(type_: Type) -> Symbolic:
@@ -196,9 +210,10 @@ def placeholder_value(type_: Type) -> Symbolic:
             assert_never(type_)
 
 
-def sorted_keys(keys: Mapping[Value, object]) -> list[Value]:
-    """Return the keys in canonical order."""
-    return sorted(keys, key=val.canonical_key)
+def sorted_keys(keys: Mapping[Key, object]) -> list[Key]:
+    """Return the concrete keys in canonical order, and then the symbolic ones."""
+    known = val.sorted_canonically(key for key in keys if not isinstance(key, Symbolic))
+    return [*known, *(key for key in keys if isinstance(key, Symbolic))]
 
 
 def type_tag(value: Symbolic) -> tuple[str, ...]:
