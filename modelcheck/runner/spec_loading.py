@@ -54,6 +54,16 @@ class Target:
 
 
 @dataclass(frozen=True)
+class Enumerations:
+    """What the proofs of one command take from searches.  Copies and reloads of a spec share it."""
+
+    states: dict[object, tuple[int, list[State] | None]] = field(default_factory=dict)
+    """For each model, the limit of its search, and all its states if they are within it."""
+    narrowed: set[object] = field(default_factory=set)
+    """The models whose encodings have fallen back to the bounds of those states."""
+
+
+@dataclass(frozen=True)
 class PreparedSpec:
     """A lowered spec with its `path::Class` name, its overrides and the time taken to load it."""
 
@@ -65,10 +75,7 @@ class PreparedSpec:
     omits_lemmas: bool = False
     transformed: Program | None = field(default=None, repr=False)
     """The program to search in place of the spec's own."""
-    enumerations: dict[object, tuple[int, list[State] | None]] = field(
-        default_factory=dict, repr=False, compare=False
-    )
-    """A cache for proofs, shared by copies: for each model, a limit and the states within it."""
+    enumerations: Enumerations = field(default_factory=Enumerations, repr=False, compare=False)
 
     @property
     def program(self) -> Program:

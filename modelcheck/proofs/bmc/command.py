@@ -37,7 +37,9 @@ from modelcheck.proofs.prove.encoding_limits import (
     describe_table_miss,
     search_loops,
 )
-from modelcheck.proofs.prove.smt_encoding import reporting_encoding_errors
+from modelcheck.proofs.prove.smt_encoding import reporting_encoding_errors, can_enumerate, reachable_bounds, encode_spec
+from modelcheck.proofs.values.algebra import EncodingError
+from modelcheck.proofs.smt.integers import TooWideError
 from modelcheck.proofs.smt import cancellation
 from modelcheck.proofs.smt.cancellation import memory_watchdog, translate_z3_errors
 from modelcheck.proofs.smt.integers import BitVectorEncoding
@@ -141,8 +143,7 @@ def smt_text(spec: PreparedSpec) -> str:
     Raises: `ConfigError` (MC356) if the spec cannot be encoded.
     """
     with reporting_encoding_errors(spec):
-        normal = normalise(spec.loaded.module)
-        return format_system(encode_with_inferred_bounds(normal, Deadline(None)))
+        return format_system(encode_spec(spec, (), Deadline(None)).system)
 
 
 @dataclass(eq=False)
@@ -185,6 +186,14 @@ def _check_safety(
         with translate_z3_errors(progress.deadline.is_out_of_memory), current_latch().deferred():
             normal = run_searches_to_end(normalise(spec.loaded.module), search_loops(spec))
             fields = FiniteFields(normal, bounds_integers=True)
+            try:
+                return _search_with_growing_bounds(
+                    fields.with_initial_states(progress.tick), bounds, progress
+                )
+            except (EncodingError, TooWideError):
+                if not can_enumerate(spec):
+                    raise
+            fields = replace(reachable_bounds(spec, progress.deadline), declared=normal)
             return _search_with_growing_bounds(
                 fields.with_initial_states(progress.tick), bounds, progress
             )

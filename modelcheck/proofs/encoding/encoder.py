@@ -59,6 +59,11 @@ _MAX_SUCCESSORS: Final = 16
 """The number of successors taken per action; choices can produce arbitrarily many."""
 
 
+@dataclass(frozen=True, slots=True)
+class NarrowedModule(module.NormalModule):
+    """A model whose fields have the least types that hold some states; a step beyond raises."""
+
+
 def encode_system(
     normal: module.NormalModule,
     numbers: IntEncoding,
@@ -154,6 +159,7 @@ class _Encoder:
         named = [definition.type for definition in normal.module.named]
         of_atoms = [type_ for type_ in named if isinstance(type_, EnumType | SortType)]
         self.algebra = Algebra.for_types(numbers, of_atoms, check_cancelled)
+        self.algebra = replace(self.algebra, keeps_keys_symbolic=isinstance(normal, NarrowedModule))
         self.unknowns = unknowns
         self.terms = self._declare_parameters()
         self.constants = self._evaluate_constants()
@@ -489,8 +495,8 @@ class _Encoder:
 def _sample_states(normal: module.NormalModule) -> Iterator[State]:
     """Yield the states of a few seeded random walks, without stuttering."""
     random = Random(0)  # noqa: S311  # not for security
-    starts = _first_states(normal_initial_states(normal)) if _is_quick(normal.init) else []
-    single_action_specs = [replace(normal, actions=(x,)) for x in normal.actions if _is_quick(x)]
+    starts = _first_states(normal_initial_states(normal)) if is_quick(normal.init) else []
+    single_action_specs = [replace(normal, actions=(x,)) for x in normal.actions if is_quick(x)]
     for _ in range(_WALKS if starts else 0):
         state = random.choice(starts)
         for _ in range(_MAX_WALK_LENGTH):
@@ -506,7 +512,7 @@ def _sample_states(normal: module.NormalModule) -> Iterator[State]:
             state = random.choice(successors)
 
 
-def _is_quick(step: module.GuardedCommand) -> bool:
+def is_quick(step: module.GuardedCommand) -> bool:
     """Return whether a step's ranges are short, even if nested; the encoder may refuse others."""
     return prod(length for length, _ in constant_ranges(step)) <= MAX_UNROLLED
 

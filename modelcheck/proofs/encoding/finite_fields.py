@@ -14,7 +14,7 @@ from typing import Final
 from modelcheck.ir.bit_width import is_bounded
 from modelcheck.ir.module import Field, NormalModule, Typed
 from modelcheck.limits import Deadline
-from modelcheck.proofs.encoding.encoder import encode_system
+from modelcheck.proofs.encoding.encoder import NarrowedModule, encode_system
 from modelcheck.proofs.encoding.operators import constant_ranges
 from modelcheck.proofs.encoding.transition_system import SymbolicSystem
 from modelcheck.proofs.encoding.unrolling import Unrolling
@@ -54,11 +54,13 @@ class FiniteFields:
     """Bounds for the fields of `declared` that suffice for `states`.
 
     With `bounds_integers` every integer gets bounds, not only those in set elements and keys.
+    With `is_narrow` the types are the least that hold `states`, even where bounds are declared.
     """
 
     declared: NormalModule
     bounds_integers: bool
     states: tuple[State, ...] = ()
+    is_narrow: bool = False
 
     @cached_property
     def normal(self) -> NormalModule:
@@ -67,9 +69,14 @@ class FiniteFields:
         fields = []
         for index, field in enumerate(module.fields):
             values = [state[index] for state in self.states]
-            type_ = infer_bounds(field.type, values, bounds_integers=self.bounds_integers)
+            if self.is_narrow:
+                type_ = narrow_type(field.type, values)
+            else:
+                type_ = infer_bounds(field.type, values, bounds_integers=self.bounds_integers)
             fields.append(replace(field, type=type_))
-        return replace(self.declared, module=Typed(replace(module, fields=tuple(fields))))
+        make, declared = NarrowedModule if self.is_narrow else NormalModule, self.declared
+        module = Typed(replace(module, fields=tuple(fields)))
+        return make(module, declared.init, declared.actions, declared.claims)
 
     @property
     def inferred(self) -> list[Field]:
@@ -136,18 +143,6 @@ def encode_with_inferred_bounds(normal: NormalModule, deadline: Deadline) -> Sym
         if _is_finite(normal):
             raise
     return encode_bounded(with_inductive_bounds(normal, deadline, bounds_integers=True), deadline)
-
-
-def encode_for_states(
-    normal: NormalModule, states: Sequence[State], deadline: Deadline
-) -> SymbolicSystem:
-    """Encode a spec in the least types that have `states`; a step that leaves them raises."""
-    fields = tuple(
-        replace(field, type=narrow_type(field.type, [state[index] for state in states]))
-        for index, field in enumerate(normal.module.fields)
-    )
-    normal = replace(normal, module=Typed(replace(normal.module, fields=fields)))
-    return encode_system(normal, BitVectorEncoding(), check_cancelled=deadline.check_cancelled)
 
 
 def _is_finite(normal: NormalModule) -> bool:

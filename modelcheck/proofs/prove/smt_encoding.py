@@ -17,7 +17,8 @@ from modelcheck.ir.values import written_name
 from modelcheck.limits import CancelledError, Deadline
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.encoding import finite_fields
-from modelcheck.proofs.encoding.encoder import NO_SYMBOLIC_PARAMETERS, encode_system
+from modelcheck.proofs.encoding.encoder import NO_SYMBOLIC_PARAMETERS, encode_system, is_quick
+from modelcheck.proofs.prove.state_enumeration import reachable_states
 from modelcheck.proofs.encoding.transition_system import SymbolicSystem
 from modelcheck.proofs.encoding.unrolling import Unrolling
 from modelcheck.proofs.induction.k_induction import ProofContext
@@ -38,6 +39,9 @@ from modelcheck.source.span import NO_SPAN
 
 _MAX_UNROLLED_BINDINGS: Final = 64
 """In a counter system, an action with at most this many bindings gets a transition for each."""
+
+_MAX_STATES: Final = 100_000
+"""The largest model whose bounds are taken from a search."""
 
 _COMPONENT_ADVICE: Final = "in what you give the component, or in a class that replaces it, "
 _BOUNDS_ADVICE: Final = (
@@ -87,7 +91,7 @@ def encode_within(spec: PreparedSpec, states: Sequence[State], deadline: Deadlin
     Raises: as `encode_spec` does.
     """
     with reporting_encoding_errors(spec), current_latch().deferred():
-        system = finite_fields.encode_for_states(_normalise_spec(spec), states, deadline)
+        system = finite_fields.encode_bounded(_narrow(spec, states).normal, deadline)
     return ProofContext(Unrolling(system), assumptions=True, deadline=deadline)
 
 
@@ -141,7 +145,7 @@ def _encode_transition_system(
             _normalise_spec(spec), deadline, bounds_integers=False
         )
     else:
-        return finite_fields.encode_with_inferred_bounds(_normalise_spec(spec), deadline)
+        return _encode_at_fixed_size(spec, deadline)
     max_bindings = _MAX_UNROLLED_BINDINGS if as_counters else 0
     return encode_system(
         normal,
@@ -149,6 +153,37 @@ def _encode_transition_system(
         unknown,
         max_bindings=max_bindings,
         check_cancelled=deadline.check_cancelled,
+    )
+
+
+def _encode_at_fixed_size(spec: PreparedSpec, deadline: Deadline) -> SymbolicSystem:
+    """Encode within inductive bounds, or else within those of the reachable states."""
+    module = spec.loaded.module
+    model = (spec.parameters, module.fields, *(claim.name for claim in module.claims))
+    if model not in spec.enumerations.narrowed:
+        try:
+            return finite_fields.encode_with_inferred_bounds(_normalise_spec(spec), deadline)
+        except (EncodingError, TooWideError):
+            if not can_enumerate(spec) or not reachable_states(spec, deadline, _MAX_STATES):
+                raise
+    spec.enumerations.narrowed.add(model)  # `EncodingLimits` now requires `evaluation`
+    return finite_fields.encode_bounded(reachable_bounds(spec, deadline).normal, deadline)
+
+
+def can_enumerate(spec: PreparedSpec) -> bool:
+    """Return whether no step has a range so long that a search would seem to hang."""
+    normal = _normalise_spec(spec)
+    return all(map(is_quick, (normal.init, *normal.actions)))
+
+
+def reachable_bounds(spec: PreparedSpec, deadline: Deadline) -> finite_fields.FiniteFields:
+    """Return the exact bounds of the reachable states, or of no state if there are too many."""
+    return _narrow(spec, reachable_states(spec, deadline, _MAX_STATES) or ())
+
+
+def _narrow(spec: PreparedSpec, states: Sequence[State]) -> finite_fields.FiniteFields:
+    return finite_fields.FiniteFields(
+        _normalise_spec(spec), bounds_integers=True, states=tuple(states), is_narrow=True
     )
 
 

@@ -45,11 +45,11 @@ def reachable_states(
     Raises: `CancelledError` and `KeyboardInterrupt` from `deadline`.
     """
     model = (spec.parameters, spec.loaded.module.fields)
-    limit, states = spec.enumerations.get(model, (0, None))
+    limit, states = spec.enumerations.states.get(model, (0, None))
     if states is None and limit < max_states:
         with suppress(_ValueTooLargeError):
             states = _search(spec.program, deadline, max_states)
-        spec.enumerations[model] = max_states, states
+        spec.enumerations.states[model] = max_states, states
     return states if states is not None and len(states) <= max_states else None
 
 
