@@ -302,6 +302,8 @@ def _proof_json(name: str, result: Result, module: Typed) -> dict[str, Json]:
         ]
     if claim_proof.inferred_invariant:
         proof["invariant"] = list(claim_proof.inferred_invariant)
+    if claim_proof.reachable_set is not None:
+        proof["reachable_states"] = claim_proof.reachable_set.states
     return {"proof": proof}
 
 

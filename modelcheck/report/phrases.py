@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
     from modelcheck.ir.stmt import Function
     from modelcheck.report.results.outcome import Outcome
+    from modelcheck.semantics.results.proof import Certificate, ClaimProof
 
 
 NOT_VIOLATED_YET: Final = "not violated in the states before the error"
@@ -248,3 +249,12 @@ def unchecked_axioms_text(steps: tuple[str, ...]) -> str:
     """Say that a proof assumes the side axioms of these steps to be consistent."""
     names = ", ".join(f"`{step}`" for step in steps)
     return f"the consistency check of the encoding's side axioms gave up for {names}"
+
+
+def reachable_set_text(proofs: Sequence[ClaimProof | Certificate]) -> str:
+    """Describe the scope of the proofs from the reachable set; return "" if there are none."""
+    for reachable in filter(None, (proof.reachable_set for proof in proofs)):
+        states = f"{reachable.states:,} reachable state{'s' * (reachable.states != 1)}"
+        within = f" within {' and '.join(reachable.within)}" if reachable.within else ""
+        return f"the {states}{within}: proved at this size only, without readable lemmas"
+    return ""

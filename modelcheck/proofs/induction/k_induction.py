@@ -186,10 +186,15 @@ def no_error_goal(system: SymbolicSystem) -> Goal:
     `prove_by_induction` also checks `@init` for this goal.
     """
     bounds = conj_all(formula for _, formula in system.bounds_invariants)
+    errors = state_claim_errors(system)
+    return Goal(EVALUATION, conj(neg(errors), neg(_encode_outgoing_error(system)), bounds))
+
+
+def state_claim_errors(system: SymbolicSystem) -> Formula:
+    """Encode that an invariant, a constraint or a cover raises in the current state."""
     kinds = [kind for kind in SEARCHED_KINDS if kind is not ClaimKind.FINAL]
     claims = (encoded for kind in kinds for encoded in system.claims_of_kind(kind))
-    errors = _encode_claim_errors(encoded for encoded in claims if not encoded.claim.over_steps)
-    return Goal(EVALUATION, conj(neg(errors), neg(_encode_outgoing_error(system)), bounds))
+    return _encode_claim_errors(encoded for encoded in claims if not encoded.claim.over_steps)
 
 
 def _encode_outgoing_error(system: SymbolicSystem) -> Formula:

@@ -33,6 +33,7 @@ from modelcheck.semantics.results.proof import (
     Certificate,
     InductionProof,
     InferredLemma,
+    ReachableSet,
 )
 from modelcheck.semantics.results.verdict import PropertyResult, Reason
 
@@ -64,6 +65,8 @@ class Attempt:
     """If the proofs are about the spec with `lemmas` added, that spec and its limits."""
     proved_lemmas: Sequence[str] = ()
     """The added lemmas that are proved.  They get no verdict, but the cross-check tests them."""
+    reachable_set: ReachableSet | None = None
+    """If set, the invariant of every proof.  Its obligations cover the limits of the encoding."""
     unchecked_axioms: tuple[str, ...] = ()
     certificate: Certificate | None = None
     note: str | None = None

@@ -18,7 +18,8 @@ from modelcheck.source.diagnostic import ConfigError
 
 _SCHEMA: Final = "modelcheck/certificate/{version}"
 LEMMAS_VERSION: Final = 4
-_VERSIONS: Final = (1, 2, 3, LEMMAS_VERSION)
+REACHABLE_SET_VERSION: Final = 5
+_VERSIONS: Final = (1, 2, 3, LEMMAS_VERSION, REACHABLE_SET_VERSION)
 _MAX_ELEMENTS: Final = 1000
 """More than any proof search introduces; an axiom's text is quadratic in this number."""
 
@@ -65,7 +66,7 @@ def _dump_json(content: dict[str, Json]) -> str:
 
 
 def _certificate_to_json(certificate: proof.Certificate) -> dict[str, Json]:
-    integers = certificate.presumed_integers
+    integers, reachable = certificate.presumed_integers, certificate.reachable_set
     return {
         "schema": _SCHEMA.format(version=certificate.version),
         "spec": certificate.spec,
@@ -75,6 +76,7 @@ def _certificate_to_json(certificate: proof.Certificate) -> dict[str, Json]:
         "for_all": list(certificate.unknowns),
         "assumptions": dict(certificate.assumptions),
         **({"lemmas": dict(certificate.lemmas)} if certificate.version == LEMMAS_VERSION else {}),
+        **({"states": reachable.states, "within": [*reachable.within]} if reachable else {}),
         "claims": list(certificate.claims),
         "not_proved": list(certificate.not_proved),
         "sizes": [_obligation_to_json(size) for size in certificate.sizes],
@@ -131,7 +133,16 @@ def _parse_certificate(data: dict[str, object]) -> proof.Certificate:
         inductions=tuple(map(_parse_induction, _get_list(data, "inductions"))),
         version=version,
         lemmas=_get_string_pairs(data, "lemmas") if version == LEMMAS_VERSION else (),
+        reachable_set=_parse_reachable_set(data) if version == REACHABLE_SET_VERSION else None,
     )
+
+
+def _parse_reachable_set(data: dict[str, object]) -> proof.ReachableSet:
+    states = data.get("states")
+    if type(states) is not int:
+        message = "its `states` is not a number"
+        raise ValueError(message)
+    return proof.ReachableSet(states, _get_strings(data, "within"))
 
 
 def _parse_induction(json: object) -> proof.InductionProof:

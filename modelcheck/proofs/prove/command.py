@@ -155,7 +155,7 @@ def _attempt_proof(task: ProofTask) -> Attempt:
 def _certify_inference(task: ProofTask, attempt: Attempt) -> Attempt:
     """Add the certificate of an ordinary proof from the printed lemmas, if it was requested."""
     is_over = attempt.is_abandoned or attempt.stopped is Reason.INTERRUPTED
-    if is_over or not task.request.wants_certificate:
+    if is_over or attempt.reachable_set or not task.request.wants_certificate:
         return attempt
     task.report("writing the certificate")
     proved = tuple(goal.name for goal, proof in attempt.proofs if isinstance(proof, Proved))

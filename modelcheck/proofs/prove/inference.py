@@ -1,7 +1,7 @@
 """Infer what a proof lacks: lemmas from reachable states, and integer invariants by Spacer.
 
 The inferred lemmas are not trusted: they are added to the spec as methods, and the claims are then
-proved by plain induction.
+proved by plain induction.  If that fails on a small model, its reachable set is the invariant.
 """
 
 from __future__ import annotations
@@ -17,11 +17,13 @@ from modelcheck.engines.native.abi.bailouts import Unsupported
 from modelcheck.engines.native.abi.packing import pack_state, to_packed_states
 from modelcheck.engines.native.abi.state_layout import WORD_BITS, layout_fields
 from modelcheck.engines.native.capacities import bounded_module
-from modelcheck.engines.options import EngineOptions
+from modelcheck.engines.options import EngineOptions, Options
 from modelcheck.engines.python.choice_enumeration import use_context
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.transition_system import TransitionSystem
+from modelcheck.host.interrupts import current_latch
 from modelcheck.ir.bit_width import is_bounded
+from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Typed
 from modelcheck.limits import CancelledError, Deadline
 from modelcheck.passes.normal_form import normalise
@@ -39,6 +41,7 @@ from modelcheck.proofs.induction.k_induction import (
     prove_by_induction,
     result_without_init,
 )
+from modelcheck.proofs.prove import reachable_set
 from modelcheck.proofs.prove.added_lemmas import InvalidLemmaError, add_lemmas
 from modelcheck.proofs.prove.assumption_analysis import AssumptionAnalysis
 from modelcheck.proofs.prove.attempt import TIME_SHARE_DIVISOR, Attempt, ProofTask
@@ -48,6 +51,7 @@ from modelcheck.proofs.prove.counterexamples import (
 )
 from modelcheck.proofs.prove.errors import InferenceUnsupported
 from modelcheck.proofs.prove.induction import InductionProver
+from modelcheck.proofs.prove.recheck import build_reachable_set_certificate
 from modelcheck.proofs.prove.smt_encoding import encode_spec
 from modelcheck.proofs.prove.state_sampling import sample_instance
 from modelcheck.proofs.prove.verdicts import (
@@ -67,8 +71,9 @@ from modelcheck.proofs.strengthening.predicate_templates import mine_templates, 
 from modelcheck.proofs.strengthening.process_queries import inference_note
 from modelcheck.proofs.strengthening.uniform_search import UniformSearch
 from modelcheck.proofs.values.algebra import EncodingError
-from modelcheck.runner.engine_selection import native_unavailable_reason
+from modelcheck.runner.engine_selection import native_unavailable_reason, search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec
+from modelcheck.runner.speculation import refusing_omitted_handlers
 from modelcheck.semantics.history_vocabulary import PROOF_ONLY_FIELDS
 from modelcheck.semantics.packed_states import PackedStates
 from modelcheck.semantics.results.proof import (
@@ -89,20 +94,113 @@ _SAMPLING_TIME_FRACTION: Final = 0.3
 """The share of the inference time for collecting reachable states."""
 _EXISTING_LEMMAS_TIME_FRACTION: Final = 0.2
 """The share of the time for first trying the spec's own lemmas."""
+_SHORT_BUDGET_S: Final = 15.0
+"""With the reachable set to fall back on: Spacer's time, and the processor time for lemmas."""
+_SHORT_TIME_FRACTION: Final = 0.5
+"""With an overall limit, they get this share of it instead."""
 
 
 def prove_with_inference(task: ProofTask) -> Attempt:
-    """Prove the selected claims from Spacer's invariants, or else from inferred lemmas.
+    """Prove the selected claims from Spacer's invariants, inferred lemmas or the reachable set.
 
     Raises: as `encode_spec` does; `ConfigError` (MC364) if Spacer is needed and cannot be used.
     """
     task.report("inferring lemmas")
     if task.request.for_all:  # lemmas are inferred from states, which need concrete parameters
         return _prove_with_spacer(task, task.proof_deadline)
+    space = reachable_set.enumerate_states(task.spec, task.proof_deadline)
+    if space is None:
+        why = f"it has more than {reachable_set.MAX_STATES:,} states, or a value keeps growing"
+        return _with_advice(task, _prove_readably(task), why)
+    if not space.expanded:
+        return _prove_readably(task)
+    readable = _try_briefly(task)
+    if readable and _is_settled(task, readable):
+        return readable
+    prover = reachable_set.ReachableSetProver(task.spec, space, task.proof_deadline)
+    fallback = _prove_from_reachable_set(task, prover)
+    if fallback.reachable_set:
+        return fallback
+    if fallback.stopped:
+        return replace(readable or fallback, stopped=fallback.stopped)
+    if readable is None or (readable.stopped is Reason.TIME and not fallback.violations):
+        try:
+            readable = _prove_readably(task)
+        except ConfigError:
+            if not fallback.violations:
+                raise
+            return fallback
+    readable = replace(readable, violations={**fallback.violations, **readable.violations})
+    return _with_advice(task, readable, fallback.note) if fallback.note else readable
+
+
+def _try_briefly(task: ProofTask) -> Attempt | None:
+    """Look for a readable proof on a short budget; return `None` if the spec is not encoded."""
+    if task.proof_deadline.expires_at is not None:
+        task = replace(task, proof_deadline=time_share(task.proof_deadline, _SHORT_TIME_FRACTION))
+    with suppress(ConfigError, CancelledError):  # the next stage notices an overall limit
+        return _prove_readably(task, is_brief=task.proof_deadline.expires_at is None)
+    return None
+
+
+def _is_settled(task: ProofTask, attempt: Attempt) -> bool:
+    """Return whether every claim is decided, or no more work may be done."""
+    return attempt.stopped in {Reason.INTERRUPTED, Reason.MEMORY} or (
+        not attempt.is_abandoned
+        and all(is_decided(proof) for _, proof in attempt.proofs)
+        and all(is_decided(proof) for _, proof in task.limits.withdraw(attempt.proofs))
+    )
+
+
+def _with_advice(task: ProofTask, attempt: Attempt, why: str) -> Attempt:
+    """If claims are left open, say why the reachable set was not used, and what to do."""
+    if _is_settled(task, attempt):
+        return attempt
+    advice = "try smaller parameters, write lemmas, or use `mc check`"
+    if not all(x.within for x in task.spec.loaded.module.claims_of_kind(ClaimKind.CONSTRAINT)):
+        advice = "for a proof within the constraints, declare them `@constraint(within=True)`"
+    notes = (attempt.note, f"no proof from the reachable set, since {why}: {advice}")
+    return replace(attempt, note="; ".join(filter(None, notes)))
+
+
+def _prove_from_reachable_set(task: ProofTask, prover: reachable_set.ReachableSetProver) -> Attempt:
+    """Refute claims by a complete search, and prove the others; or else say why not in the note."""
+    task.report("checking the reachable set")
+    names, deadline = frozenset({*task.selected_names, EVALUATION}), prover.deadline
+    limits = Limits(seconds=None if deadline.expires_at is None else deadline.remaining_s)
+    with refusing_omitted_handlers(task.spec):
+        options = Options(limits, keep_going=True, properties=names)
+        search = search_and_cross_check(task.spec, options, EngineOptions(cross_check=0))
+    attempt = Attempt(violations={x.name: x for x, _ in search.violations if x.name in names})
+    keep_violations(task, attempt)
+    goals = [x for x in task.placeholder_goals if x.name in names - attempt.violations.keys()]
+    wanted = [goal.name for goal in goals]
+    proof: Proved | Unknown = Unknown(Reason.EVALUATION, f"`{EVALUATION}` is violated")
+    try:
+        with translate_z3_errors(deadline.is_out_of_memory), current_latch().deferred():
+            proof = prover.prove(wanted) if EVALUATION in wanted else proof
+            attempt = replace(attempt, proofs=[(goal, proof) for goal in goals])
+            if isinstance(proof, Unknown):
+                deadline.check_cancelled()
+                return replace(attempt, note=proof.message)
+            attempt = replace(attempt, reachable_set=prover.summary, formulas=[prover.system])
+            if task.request.wants_certificate:
+                return replace(attempt, certificate=build_reachable_set_certificate(prover, wanted))
+    except ConfigError:
+        proof = Unknown(Reason.UNKNOWN, "it cannot be encoded")
+        return replace(attempt, proofs=[(goal, proof) for goal in goals], note=proof.message)
+    except (CancelledError, KeyboardInterrupt) as error:
+        is_open = attempt.reachable_set is None
+        return replace(attempt, stopped=cancellation_reason(error), is_abandoned=is_open)
+    return attempt
+
+
+def _prove_readably(task: ProofTask, *, is_brief: bool = False) -> Attempt:
+    """Prove the selected claims from Spacer's invariants, or else from inferred lemmas."""
     selected = task.selected_names
     if not is_counter_system(task.spec.loaded.module):
-        return _prove_by_strengthening(task, selected)
-    share_s = task.proof_deadline.remaining_s / TIME_SHARE_DIVISOR
+        return _prove_by_strengthening(task, selected, is_brief=is_brief)
+    share_s = _SHORT_BUDGET_S if is_brief else task.proof_deadline.remaining_s / TIME_SHARE_DIVISOR
     seconds = min(share_s, _INFERENCE_TIMEOUT_PER_CLAIM_S * len(selected))
     first = _prove_with_spacer(task, task.deadline_after(seconds))
     decided = {goal.name: (goal, proof) for goal, proof in first.proofs if is_decided(proof)}
@@ -110,7 +208,7 @@ def prove_with_inference(task: ProofTask) -> Attempt:
     # Spacer has used up only its share of the time, but any other limit ends the second try too.
     if not undecided or first.stopped not in {None, Reason.TIME}:
         return first
-    second = _prove_by_strengthening(task, undecided)
+    second = _prove_by_strengthening(task, undecided, is_brief=is_brief)
     results = {goal.name: (goal, proof) for goal, proof in second.proofs} | decided
     return replace(
         second,
@@ -120,15 +218,22 @@ def prove_with_inference(task: ProofTask) -> Attempt:
     )
 
 
-def _prove_by_strengthening(task: ProofTask, names: Sequence[str]) -> Attempt:
+def _prove_by_strengthening(task: ProofTask, names: Sequence[str], *, is_brief: bool) -> Attempt:
     """Refute the claims that have a short counterexample, and infer lemmas for the others."""
     violations = find_counterexamples(task.spec, names, task.proof_deadline).violations
     keep_violations(task, Attempt(violations=violations))
     names = [name for name in names if name not in violations]
     limits = Limits(memory_bytes=task.request.limits.memory_bytes)
+    deadline = task.proof_deadline
+    if is_brief:  # in processor time, so that the machine's load does not choose the proof
+        now, offset = deadline.now(), deadline.now() - time.process_time()
+        deadline = replace(
+            deadline, expires_at=now + _SHORT_BUDGET_S, now=lambda: offset + time.process_time()
+        )
+        limits = replace(limits, seconds=_TIMEOUT_PER_CLAIM_S)
     try:
         with translate_z3_errors(task.deadline.is_out_of_memory):
-            attempt = prove_with_inferred_lemmas(task.spec, names, limits, task.proof_deadline)
+            attempt = prove_with_inferred_lemmas(task.spec, names, limits, deadline)
     except CancelledError as error:
         return Attempt(violations=violations).abandon(error.reason)
     is_finished = all(is_decided(proof) for _, proof in attempt.proofs)
@@ -157,7 +262,7 @@ def prove_with_inferred_lemmas(
         return _prove_with_sampled_bounds(spec, names, deadline)
     search_deadline = time_share(deadline, _SEARCH_TIME_FRACTION)
     sampling_s = _SAMPLING_TIME_FRACTION * search_deadline.remaining_s
-    limits = replace(limits, states=_MAX_SAMPLE_STATES, seconds=sampling_s)
+    limits = replace(limits, states=_MAX_SAMPLE_STATES, seconds=limits.seconds or sampling_s)
     context, table, hints = _prepare_strengthening(
         spec, _collect_reachable_states(spec, limits), search_deadline
     )

@@ -2,7 +2,7 @@
 
 A certificate is regenerated from the spec and compared.  Only its outline is taken as given: which
 claims are proved together, in which order, and with which `k`.  Its inferred lemmas are added to
-the spec first, and need obligations like any claim.
+the spec first, and need obligations like any claim.  A reachable set is searched for again.
 """
 
 from __future__ import annotations
@@ -37,11 +37,13 @@ from modelcheck.proofs.prove.added_lemmas import InvalidLemmaError, add_lemmas, 
 from modelcheck.proofs.prove.assumption_analysis import Assumption, spec_assumptions
 from modelcheck.proofs.prove.certificates import (
     LEMMAS_VERSION,
+    REACHABLE_SET_VERSION,
     read_certificate,
     relative_spec_path,
 )
 from modelcheck.proofs.prove.encoding_limits import EncodingLimits
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
+from modelcheck.proofs.prove.reachable_set import ReachableSetProver, enumerate_states
 from modelcheck.proofs.prove.relational_form import form_for_proof
 from modelcheck.proofs.prove.smt_encoding import encode_spec
 from modelcheck.proofs.smt.cancellation import CancellationCheck, never_cancel, translate_z3_errors
@@ -99,6 +101,17 @@ def build_parameterized_certificate(
     sizes = (fo_obligations.sizes_obligation(conditions),)
     certificate = _assemble(spec, prover.names, assumptions, wanted, sizes, inductions)
     return replace(certificate, version=_SORTS_VERSION)
+
+
+def build_reachable_set_certificate(
+    prover: ReachableSetProver, names: Sequence[str]
+) -> Certificate:
+    """Build the certificate of the named claims and `evaluation`.  Raises: as `prover` does."""
+    claims = [claim.name for claim in prover.spec.loaded.module.claims if claim.kind.is_safety]
+    proved = (*(name for name in claims if name in names), EVALUATION)
+    induction = InductionProof(proved, 1, tuple(prover.obligations(proved)))
+    certificate = _assemble(prover.spec, (), (), [*claims, EVALUATION], (), (induction,))
+    return replace(certificate, version=REACHABLE_SET_VERSION, reachable_set=prover.summary)
 
 
 def with_inferred_lemmas(
@@ -194,6 +207,13 @@ def _regenerate_certificate(
     certificate: Certificate, spec: spec_loading.PreparedSpec, deadline: Deadline
 ) -> tuple[Certificate, tuple[str, ...]]:
     """Return the same inductions, encoded from the spec, and the steps with unchecked axioms."""
+    if certificate.reachable_set is not None:
+        space = enumerate_states(spec, deadline)
+        if space is None or not space.expanded or len(certificate.inductions) != 1:
+            message = "the reachable set"
+            raise certificate_obligations.InvalidCertificateError(message)
+        reachable = ReachableSetProver(spec, space, deadline)
+        return build_reachable_set_certificate(reachable, certificate.claims), ()
     names = certificate.unknowns
     outline = EncodingLimits(spec, names, deadline).admissible(certificate.inductions)
     deadline.check_cancelled()

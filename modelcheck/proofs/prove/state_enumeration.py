@@ -10,13 +10,14 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from itertools import chain
-from typing import Final
+from typing import Final, NamedTuple
 
-from modelcheck.engines.model import StepError
+from modelcheck.engines.model import INIT_ACTION, StepError, Transition, target_states
 from modelcheck.engines.native.abi.bailouts import Unsupported
 from modelcheck.engines.native.capacities.bounded_module import MAX_MAGNITUDE, extents_of
 from modelcheck.engines.python.choice_enumeration import InternedState, use_context
 from modelcheck.engines.python.loaded_spec import Program
+from modelcheck.engines.python.spec_model import spec_model
 from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.ir.module import Typed
 from modelcheck.ir.values import Value
@@ -93,3 +94,39 @@ def _check_values(program: Program, values: Iterable[tuple[int, Value]]) -> None
     extents = extents_of((program.module.fields[index], value) for index, value in values)
     if extents.exceeds(MAX_MAGNITUDE, _MAX_ELEMENTS):
         raise _ValueTooLargeError
+
+
+class StateSpace(NamedTuple):
+    """The states that a search expands, and those that it reaches only against a constraint."""
+
+    expanded: Sequence[State]
+    excluded: Sequence[State] = ()
+
+
+def states_within_constraints(
+    program: Program, deadline: Deadline, max_states: int
+) -> StateSpace | None:
+    """Like `reachable_states`, but stop at the constraints, as `mc check` does."""
+    model = spec_model(program)
+    states: dict[InternedState, State] = {}
+    queue: list[InternedState | None] = [None]
+    expanded, checked = set[InternedState](), set[tuple[int, Value]]()
+    with suppress(_ValueTooLargeError), model.activate():
+        claims = model.claims(frozenset())
+        for before in queue:
+            steps = model.initial_transitions() if before is None else model.successors(before)
+            for after in target_states(steps):
+                deadline.check_cancelled()
+                if after not in states:
+                    states[after] = (
+                        model.to_step(Transition(INIT_ACTION, (), (), after)).state or ()
+                    )
+                    _check_values(program, new := {*enumerate(states[after])} - checked)
+                    checked |= new
+                if after not in expanded and not claims.excludes_step_or_state(before, after):
+                    expanded.add(after)
+                    queue.append(after)
+            if len(states) > max_states:
+                return None
+        return StateSpace([states.pop(state) for state in expanded], [*states.values()])
+    return None

@@ -67,7 +67,8 @@ def build_result(task: ProofTask, attempt: Attempt) -> Result:
     proofs = attempt.proofs
     if attempt.is_abandoned and attempt.stopped is not None:
         proofs = [(goal, Unknown(attempt.stopped, "")) for goal in task.placeholder_goals]
-    proofs = (attempt.limits or task.limits).withdraw(proofs)
+    if attempt.reachable_set is None:
+        proofs = (attempt.limits or task.limits).withdraw(proofs)
     wanted = {*request.properties} or {*violations, *(goal.name for goal, _ in proofs)}
     if any(proof == VACUOUS for goal, proof in proofs if goal.name in wanted):
         wanted.add(EVALUATION)  # its counterexample shows that there is no initial state
@@ -91,11 +92,14 @@ def build_result(task: ProofTask, attempt: Attempt) -> Result:
     is_interrupted = deadline.stopped is Reason.INTERRUPTED
     stopped = deadline.stopped if reasons or is_missing or is_interrupted else None
     depth = max((claim.k or 0 for claim in claim_proofs), default=0)
+    is_proved = all(isinstance(result.verdict, verdicts.Holds) for result in properties)
+    within = attempt.reachable_set.within if attempt.reachable_set and not stopped else ()
     return Result(
         method=request.method,
         statistics=verdicts.Statistics(0, 0, depth),
-        complete=all(isinstance(result.verdict, verdicts.Holds) for result in properties),
-        stopped=stopped or next(iter(reasons), None),
+        complete=is_proved and not (attempt.reachable_set and attempt.reachable_set.within),
+        within=within,
+        stopped=stopped or next(iter(reasons), Reason.CONSTRAINT if within else None),
         properties=tuple(properties),
         covers=(),
         actions=(),
@@ -142,6 +146,11 @@ class _VerdictBuilder:
 
     def _analyse_proof(self, goal: Goal, proof: ProofResult) -> tuple[verdicts.Verdict, ClaimProof]:
         match proof:
+            case Proved(k) if (reachable := self.attempt.reachable_set) is not None:
+                cutoff = Reason.CONSTRAINT if reachable.within else None
+                completeness = verdicts.Completeness(self.request.method, cutoff)
+                claim = ClaimProof(goal.name, k, reachable_set=reachable)
+                return verdicts.Holds(completeness, within=reachable.within), claim
             case Proved(k, used):
                 names = tuple(name for name in used if name != goal.name)
                 needed = self._required_assumptions(goal)

@@ -13,6 +13,7 @@ from xml.etree import ElementTree as ET
 
 from modelcheck.report.no_verdict import NoVerdict, no_verdict_text
 from modelcheck.report.notes import python_tier_note
+from modelcheck.report.phrases import reachable_set_text
 from modelcheck.report.results.outcome import Outcome, filter_outcome
 from modelcheck.report.terminal import RenderOptions
 from modelcheck.report.text.check import text_report
@@ -100,6 +101,8 @@ def junit_suite(outcome: Outcome, options: RenderOptions) -> str:
         cases.append(_TestCase(name, status, message, details=details))
     note = python_tier_note(outcome)
     output = None if note is None else f"note: {note.text}"
+    if scope := reachable_set_text(outcome.result.proofs):
+        output = f"note: the invariant is {scope}"
     return _serialize_suite(outcome.spec, outcome.seconds.total, cases, output=output)
 
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from itertools import takewhile
 from typing import Final
 
-from modelcheck.report import markdown
+from modelcheck.report import markdown, phrases
 from modelcheck.report.ci.problems import Problem, collect_problems
 from modelcheck.report.no_verdict import NoVerdict, no_verdict_text
 from modelcheck.report.results.outcome import Outcome, OverallVerdict
@@ -39,6 +39,8 @@ def markdown_section(outcome: Outcome, options: RenderOptions) -> str:
         result = outcome.result
         counted = f"{result.statistics.distinct:,} states"
         how = counted if result.method.counts_states else result.method.value
+        if scope := phrases.reachable_set_text(result.proofs):
+            how += f", from {markdown.escape(scope)}"
         if outcome.not_proved:
             how += f"; use `mc check` for {', '.join(map(markdown.code_span, outcome.not_proved))}"
         untested = "".join(

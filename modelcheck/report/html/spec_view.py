@@ -175,6 +175,8 @@ def _proved_claim_view(outcome: Outcome, name: str, description: str, word: str)
     if proof is None:
         return VerdictView(word, name, description, "")
     steps = f"by induction over {phrases.steps_text(proof.k or 1)}"
+    if scope := phrases.reachable_set_text([proof]):
+        steps += f", from {scope}"
     needs = tuple(
         required_assumption_text(need) for need in proof.assumption_necessity if need.is_needed
     )

@@ -52,6 +52,7 @@ def proof_report(outcome: Outcome, options: RenderOptions) -> str:
             _add_proved_claim(footer, outcome, result, proofs.get(result.name))
     _add_inconclusive(footer, outcome, proofs)
     _add_lemmas(footer, outcome, [claim.name for claim in held if claim.name in lemmas])
+    footer.add_wrapped("invariant", phrases.reachable_set_text(outcome.result.proofs))
     others = _unsupported_claim_lines(outcome.module)
     for other in others:
         footer.add_wrapped("unproved", other)
@@ -177,6 +178,8 @@ def _add_proved_claim(
     proof: ClaimProof | None,
 ) -> None:
     text = claim_result.name
+    if proof and proof.reachable_set and proof.reachable_set.within:
+        text += f" within {' and '.join(proof.reachable_set.within)}"
     if claim_result.kind is ClaimKind.EVALUATION:
         text += ": no exceptions or out-of-bounds values"
     rows.headline("proved", text, phrases.claim_location(outcome, claim_result), Style.GOOD)
@@ -266,6 +269,8 @@ def recheck_report(
         why = phrases.inconclusive_reason_text(undecided.reason)
         text = f"{what}: {why} ({undecided.solver_message})"
         rows.add_wrapped("inconclusive", text, Style.OPEN)
+    else:
+        rows.add_wrapped("invariant", phrases.reachable_set_text([certificate]))
     if certificate.not_proved:
         rows.add_wrapped("not in it", ", ".join(certificate.not_proved))
     if result.unchecked_axioms:

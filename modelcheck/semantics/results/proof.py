@@ -73,6 +73,17 @@ class InferredLemma:
 
 
 @dataclass(frozen=True, slots=True)
+class ReachableSet:
+    """An inductive invariant that lists the reachable states of one model.
+
+    `within` names the accepted constraints that cut it off; nothing is proved beyond them.
+    """
+
+    states: int
+    within: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
 class ClaimProof:
     """How a claim was proved, or why the proof failed.
 
@@ -92,6 +103,7 @@ class ClaimProof:
     """The values of the symbolic parameters in the counterexample."""
     module: Typed | None = field(default=None, repr=False)
     """The model for those values."""
+    reachable_set: ReachableSet | None = None
 
 
 # --- Proof certificates: k-induction obligations as SMT-LIB 2 scripts.
@@ -171,9 +183,10 @@ class Certificate:
     inductions: tuple[InductionProof, ...]
     version: int = 2
     """Schema version: 1 lacks the initial-state obligation; 3 is for sorts of unbounded size; 4 is
-    2 or 3 with `lemmas`.
+    2 or 3 with `lemmas`; 5 has a `reachable_set`.
     """
     presumed_integers: frozenset[int] | None = None
     """The `LoadedFile.presumed_integers` with which the spec was compiled, if they matter."""
     lemmas: tuple[tuple[str, str], ...] = ()
     """The name and source of each inferred lemma, which the proofs add to the spec's class."""
+    reachable_set: ReachableSet | None = None
