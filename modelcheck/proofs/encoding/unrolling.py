@@ -167,11 +167,13 @@ class ModelEvaluator:
     read_bool: Callable[[Formula], bool]
     read_int: Callable[[Term], int]
 
-    def evaluate(self, value: types.Symbolic) -> Value:
+    def evaluate(self, value: types.Key) -> Value:
         """Return the concrete value in the model.
 
         Raises: `EncodingError` for a value that no field or choice can hold.
         """
+        if not isinstance(value, types.Symbolic):
+            return value
         match value:
             case types.SymbolicBool(formula):
                 return self.read_bool(formula)
@@ -188,11 +190,11 @@ class ModelEvaluator:
                 return next(self.evaluate(case) for guard, case in options if self.read_bool(guard))
             case types.SymbolicSet(contents):
                 return frozenset(
-                    key for key, present in contents.items() if self.read_bool(present)
+                    self.evaluate(key) for key, present in contents.items() if self.read_bool(present)
                 )
             case types.SymbolicMap(contents):
                 present = [key for key, (test, _) in contents.items() if self.read_bool(test)]
-                return MapValue([(key, self.evaluate(contents[key][1])) for key in present])
+                return MapValue([(self.evaluate(key), self.evaluate(contents[key][1])) for key in present])
             case types.SymbolicList(contents):
                 items = next(
                     items for has_length, items in contents.values() if self.read_bool(has_length)
@@ -200,7 +202,7 @@ class ModelEvaluator:
                 return tuple(map(self.evaluate, items))
             case types.SymbolicBag(contents):
                 counts = [(key, self.evaluate(count)) for key, count in contents.items()]
-                return BagValue([(key, n) for key, n in counts if isinstance(n, int)])
+                return BagValue([(self.evaluate(x), n) for x, n in counts if n and isinstance(n, int)])
             case _:
                 message = f"the value of {types.type_tag(value)[0]}"
                 raise EncodingError(message)
