@@ -61,7 +61,7 @@ def write(tmp_path):
         ("step", "for i in range(2**32): self.x = (self.x + i) % 3"),
         ("step", "self.x = oneof(range(2**32))"),
         ("init", "self.x = oneof(range(2**32))"),
-        ("field", "log: Annotated[list[bool], MaxLen(50_000)] = []"),
+        ("field", "log: Annotated[list[bool], MaxLen(50_000)] = [True] * 6000"),
     ],
 )
 def test_what_cannot_be_unrolled_is_refused_by_line(write, capsys, command, part, text):

@@ -29,7 +29,7 @@ from modelcheck.proofs.bmc.liveness import check_temporal_claims
 from modelcheck.proofs.bmc.safety import BmcOptions, BmcResult, Counterexample
 from modelcheck.proofs.bmc.safety import run_bmc as run_safety_bmc
 from modelcheck.proofs.encoding import encoder
-from modelcheck.proofs.encoding.finite_fields import FiniteFields, encode_with_inferred_bounds
+from modelcheck.proofs.encoding.finite_fields import FiniteFields
 from modelcheck.proofs.encoding.transition_system import SymbolicSystem, format_system
 from modelcheck.proofs.prove.cross_check import cross_check_result
 from modelcheck.proofs.prove.encoding_limits import (
@@ -37,12 +37,16 @@ from modelcheck.proofs.prove.encoding_limits import (
     describe_table_miss,
     search_loops,
 )
-from modelcheck.proofs.prove.smt_encoding import reporting_encoding_errors, can_enumerate, reachable_bounds, encode_spec
-from modelcheck.proofs.values.algebra import EncodingError
-from modelcheck.proofs.smt.integers import TooWideError
+from modelcheck.proofs.prove.smt_encoding import (
+    can_enumerate,
+    encode_spec,
+    reachable_bounds,
+    reporting_encoding_errors,
+)
 from modelcheck.proofs.smt import cancellation
 from modelcheck.proofs.smt.cancellation import memory_watchdog, translate_z3_errors
-from modelcheck.proofs.smt.integers import BitVectorEncoding
+from modelcheck.proofs.smt.integers import BitVectorEncoding, TooWideError
+from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.iteration_limits import explain_iteration_limits, table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec
@@ -187,16 +191,14 @@ def _check_safety(
             normal = run_searches_to_end(normalise(spec.loaded.module), search_loops(spec))
             fields = FiniteFields(normal, bounds_integers=True)
             try:
-                return _search_with_growing_bounds(
-                    fields.with_initial_states(progress.tick), bounds, progress
-                )
+                found = _search_with_growing_bounds(fields, bounds, progress)
+                if not found[0].unchecked or not can_enumerate(spec):
+                    return found
             except (EncodingError, TooWideError):
                 if not can_enumerate(spec):
                     raise
             fields = replace(reachable_bounds(spec, progress.deadline), declared=normal)
-            return _search_with_growing_bounds(
-                fields.with_initial_states(progress.tick), bounds, progress
-            )
+            return _search_with_growing_bounds(fields, bounds, progress)
     except cancellation.CANCELLATIONS as error:
         return BmcResult(cancellation.cancellation_reason(error)), None, None
 
@@ -205,6 +207,7 @@ def _search_with_growing_bounds(
     fields: FiniteFields, options: BmcOptions, progress: _BmcProgress
 ) -> tuple[BmcResult, encoder.SpecialisedTransitions, SymbolicSystem]:
     """Run the safety search, and start again whenever a step exceeds an inferred bound."""
+    fields = fields.with_initial_states(progress.tick)
     looks_ahead = bool(fields.inferred) and _tests_enabledness(fields.declared.module)
     while True:
         steps = encoder.encode_for_reachable_states(

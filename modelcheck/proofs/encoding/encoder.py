@@ -25,9 +25,15 @@ from modelcheck.proofs.encoding.transition_system import SymbolicSystem, Transit
 from modelcheck.proofs.smt.cancellation import CancellationCheck, never_cancel
 from modelcheck.proofs.smt.integers import IntEncoding, SymbolicInt, concrete
 from modelcheck.proofs.smt.terms import Formula, Term, as_term, conj, conj_all, disj, neg, z3
-from modelcheck.proofs.values.algebra import MAX_UNROLLED, Algebra, EncodingError, located_at
+from modelcheck.proofs.values.algebra import (
+    MAX_UNROLLED,
+    Algebra,
+    EncodingError,
+    guarded_alternatives,
+    located_at,
+)
 from modelcheck.proofs.values.bound_inference import infer_bounds
-from modelcheck.proofs.values.case_splitting import case_split
+from modelcheck.proofs.values.case_splitting import case_split, extreme_values
 from modelcheck.proofs.values.flattening import (
     NO_ORIGINS,
     BoolLeaf,
@@ -40,7 +46,7 @@ from modelcheck.proofs.values.flattening import (
     type_leaves,
     unflatten,
 )
-from modelcheck.proofs.values.types import Symbolic, lift
+from modelcheck.proofs.values.types import Symbolic, SymbolicRange, SymbolicRecord, lift
 from modelcheck.semantics.interpreter.domains import enumerate_type, is_instance
 from modelcheck.semantics.interpreter.transition_system import (
     normal_initial_states,
@@ -365,6 +371,19 @@ class _Encoder:
         for parameter in step.parameters:
             type_ = self._parameter_type(parameter, env)
             leaves = type_leaves(type_, f"{step.name}.{parameter.name}")
+            if members := self._record_members(parameter, env):
+                # One index is an input that `expand_exists` can enumerate; the leaves may not be.
+                index = env.fresh_int(parameter.name, 0, len(members) - 1)
+                tests = [self.algebra.equals_concrete(index, n) for n in range(len(members))]
+                flat = flatten(
+                    type_, self.algebra.select([*zip(tests, members, strict=True)]), self.algebra
+                )
+                terms = tuple(map(self._leaf_to_term, leaves, flat.leaf_values))
+                value = unflatten(type_, iter(flat.leaf_values), self.algebra)
+                arguments.append((parameter.name, type_, terms))
+                symbolic_args.append(value)
+                env = self._bind_parameter(parameter, value, env).assuming(flat.fits)
+                continue
             declared = [self._declare_leaf(leaf) for leaf in leaves]
             terms = tuple(term for term, _ in declared)
             env.side_conditions.inputs += map(Input, leaves, terms)
@@ -382,6 +401,17 @@ class _Encoder:
         transition = self._encode_guarded_command(step.name, step, env)
         return replace(transition, arguments=tuple(arguments), symbolic_args=tuple(symbolic_args))
 
+    def _record_members(self, parameter: Parameter, env: SymbolicEnv) -> list[Symbolic]:
+        """In a narrowed model, return the possible members of a domain that consists of records."""
+        if parameter.domain is None or not isinstance(self.normal, NarrowedModule):
+            return []
+        domain = evaluate(parameter.domain, replace(env, side_conditions=SideConditions("")))
+        if isinstance(domain, SymbolicRange):
+            return []
+        members = [member for _, member in self.algebra.elements(domain)]
+        options = (option for member in members for _, option in guarded_alternatives(member))
+        return members if all(isinstance(option, SymbolicRecord) for option in options) else []
+
     def _bind_parameter(
         self, parameter: Parameter, value: Symbolic, env: SymbolicEnv
     ) -> SymbolicEnv:
@@ -397,7 +427,10 @@ class _Encoder:
         scratch = replace(env, side_conditions=SideConditions(""))
         try:
             members = self.algebra.elements(evaluate(parameter.domain, scratch))
-            values = [value for _, item in members for _, value in case_split(item, self.algebra)]
+            if isinstance(self.normal, NarrowedModule):
+                values = [x for _, item in members for x in extreme_values(item, self.algebra)]
+            else:
+                values = [x for _, item in members for _, x in case_split(item, self.algebra)]
         except EncodingError:
             return parameter.type  # the domain has unbounded integers
         instances = [value for value in values if is_instance(value, parameter.type)]

@@ -12,7 +12,7 @@ from modelcheck.proofs.smt.integers import SymbolicInt
 from modelcheck.proofs.smt.terms import Formula, Substitution, Term, conj, is_true_in, z3
 from modelcheck.proofs.values import types
 from modelcheck.proofs.values.algebra import Algebra, EncodingError
-from modelcheck.proofs.values.flattening import BoolLeaf, IntLeaf, Leaf, decode_leaves
+from modelcheck.proofs.values.flattening import BoolLeaf, IntLeaf, Leaf, decode_leaves, type_leaves
 from modelcheck.semantics.trace import Binding, State, Step, Trace
 
 
@@ -115,10 +115,11 @@ class Unrolling:
         self, model: Term, transition: Transition, frame: int
     ) -> tuple[str | None, Binding]:
         """Decode the action name and arguments of `transition` at `frame`."""
-        by_term = {input_.term.get_id(): input_.leaf for input_ in transition.inputs}
         arguments: list[tuple[str, Value]] = []
         for name, type_, terms in transition.arguments:
-            pairs = [(by_term[term.get_id()], self.variable_at(term, frame)) for term in terms]
+            pairs = zip(
+                type_leaves(type_, ""), (self.term_at(x, frame) for x in terms), strict=True
+            )
             parts = iter([self._decode_leaf(model, leaf, term) for leaf, term in pairs])
             arguments.append((name, decode_leaves(type_, parts, self._decode_atom)))
         return transition.action, (*transition.binding, *arguments)
@@ -190,11 +191,15 @@ class ModelEvaluator:
                 return next(self.evaluate(case) for guard, case in options if self.read_bool(guard))
             case types.SymbolicSet(contents):
                 return frozenset(
-                    self.evaluate(key) for key, present in contents.items() if self.read_bool(present)
+                    self.evaluate(key)
+                    for key, present in contents.items()
+                    if self.read_bool(present)
                 )
             case types.SymbolicMap(contents):
                 present = [key for key, (test, _) in contents.items() if self.read_bool(test)]
-                return MapValue([(self.evaluate(key), self.evaluate(contents[key][1])) for key in present])
+                return MapValue(
+                    [(self.evaluate(key), self.evaluate(contents[key][1])) for key in present]
+                )
             case types.SymbolicList(contents):
                 items = next(
                     items for has_length, items in contents.values() if self.read_bool(has_length)
@@ -202,7 +207,9 @@ class ModelEvaluator:
                 return tuple(map(self.evaluate, items))
             case types.SymbolicBag(contents):
                 counts = [(key, self.evaluate(count)) for key, count in contents.items()]
-                return BagValue([(self.evaluate(x), n) for x, n in counts if n and isinstance(n, int)])
+                return BagValue(
+                    [(self.evaluate(x), n) for x, n in counts if n and isinstance(n, int)]
+                )
             case _:
                 message = f"the value of {types.type_tag(value)[0]}"
                 raise EncodingError(message)

@@ -107,6 +107,8 @@ def _prove_spec(
             with cancellation.translate_z3_errors(is_out_of_memory):
                 task = _with_evaluation(task)
                 attempt = _attempt_proof(task)
+                if not request.find and (wider := _with_evaluation(task)) is not task:
+                    task, attempt = wider, _attempt_proof(wider)  # the encoding was narrowed
                 result = build_result(task, attempt)
         except CancelledError as error:  # usually during encoding
             result = build_result(task, attempt.abandon(error.reason))

@@ -4,6 +4,8 @@ An unrolled `while` loop and a lookup table of strings have limits, beyond which
 evaluation error and CPython goes on. A proof of `evaluation` shows that no limit is reached. For
 tables, it suffices to prove that no lookup misses, whatever else may raise.
 
+Bounds that are taken from the reachable states are such limits too.
+
 A search of a dict or set is encoded in canonical order, which may hide an element that raises.  So
 `evaluation` is proved only if it also holds when every search runs to its end.  Conversely, where
 the canonical order raises, CPython's may not.
@@ -76,7 +78,13 @@ class EncodingLimits:
         """Whether no claim is proved unless `evaluation` is.  The first use may run a solver."""
         loaded = self.spec.loaded
         lacks_steps = bool(limited_loops(loaded.module) or loaded.omitted_handlers)
-        return lacks_steps or self._table_miss is not None or self._search_may_lose_step
+        lacks_steps = lacks_steps or self._table_miss is not None or self._search_may_lose_step
+        return lacks_steps or self._is_narrowed
+
+    @property
+    def _is_narrowed(self) -> bool:
+        """Whether some encoding so far has the bounds of the reachable states."""
+        return not self.for_all and bool(self.spec.enumerations.narrowed)
 
     def needing_evaluation(self, names: Collection[str]) -> set[str]:
         """Return those of the claims whose proofs are void unless `evaluation` is proved."""
@@ -115,6 +123,8 @@ class EncodingLimits:
             why = f"the `while` in line {line} may run for more iterations than are unrolled"
         if spans := self.spec.loaded.omitted_handlers.values():
             why = f"line {min(spans).line} may raise an exception whose handler is not compiled"
+        if self._is_narrowed:
+            why = "a step may leave the bounds taken from the reachable states: try `--find`"
         if not self.may_be_reached:
             why = f"a count of {quote_names(self._counters)} may leave the range that the proof "
             why += f"assumes (0 to {DEFAULT_MAX_COUNT}, unless declared): bound it in a lemma"

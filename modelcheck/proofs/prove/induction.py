@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 
 from modelcheck.limits import Deadline
+from modelcheck.proofs.encoding.encoder import NarrowedModule
 from modelcheck.proofs.induction import k_induction
 from modelcheck.proofs.induction.k_induction import Goal, ProofResult, prove_by_induction
 from modelcheck.proofs.prove.smt_encoding import encode_spec
@@ -42,6 +43,9 @@ class InductionProver:
         Raises: `CancelledError`.
         """
         context, system = self.context, self.context.system
+        is_narrowed = isinstance(system.normal, NarrowedModule)
+        if is_narrowed and k_induction.EVALUATION not in names:
+            names = [*names, k_induction.EVALUATION]  # only a proof in these bounds justifies them
         goals_by_name = {goal.name: goal for goal in k_induction.proof_goals(system)}
         if why := k_induction.result_without_init(context):
             return tuple((goals_by_name[name], why) for name in names)

@@ -209,7 +209,8 @@ def _prove_readably(task: ProofTask, *, is_brief: bool = False) -> Attempt:
     if not undecided or first.stopped not in {None, Reason.TIME}:
         return first
     second = _prove_by_strengthening(task, undecided, is_brief=is_brief)
-    results = {goal.name: (goal, proof) for goal, proof in second.proofs} | decided
+    # In narrowed bounds, the second try has its own result for `evaluation`, on which it rests.
+    results = decided | {goal.name: (goal, proof) for goal, proof in second.proofs}
     return replace(
         second,
         proofs=[results[name] for name in selected if name in results],
@@ -383,7 +384,8 @@ def _prepare_strengthening(
     """Return the proof context, the atom table, and the spec's lemmas that hold in `states`."""
     module = spec.loaded.module
     templates = mine_templates(normalise(module))
-    context = encode_spec(_with_claims(spec, templates_as_claims(templates, module)), (), deadline)
+    extended = _with_claims(spec, templates_as_claims(templates, module))
+    context = encode_spec(extended, (), deadline, may_narrow=False)  # in the layout of `states`
     count = len(module.claims)
     terms = context.system.claims[count:]
     # Templates are not claims: they may raise, and most are false.

@@ -215,14 +215,15 @@ def _regenerate_certificate(
         reachable = ReachableSetProver(spec, space, deadline)
         return build_reachable_set_certificate(reachable, certificate.claims), ()
     names = certificate.unknowns
+    # Encode first: the limits depend on the bounds that the encoding takes.
+    context = None if sorts_among(spec.loaded.module, names) else encode_spec(spec, names, deadline)
     outline = EncodingLimits(spec, names, deadline).admissible(certificate.inductions)
     deadline.check_cancelled()
-    if sorts_among(spec.loaded.module, names):
+    if context is None:
         prover = ParameterizedProver(spec, names, deadline)
         outline = [_with_string_bounds(induction, prover) for induction in outline]
         regenerated = build_parameterized_certificate(prover, outline, deadline.check_cancelled)
         return regenerated, prover.unchecked_axioms
-    context = encode_spec(spec, names, deadline)
     return build_certificate(spec, context, outline, deadline.check_cancelled), ()
 
 

@@ -18,7 +18,6 @@ from modelcheck.limits import CancelledError, Deadline
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.encoding import finite_fields
 from modelcheck.proofs.encoding.encoder import NO_SYMBOLIC_PARAMETERS, encode_system, is_quick
-from modelcheck.proofs.prove.state_enumeration import reachable_states
 from modelcheck.proofs.encoding.transition_system import SymbolicSystem
 from modelcheck.proofs.encoding.unrolling import Unrolling
 from modelcheck.proofs.induction.k_induction import ProofContext
@@ -26,6 +25,7 @@ from modelcheck.proofs.parametric.symbolic_parameters import analyse_symbolic_pa
 from modelcheck.proofs.parametric.user_locations import is_bundled, user_location
 from modelcheck.proofs.prove.counterexamples import assumptions_hold
 from modelcheck.proofs.prove.errors import ContradictoryAssumptions, NotEncodable
+from modelcheck.proofs.prove.state_enumeration import reachable_states
 from modelcheck.proofs.prove.uniformity import check_uniform
 from modelcheck.proofs.smt.integers import TooWideError, UnboundedIntEncoding
 from modelcheck.proofs.smt.solver import Unknown, Unsat
@@ -57,10 +57,12 @@ def encode_spec(
     deadline: Deadline,
     *,
     as_counters: bool = False,
+    may_narrow: bool = True,
 ) -> ProofContext:
     """Encode a spec and its assumptions, with the constants in `for_all` symbolic.
 
-    With `as_counters`, integers are z3 Ints even if no constant is symbolic.
+    With `as_counters`, integers are z3 Ints even if no constant is symbolic.  With `may_narrow`,
+    a spec that has no other encoding gets the bounds of its reachable states.
 
     Raises: `ConfigError` if the assumptions are contradictory (MC355), the spec is not encodable
     (MC356), or a constant cannot be symbolic (MC340 to MC346); `CancelledError` and
@@ -68,7 +70,10 @@ def encode_spec(
     """
     # A `KeyboardInterrupt` raised in a z3 destructor is lost, so the deadline reports it.
     with reporting_encoding_errors(spec), current_latch().deferred():
-        system = _encode_transition_system(spec, for_all, deadline, as_counters=as_counters)
+        if may_narrow and not for_all and not as_counters:
+            system = _encode_at_fixed_size(spec, deadline)
+        else:
+            system = _encode_transition_system(spec, for_all, deadline, as_counters=as_counters)
     # With concrete constants the assumptions hold, or this is a variant that may break them.
     assumptions = system.assumption if for_all else True
     context = ProofContext(Unrolling(system), assumptions, deadline)
@@ -145,7 +150,7 @@ def _encode_transition_system(
             _normalise_spec(spec), deadline, bounds_integers=False
         )
     else:
-        return _encode_at_fixed_size(spec, deadline)
+        return finite_fields.encode_with_inferred_bounds(_normalise_spec(spec), deadline)
     max_bindings = _MAX_UNROLLED_BINDINGS if as_counters else 0
     return encode_system(
         normal,

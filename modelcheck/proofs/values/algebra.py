@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Callable, Generator, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Generator, Iterable, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from itertools import zip_longest
@@ -15,7 +15,16 @@ from modelcheck.proofs.smt.cancellation import CancellationCheck, never_cancel
 from modelcheck.proofs.smt.integers import SymbolicInt, concrete
 from modelcheck.proofs.smt.terms import Formula, conj, conj_all, disj, disj_all, iff, ite, neg
 from modelcheck.proofs.values import types
-from modelcheck.proofs.values.types import Key, Members, Counts, has_symbolic_key, ByLength, Entries, Guarded, Symbolic
+from modelcheck.proofs.values.types import (
+    ByLength,
+    Counts,
+    Entries,
+    Guarded,
+    Key,
+    Members,
+    Symbolic,
+    has_symbolic_key,
+)
 from modelcheck.semantics.interpreter.domains import enumerate_type
 from modelcheck.source.span import NO_SPAN, Span
 
@@ -583,21 +592,23 @@ class Algebra:
                 pass
             case types.SymbolicSet(contents):
                 if all(isinstance(present, bool) for present in contents.values()):
-                    return (frozenset(key for key, is_present in contents.items() if is_present),)
+                    return (frozenset(filter(contents.get, types.concrete_keys(contents))),)
             case types.SymbolicMap(contents):
                 if all(isinstance(is_present, bool) for is_present, _ in contents.values()):
                     items = {
                         key: item for key, (is_present, item) in contents.items() if is_present
                     }
                     if (values := self._try_concrete_all(items.values())) is not None:
-                        return (MapValue(list(zip(items, values, strict=True))),)
+                        return (
+                            MapValue(list(zip(types.concrete_keys(items), values, strict=True))),
+                        )
             case types.SymbolicList(contents):
                 certain = [items for has_length, items in contents.values() if has_length is True]
                 if certain and (values := self._try_concrete_all(certain[0])) is not None:
                     return (values,)
             case types.SymbolicBag(contents):
                 if all(count.concrete_value is not None for count in contents.values()):
-                    return (BagValue((key, count.term) for key, count in contents.items()),)
+                    return (BagValue((x, contents[x].term) for x in types.concrete_keys(contents)),)
             case _:
                 pass
         return None

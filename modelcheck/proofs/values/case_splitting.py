@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain, compress, product
 from math import prod
 from typing import Final, TypeVar, cast
@@ -55,6 +55,27 @@ def _count_cases(value: types.Symbolic, algebra: Algebra) -> int:
             return MAX_CASES
 
 
+def extreme_values(value: types.Symbolic, algebra: Algebra) -> list[Value]:
+    """Return a few values such that bounds which hold them all hold every case of `value`."""
+
+    def rows(parts: Sequence[types.Symbolic]) -> list[tuple[Value, ...]]:
+        columns = [extreme_values(part, algebra) for part in parts]
+        count = max(map(len, columns), default=1) if all(columns) else 0
+        return [tuple(column[n % len(column)] for column in columns) for n in range(count)]
+
+    match value:
+        case SymbolicInt(low=int() as low, high=int() as high):
+            return [low, high]
+        case types.SymbolicRecord(type_name, names, parts):
+            return [Record(type_name, names, row) for row in rows(parts)]
+        case types.SymbolicList(contents):
+            return [row for _, items in contents.values() for row in rows(items)]
+        case types.GuardedUnion(alternatives):
+            return [x for _, option in alternatives for x in extreme_values(option, algebra)]
+        case _:
+            return [case for _, case in case_split(value, algebra)]
+
+
 def _enumerate_cases(value: types.Symbolic, algebra: Algebra) -> Iterable[tuple[Formula, Value]]:
     match value:
         case types.SymbolicBool(formula):
@@ -101,8 +122,9 @@ def _enumerate_cases(value: types.Symbolic, algebra: Algebra) -> Iterable[tuple[
                 for guard, values in _tuple_cases(items, algebra)
             ]
         case types.SymbolicBag(contents):
+            members = types.concrete_keys(contents)
             cases = [
-                (guard, BagValue(zip(contents, cast("tuple[int, ...]", counts), strict=True)))
+                (guard, BagValue(zip(members, cast("tuple[int, ...]", counts), strict=True)))
                 for guard, counts in _tuple_cases(tuple(contents.values()), algebra)
             ]
         case _:
@@ -122,16 +144,17 @@ def _tuple_cases(
     return ((guard, values) for guard, values in combined if guard is not False)
 
 
-def _set_cases(contents: Mapping[Value, Formula]) -> list[tuple[Formula, Value]]:
+def _set_cases(contents: types.Members) -> list[tuple[Formula, Value]]:
     return [
-        (guard, frozenset(compress(contents, is_present)))
+        (guard, frozenset(compress(types.concrete_keys(contents), is_present)))
         for guard, is_present in _combinations([*map(_bool_cases, contents.values())])
     ]
 
 
 def _map_cases(contents: types.Entries, algebra: Algebra) -> list[tuple[Formula, Value]]:
     lists: list[list[tuple[Formula, tuple[tuple[Value, Value], ...]]]] = []
-    for key, (present, value) in contents.items():
+    for key in types.concrete_keys(contents):
+        present, value = contents[key]
         branches = [
             (conj(present, guard), ((key, case),)) for guard, case in case_split(value, algebra)
         ]

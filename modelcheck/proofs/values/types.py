@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from typing import Final, get_args, TypeAlias, assert_never
+from typing import Final, TypeAlias, assert_never, get_args
 
 from modelcheck.ir import types as ty
 from modelcheck.ir import values as val
@@ -210,9 +210,14 @@ def placeholder_value(type_: Type) -> Symbolic:
             assert_never(type_)
 
 
+def concrete_keys(keys: Iterable[Key]) -> list[Value]:
+    """Return the keys that are not symbolic."""
+    return [key for key in keys if not isinstance(key, Symbolic)]
+
+
 def sorted_keys(keys: Mapping[Key, object]) -> list[Key]:
     """Return the concrete keys in canonical order, and then the symbolic ones."""
-    known = val.sorted_canonically(key for key in keys if not isinstance(key, Symbolic))
+    known = val.sorted_canonically(concrete_keys(keys))
     return [*known, *(key for key in keys if isinstance(key, Symbolic))]
 
 
