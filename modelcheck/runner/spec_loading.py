@@ -32,6 +32,7 @@ from modelcheck.source.span import SourceFile, Span
 
 if TYPE_CHECKING:
     from modelcheck.runtime.description import ActionGuards
+    from modelcheck.semantics.trace import State
 
 
 @dataclass(frozen=True)
@@ -53,6 +54,16 @@ class Target:
 
 
 @dataclass(frozen=True)
+class Enumerations:
+    """What the proofs of one command take from searches.  Copies and reloads of a spec share it."""
+
+    states: dict[object, tuple[int, list[State] | None]] = field(default_factory=dict)
+    """For each model, the limit of its search, and all its states if they are within it."""
+    narrowed: set[object] = field(default_factory=set)
+    """The models whose encodings have fallen back to the bounds of those states."""
+
+
+@dataclass(frozen=True)
 class PreparedSpec:
     """A lowered spec with its `path::Class` name, its overrides and the time taken to load it."""
 
@@ -64,6 +75,7 @@ class PreparedSpec:
     omits_lemmas: bool = False
     transformed: Program | None = field(default=None, repr=False)
     """The program to search in place of the spec's own."""
+    enumerations: Enumerations = field(default_factory=Enumerations, repr=False, compare=False)
 
     @property
     def program(self) -> Program:
@@ -258,7 +270,8 @@ def reload_spec(
     target = Target(Path(path), name, text=text or spec.loaded.file.source.text)
     file, (spec_class,) = load_target(target, parameters)
     file = replace(_with_options_of(spec.loaded.file, file), omits_handlers=True)
-    return prepare_spec(target, parameters, file, spec_class)
+    reloaded = prepare_spec(target, parameters, file, spec_class)
+    return replace(reloaded, enumerations=spec.enumerations)
 
 
 def _with_options_of(original: LoadedFile, file: LoadedFile) -> LoadedFile:

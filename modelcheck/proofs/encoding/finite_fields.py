@@ -6,7 +6,7 @@ them.  They never restrict the spec: a result counts only if no relevant step ex
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Final
@@ -14,7 +14,7 @@ from typing import Final
 from modelcheck.ir.bit_width import is_bounded
 from modelcheck.ir.module import Field, NormalModule, Typed
 from modelcheck.limits import Deadline
-from modelcheck.proofs.encoding.encoder import encode_system
+from modelcheck.proofs.encoding.encoder import NarrowedModule, encode_system
 from modelcheck.proofs.encoding.operators import constant_ranges
 from modelcheck.proofs.encoding.transition_system import SymbolicSystem
 from modelcheck.proofs.encoding.unrolling import Unrolling
@@ -23,7 +23,7 @@ from modelcheck.proofs.smt.integers import BitVectorEncoding, UnboundedIntEncodi
 from modelcheck.proofs.smt.solver import Sat, Solver, unwrap_or_cancel
 from modelcheck.proofs.smt.terms import conj, disj_all, neg
 from modelcheck.proofs.values.algebra import EncodingError, check_unrollable
-from modelcheck.proofs.values.bound_inference import infer_bounds
+from modelcheck.proofs.values.bound_inference import infer_bounds, narrow_type
 from modelcheck.semantics.interpreter.transition_system import (
     normal_initial_states,
     normal_successors,
@@ -54,11 +54,13 @@ class FiniteFields:
     """Bounds for the fields of `declared` that suffice for `states`.
 
     With `bounds_integers` every integer gets bounds, not only those in set elements and keys.
+    With `is_narrow` the types are the least that hold `states`, even where bounds are declared.
     """
 
     declared: NormalModule
     bounds_integers: bool
     states: tuple[State, ...] = ()
+    is_narrow: bool = False
 
     @cached_property
     def normal(self) -> NormalModule:
@@ -67,9 +69,14 @@ class FiniteFields:
         fields = []
         for index, field in enumerate(module.fields):
             values = [state[index] for state in self.states]
-            type_ = infer_bounds(field.type, values, bounds_integers=self.bounds_integers)
+            if self.is_narrow:
+                type_ = narrow_type(field.type, values)
+            else:
+                type_ = infer_bounds(field.type, values, bounds_integers=self.bounds_integers)
             fields.append(replace(field, type=type_))
-        return replace(self.declared, module=Typed(replace(module, fields=tuple(fields))))
+        make, declared = NarrowedModule if self.is_narrow else NormalModule, self.declared
+        module = Typed(replace(module, fields=tuple(fields)))
+        return make(module, declared.init, declared.actions, declared.claims)
 
     @property
     def inferred(self) -> list[Field]:

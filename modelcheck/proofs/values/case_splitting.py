@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain, compress, product
-from typing import TypeVar, cast
+from math import prod
+from typing import Final, TypeVar, cast
 
 from modelcheck.ir.values import BagValue, MapValue, Record, Value
 from modelcheck.proofs.smt.integers import SymbolicInt, concrete
 from modelcheck.proofs.smt.terms import Formula, conj, conj_all, neg
 from modelcheck.proofs.values import types
 from modelcheck.proofs.values.algebra import MAX_CASES, Algebra, EncodingError
+
+_MAX_KEY_CASES: Final = 32
+"""Beyond this, comparing a key with those of its container is cheaper than splitting it."""
 
 _Case = TypeVar("_Case")
 
@@ -23,6 +27,53 @@ def case_split(value: types.Symbolic, algebra: Algebra) -> list[tuple[Formula, V
     cases = list(_enumerate_cases(value, algebra))
     _check_case_limit([len(cases)])
     return cases
+
+
+def key_cases(key: types.Symbolic, algebra: Algebra) -> Sequence[tuple[Formula, types.Key]]:
+    """Return the entries of a container that `key` may denote: its cases, or else itself."""
+    if algebra.keeps_keys_symbolic and _count_cases(key, algebra) > _MAX_KEY_CASES:
+        return [(True, key)]
+    return case_split(key, algebra)
+
+
+def _count_cases(value: types.Symbolic, algebra: Algebra) -> int:
+    """Estimate the number of cases of `value`."""
+    match value:
+        case _ if algebra.try_concrete(value) is not None:
+            return 1
+        case types.SymbolicBool():
+            return 2
+        case SymbolicInt(low=int() as low, high=int() as high):
+            return high - low + 1
+        case types.SymbolicEnum(_, index):
+            return _count_cases(index, algebra)
+        case types.SymbolicRecord(parts=parts) | types.SymbolicTuple(parts):
+            return prod(_count_cases(part, algebra) for part in parts)
+        case types.GuardedUnion(alternatives):
+            return sum(_count_cases(option, algebra) for _, option in alternatives)
+        case _:
+            return MAX_CASES
+
+
+def extreme_values(value: types.Symbolic, algebra: Algebra) -> list[Value]:
+    """Return a few values such that bounds which hold them all hold every case of `value`."""
+
+    def rows(parts: Sequence[types.Symbolic]) -> list[tuple[Value, ...]]:
+        columns = [extreme_values(part, algebra) for part in parts]
+        count = max(map(len, columns), default=1) if all(columns) else 0
+        return [tuple(column[n % len(column)] for column in columns) for n in range(count)]
+
+    match value:
+        case SymbolicInt(low=int() as low, high=int() as high):
+            return [low, high]
+        case types.SymbolicRecord(type_name, names, parts):
+            return [Record(type_name, names, row) for row in rows(parts)]
+        case types.SymbolicList(contents):
+            return [row for _, items in contents.values() for row in rows(items)]
+        case types.GuardedUnion(alternatives):
+            return [x for _, option in alternatives for x in extreme_values(option, algebra)]
+        case _:
+            return [case for _, case in case_split(value, algebra)]
 
 
 def _enumerate_cases(value: types.Symbolic, algebra: Algebra) -> Iterable[tuple[Formula, Value]]:
@@ -55,6 +106,11 @@ def _enumerate_cases(value: types.Symbolic, algebra: Algebra) -> Iterable[tuple[
                 for guard, option in alternatives
                 for inner, case in _enumerate_cases(option, algebra)
             ]
+        case types.SymbolicSet(keys) | types.SymbolicMap(keys) | types.SymbolicBag(keys) if (
+            types.has_symbolic_key(keys)
+        ):
+            message = f"a value with more than {MAX_CASES} cases"
+            raise EncodingError(message)
         case types.SymbolicSet(contents):
             cases = _set_cases(contents)
         case types.SymbolicMap(contents):
@@ -66,8 +122,9 @@ def _enumerate_cases(value: types.Symbolic, algebra: Algebra) -> Iterable[tuple[
                 for guard, values in _tuple_cases(items, algebra)
             ]
         case types.SymbolicBag(contents):
+            members = types.concrete_keys(contents)
             cases = [
-                (guard, BagValue(zip(contents, cast("tuple[int, ...]", counts), strict=True)))
+                (guard, BagValue(zip(members, cast("tuple[int, ...]", counts), strict=True)))
                 for guard, counts in _tuple_cases(tuple(contents.values()), algebra)
             ]
         case _:
@@ -87,16 +144,17 @@ def _tuple_cases(
     return ((guard, values) for guard, values in combined if guard is not False)
 
 
-def _set_cases(contents: Mapping[Value, Formula]) -> list[tuple[Formula, Value]]:
+def _set_cases(contents: types.Members) -> list[tuple[Formula, Value]]:
     return [
-        (guard, frozenset(compress(contents, is_present)))
+        (guard, frozenset(compress(types.concrete_keys(contents), is_present)))
         for guard, is_present in _combinations([*map(_bool_cases, contents.values())])
     ]
 
 
 def _map_cases(contents: types.Entries, algebra: Algebra) -> list[tuple[Formula, Value]]:
     lists: list[list[tuple[Formula, tuple[tuple[Value, Value], ...]]]] = []
-    for key, (present, value) in contents.items():
+    for key in types.concrete_keys(contents):
+        present, value = contents[key]
         branches = [
             (conj(present, guard), ((key, case),)) for guard, case in case_split(value, algebra)
         ]
