@@ -14,14 +14,16 @@ from modelcheck.source.diagnostic import InternalError, SpecError
 from modelcheck.source.span import Span
 
 
-def limited_loops(module: Module) -> list[WhileLoop]:
+def limited_loops(module: Module, claim: str | None = None) -> list[WhileLoop]:
     """Return a diagnostic for each `while` loop and recursive call that is unrolled to a limit.
 
     The IR lacks the steps that exceed a limit, so with such a loop nothing is proved unless
-    `evaluation` is.
+    `evaluation` is.  With `claim`, return only those that it evaluates.
     """
     graph = CallGraph()
-    nodes = (node for function in graph.all_functions(module) for node in graph.nodes(function))
+    roots = (x.function for x in module.claims if x.name == claim)
+    functions = graph.all_functions(module) if claim is None else graph.reachable(*roots)
+    nodes = (node for function in functions for node in graph.nodes(function))
     limits = {(x.span, x.is_recursion) for x in nodes if isinstance(x, Fail) and x.is_limit}
     return [
         WhileLoop("recursion", "go deeper than it is unrolled", span=span)

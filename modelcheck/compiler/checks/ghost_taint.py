@@ -43,7 +43,7 @@ from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
 
 _SELECTING: Final = frozenset(
-    {"get", "pop", "popleft", "setdefault", "min", "max", "next", "oneof", "the"}
+    {"get", "pop", "popleft", "setdefault", "min", "max", "next", "oneof", "the", "least"}
 )
 """The library functions and methods that return an item of an argument, not a new object."""
 _COLLECTIONS: Final[tuple[type, ...]] = (MutableSet, MutableSequence, MutableMapping)

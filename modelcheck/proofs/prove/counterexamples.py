@@ -20,7 +20,11 @@ from modelcheck.engines.replay import RejectedStep, final_hits, replay_trace
 from modelcheck.limits import Deadline
 from modelcheck.proofs.induction.k_induction import EVALUATION
 from modelcheck.runner.engine_selection import search_and_cross_check
-from modelcheck.runner.iteration_limits import explain_iteration_limits, table_lookups
+from modelcheck.runner.iteration_limits import (
+    explain_iteration_limits,
+    limited_loops,
+    table_lookups,
+)
 from modelcheck.runner.spec_loading import PreparedSpec, reload_spec
 from modelcheck.runner.speculation import refusing_omitted_handlers
 from modelcheck.semantics.interpreter.environment import Misspeculation
@@ -70,10 +74,12 @@ def confirm_violation(spec: PreparedSpec, name: str, trace: Trace) -> Violated |
     Raises: `InternalError` if the trace cannot be replayed or does not violate the claim.
     """
     module = spec.loaded.module
+    # To a proof, a claim that raises is false.
+    may_be_error = name == EVALUATION or bool(limited_loops(module, name))
     try:
         with (
             refusing_omitted_handlers(spec),
-            explain_iteration_limits(module, is_evaluation_error=name == EVALUATION),
+            explain_iteration_limits(module, is_evaluation_error=may_be_error),
         ):
             return _replay_violation(spec, name, trace)
     except InternalError:

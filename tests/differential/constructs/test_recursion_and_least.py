@@ -13,7 +13,10 @@ from support.nearby_states import LazyStateSpace
 from support.oracles.semantics_comparison import SemanticsComparison
 from support.oracles.smt_comparison import SmtComparison, first_states_with_steps
 
+from modelcheck import Map, Symmetric, least
+from modelcheck.cli.main import run
 from modelcheck.compiler.pipeline import LoadedSpec, lower
+from modelcheck.compiler.python_tier.declare import declare
 from modelcheck.engines.options import OptLevel
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.passes.normal_form import normalise
@@ -26,7 +29,6 @@ from modelcheck.source.diagnostic import SpecError
 pytestmark = pytest.mark.thorough
 
 HEADER: Final = """\
-from collections import Counter
 from dataclasses import dataclass
 from enum import Enum, IntEnum
 from operator import add
@@ -139,15 +141,11 @@ def fill(out, n):
         out.append(n)
         fill(out, n - 1)
 
-def nest(x, n):
-    return nest((x, x), n - 1) if n else 0
+def cycle(n, seen=()):
+    return len(seen) if n in seen else cycle(n * 2 % 3, seen + (n,))
 
 def spell(text, n):
     return spell(text + "a", n - 1) if n else text
-
-def countdown(n):
-    for k in range(n):
-        yield sum(countdown(k))
 
 class Forms(Spec):
     xs: Annotated[tuple[Small, ...], MaxLen(2)] = ()
@@ -173,6 +171,14 @@ def drain(self, n):
     self.s -= {least(self.s)}
     self.r += 1
     return 1 + self.drain(n)
+""",
+    "self.note": """\
+noted = set()
+
+def note(self, n):
+    if n:
+        self.noted.add(n > 1)
+        self.note(n - 1)
 """,
     "self.toss": """\
 def toss(self, n):
@@ -201,6 +207,8 @@ RECURSIVE: Final = [
     "self.r = height(2, self.s)",
     "self.r = len(below(2, self.s))",
     "self.r = sum(climbs(p, len(self.xs)) for p in Node)",
+    "self.r = cycle(len(self.xs))",
+    "self.note(len(self.xs))",
     "self.r = totals(self.s)",
     "self.r = Put(len(self.xs)).steps()",
     "out = [0]\nfill(out, len(self.xs))\nself.r = sum(out)",
@@ -257,3 +265,135 @@ def test_a_form_has_the_same_steps_in_every_engine(form: str, tmp_path: Path) ->
     assert explore_native(program, options, 1, [OptLevel.NONE]) == explore(program, options)
     comparison = SmtComparison(encode_system(normalise(spec.module), BitVectorEncoding()))
     comparison.compare_states(first_states_with_steps(spec.module, 12)[-3:])
+
+
+def test_least_chooses_alike_on_both_tiers_and_in_the_cross_check(tmp_path: Path) -> None:
+    path = write_forms([*map(choice_among, VALUES)], tmp_path)
+    compiled, declared = (
+        explore(build_program(load(load_spec_file(path, {}), "Forms")), Options())
+        for load in (lower, declare)
+    )
+    assert compiled.statistics == declared.statistics
+    assert run(["check", str(path), "--engine", "native"]) == 0
+
+
+def test_least_follows_the_documented_order() -> None:
+    ordered = [
+        None,
+        -1,
+        True,
+        2,
+        "ab",
+        "b",
+        (9,),
+        (0, None),
+        (0, 0),
+        {5},
+        {0, 1},
+        Map({0: 9}),
+        Map({1: 0}),
+    ]
+    assert [least(reversed(ordered[n:])) for n in range(len(ordered))] == ordered
+
+
+@pytest.mark.parametrize("choice", ["least(self.s)", "least(Put(x) for x in self.s).n"])
+def test_the_least_of_nothing_is_an_evaluation_error(choice: str, tmp_path: Path) -> None:
+    spec = lower_forms([f"self.r = {choice}"], tmp_path)
+    assert SemanticsComparison(LazyStateSpace(spec)).compare_states().errors == 1
+    comparison = SmtComparison(encode_system(normalise(spec.module), BitVectorEncoding()))
+    comparison.compare_states(first_states_with_steps(spec.module, 1))
+
+
+def test_least_rejects_a_symmetric_sort(tmp_path: Path) -> None:
+    class Peer(Symmetric, size=1): ...
+
+    with pytest.raises(TypeError, match="symmetric sort Peer"):
+        least((0, p) for p in Peer)
+    with pytest.raises(SpecError) as raised:
+        lower_forms(["self.r = least((0, p) for p in Peer)[0]"], tmp_path)
+    assert [(x.code, x.rejects) for x in raised.value.diagnostics] == [("MC211", True)]
+
+
+def test_a_recursion_that_makes_ever_new_strings_is_not_compiled(tmp_path: Path) -> None:
+    with pytest.raises(SpecError):
+        lower_forms(["self.r = len(spell('b', len(self.xs)))"], tmp_path)
+
+
+SPECS: Final = """\
+from modelcheck import Spec, action, invariant, require
+
+def count(n):
+    return 1 + count(n - 1) if n else 0
+
+def ends(n):
+    return n == 0 or ends(n - 1)
+
+class DeepClaim(Spec):
+    n: int = 0
+
+    @action
+    def go(self):
+        self.n = (self.n + 20) % 60
+
+    @invariant
+    def claim(self):
+        return ends(self.n)
+
+class ShallowClaim(DeepClaim):
+    @action
+    def go(self):
+        self.n = 1 - self.n
+
+class DeepStep(DeepClaim):
+    @action
+    def go(self):
+        self.n = (count(self.n) + 20) % 60
+
+    @invariant
+    def claim(self):
+        return self.n < 40
+
+class Forest(Spec):
+    parent: dict[int, int] = {0: 0, 1: 1, 2: 2, 3: 3}
+
+    def root(self, node: int) -> int:
+        return node if self.parent[node] == node else self.root(self.parent[node])
+
+    @action
+    def union(self, a: int, b: int):
+        require(a in self.parent and b in self.parent)
+        self.parent[self.root(a)] = self.root(b)
+
+    @invariant
+    def roots_are_fixed_points(self):
+        return all(self.parent[self.root(node)] == self.root(node) for node in range(4))
+"""
+
+
+@pytest.mark.parametrize(
+    ("name", "command", "code", "expected"),
+    [
+        ("Forest", "check --engine native", 0, "125 distinct"),  # Cayley: 5 ** 3 rooted forests
+        ("Forest", "prove --find", 0, "proved"),
+        ("Forest", "export", 0, "roots_are_fixed_points =="),
+        ("ShallowClaim", "check --engine native", 0, "2 distinct"),
+        ("DeepClaim", "check --engine native", 0, "a recursion exceeds the depth limit"),
+        ("DeepClaim", "prove", 150, "MC120"),
+        ("DeepStep", "check --engine native", 12, "20 -> 40"),
+        ("DeepStep", "bmc --max-depth 3", 150, "this recursion may go deeper"),
+        ("DeepStep", "prove", 150, "MC120"),
+    ],
+)
+def test_a_command_never_cuts_a_recursion_short(
+    name: str,
+    command: str,
+    code: int,
+    expected: str,
+    tmp_path: Path,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    (path := tmp_path / "spec.py").write_text(SPECS)
+    assert run([*command.split(), f"{path}::{name}"]) == code
+    output = "".join(capsys.readouterr())
+    assert expected in output
+    assert "never" not in output.replace(str(tmp_path), "")  # no vacuity warning for a deep level

@@ -33,6 +33,7 @@ from modelcheck.lang import (
     init,
     invariant,
     leads_to,
+    least,
     old,
     one,
     oneof,
@@ -253,6 +254,7 @@ def types_are_those_of_the_language(spec: Words) -> None:
     assert_type(LEADER, Process)
     assert_type(WEIGHT[LEADER], int)
     assert_type(oneof(subsets(spec.members)), frozenset[Process])
+    assert_type(least({1, None}), int | None)
     assert_type(the(p for p in Process), Process)
     assert_type(the((p for p in Process), default=None), Process | None)
     assert_type(old(spec), Words)

@@ -328,7 +328,7 @@ DECLARED = "answers: PerfectLinks[Process, Answer]"
         ("self.answers.send(p, q, ", "self.answers.post(p, q, ", "MC146", "no field `post`"),
         ("self.answers.send(p, q, ", "self.answers.send(p, ", "MC210", "expected Process"),
         ("self.answered.add(p)", "self.answers.net = {}", "MC294", "belongs to a component"),
-        ("self.answered.add(p)", "self.answers.receive(q, p, a)", "MC123", "recursive"),
+        ("self.answered.add(p)", "self.answers.receive(q, p, a); " * 70, "MC123", "too large"),
         ("len(self.answered) == 0", "self.answers == self.answers", "MC292", "as a value"),
     ],
 )

@@ -1,59 +1,35 @@
-from __future__ import annotations
-
-from typing import Annotated
-
-from annotated_types import Interval, MaxLen
-
-from modelcheck.lang import Ordered, Spec, action, init, invariant, one
+from modelcheck.lang import Ordered, Spec, action, invariant
 
 
-class Job(Ordered, size=3):
-    """Jobs, the urgent ones last."""
+class Job(Ordered, size=50): ...
 
 
-def fold(n: int) -> int:
-    return 0 if n == 0 else fold(n - 1)  # error: MC123
+def nest(value, n):
+    return nest((value, n), n - 1) if n else 0
+
+
+def forever(n):
+    return forever(n)  # error: MC123
+
+
+def sums(n):
+    for k in range(n):
+        yield sum(sums(k))  # error: MC123
+
+
+def chains(n: int) -> bool:
+    return n == 0 or any(chains(n - 1) for _ in Job)
 
 
 class Worker(Spec):
-    """A worker takes jobs from a queue."""
-
-    waiting: Annotated[list[Job], MaxLen(3)]
-    done: set[Job]
-    count: Annotated[int, Interval(ge=0, le=3)]
-
-    @init
-    def start(self) -> None:
-        self.waiting = []
-        self.done = set()
-        self.count = 0
+    count: int = 0
 
     @action
-    def reset(self) -> None:
-        self.waiting = []
-        self.done = set()
-        self.count = 0
-
-    @action
-    def one(self) -> None:
-        self.again()
-        self.count = fold(3)
-
-    def again(self) -> None:
-        self.count += 1
-        self.again()  # error: MC123
-
-    def even(self, n: int) -> bool:
-        return n == 0 or self.odd(n - 1)
-
-    def odd(self, n: int) -> bool:
-        return n != 0 and self.even(n - 1)  # error: MC123
-
-    @action
-    def loops(self) -> None:
-        self.count = 1
-        self.loops()  # error: MC123
+    def work(self) -> None:
+        self.count = nest(0, 3)  # error: MC123
+        self.count = forever(3)
+        self.count = sum(sums(3))
 
     @invariant
-    def parity(self) -> bool:
-        return self.even(self.count) or True
+    def wide(self) -> bool:
+        return chains(self.count)  # error: MC123
