@@ -240,7 +240,8 @@ VALUES: Final = [
 
 def choice_among(value: str) -> str:
     first = f"first = least(({value}) for x in self.xs)"
-    return f"require(len(self.xs) > 0)\n{first}\nself.r = sum(x + 1 for x in self.s if ({value}) == first)"
+    which = f"self.r = sum(x + 1 for x in self.s if ({value}) == first)"
+    return f"require(len(self.xs) > 0)\n{first}\n{which}"
 
 
 def write_forms(forms: Sequence[str], folder: Path) -> Path:

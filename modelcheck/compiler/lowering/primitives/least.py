@@ -69,8 +69,8 @@ def _sort_key(value: Expr) -> Expr:
             parts = [_first_true(tests)]
             for member, test in zip(members, tests, strict=True):
                 key = _sort_key(ex.Narrow(value, member, span=span))
-                cases = (ex.ListLiteral(x, _sequence_of(key), span=span) for x in ((key,), ()))
-                parts.append(ex.Conditional(test, *cases, _sequence_of(key), span=span))
+                one, none = (ex.ListLiteral(x, _sequence_of(key), span=span) for x in ((key,), ()))
+                parts.append(ex.Conditional(test, one, none, one.type, span=span))
         case ty.ListType() | ty.SetType():
             element, loop = builders.bind(f"an item of {format_type(type_)}", value)
             parts = [builders.size(value), _listed(_sort_key(element), loop)]
