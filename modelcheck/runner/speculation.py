@@ -5,8 +5,10 @@ not `None` where a type excludes it.  Compiled code leaves any other step to CPy
 may then not fit the types; the interpreter gives up at once.  Either way the tables grow, and when
 they cannot, the spec runs on the Python tier.
 
-It also presumes that no handler of a process catches an implicit exception.  The IR then has an
-evaluation error instead, so a proof of `evaluation` justifies the presumption.
+It also presumes that no handler of a process catches an implicit exception.
+
+Where a presumption is false, the IR has an evaluation error.  So a proof of `evaluation` justifies
+them all (see `EncodingLimits`), and TLC stops there.
 
 The Python tier presumes that no shared object is mutated, so that sharing adds no states.  If one
 is, and the spec has processes, the next attempt records sharing, as other commands always do.
@@ -19,16 +21,19 @@ from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
+from itertools import islice
 from typing import Final, TypeVar
 
+from modelcheck.compiler.tiers import require_compiled
 from modelcheck.engines.options import EngineOptions, Options
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.limits import Progress, ProgressObserver
+from modelcheck.limits import Deadline, Progress, ProgressObserver
 from modelcheck.loader.errors.expressions import TryStatement
-from modelcheck.loader.spec_file import LoadedFile
+from modelcheck.loader.spec_file import LoadedFile, SpecClass
+from modelcheck.manifests.parameters import RawParameters
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.progress_log import PythonTierStart
-from modelcheck.runner.spec_loading import PreparedSpec
+from modelcheck.runner.spec_loading import PreparedSpec, Target, prepare_spec
 from modelcheck.runner.spec_runner import SpecContext
 from modelcheck.semantics.interpreter.environment import (
     IS_SPECULATING,
@@ -36,6 +41,7 @@ from modelcheck.semantics.interpreter.environment import (
     HeldReference,
     Misspeculation,
 )
+from modelcheck.semantics.interpreter.transition_system import all_hold, reachable_steps
 from modelcheck.semantics.results.verdict import Limits, Reason
 from modelcheck.source.diagnostic import SpecError
 
@@ -43,6 +49,7 @@ _T = TypeVar("_T")
 
 _FIRST_INTEGERS: Final = frozenset(range(8))
 _MAX_SEARCHED_STATES: Final = 200_000
+_MAX_INTERPRETED_STEPS: Final = 50_000
 _GROWTH: Final = 3
 """A table gains this many times its size on each side of a number that it lacks."""
 
@@ -92,6 +99,20 @@ def with_presumptions(file: LoadedFile, work: Callable[[LoadedFile], _T]) -> _T:
             integers = _grown(integers, error.text)
 
 
+def prepare_compiled(
+    target: Target, overrides: RawParameters, file: LoadedFile, spec: SpecClass, what: str
+) -> PreparedSpec:
+    """Like `prepare_spec`, for the command `what`, which needs an IR and does not search itself."""
+
+    def prepare(presuming: LoadedFile) -> PreparedSpec:
+        prepared = prepare_spec(target, overrides, presuming, spec)
+        require_compiled(prepared.loaded, what)
+        check_presumptions(prepared)
+        return prepared
+
+    return with_presumptions(file, prepare)
+
+
 def _unless_announced(observer: ProgressObserver, progress: Progress) -> None:
     if not isinstance(progress, PythonTierStart):
         observer(progress)
@@ -116,15 +137,26 @@ def check_presumptions(spec: PreparedSpec, timeout_s: float | None = None) -> No
 
     Raises: `SpecError` (MC124) if it reaches a handler that the IR lacks; `Misspeculation`.
     """
-    if spec.loaded.has_presumptions:
-        limits = Limits(states=_MAX_SEARCHED_STATES, seconds=timeout_s)
-        options = Options(
-            limits, keep_going=True, properties=frozenset({ClaimKind.EVALUATION.value})
-        )
-        with refusing_omitted_handlers(spec):
-            result = search_and_cross_check(spec, options, EngineOptions(cross_check=0))
+    if not spec.loaded.has_presumptions:
+        return
+    module, deadline = spec.loaded.module, Deadline.after(timeout_s)
+    claims = module.claims if spec.loaded.is_speculative else ()
+    names = frozenset({ClaimKind.EVALUATION.value, *(x.name for x in claims if x.kind.is_safety)})
+    names |= {x.name for x in claims if x.kind is ClaimKind.COVER}
+    limits = Limits(states=_MAX_SEARCHED_STATES, seconds=timeout_s)
+    options = Options(limits, keep_going=True, properties=names)
+    with refusing_omitted_handlers(spec):
+        result = search_and_cross_check(spec, options, EngineOptions(cross_check=0))
         if result.stopped is Reason.INTERRUPTED:
             raise KeyboardInterrupt
+        # CPython has taken over where a table lacks an entry.  If no state stores the result, only
+        # the interpreter tells which entry that is.
+        if spec.loaded.is_speculative and not all(x.cause.is_error for x in result.slowdowns):
+            for old, step in islice(reachable_steps(module), _MAX_INTERPRETED_STEPS):
+                if deadline.has_expired:
+                    break
+                if step.state is not None and not step.error:
+                    all_hold(module, claims, step.state, old)
 
 
 def _grown(integers: frozenset[int], text: str) -> frozenset[int]:

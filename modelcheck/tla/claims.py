@@ -161,7 +161,7 @@ def fairness_definitions(context: ExportContext) -> Iterator[Definition]:
             names = context.parameter_terms(step.parameters)
             call = syntax.apply_operator(context.name(action.name), *names)
             body = (_resumption_fairness if action.may_spin else _fairness)(action.fair, call)
-            terms.append(_for_all_bindings(step, 0, context.scope_with(step.parameters), body))
+            terms.append(_for_all_bindings(step, 0, context, body))
     for constraint in context.module.fair:
         parameters = constraint.function.parameters
         scope = replace(context.scope_with(parameters), primed=True)
@@ -207,23 +207,25 @@ def _starts_with_action(condition: Expr) -> bool:
             return False
 
 
-def _for_all_bindings(step: GuardedCommand, start: int, scope: TlaScope, body: Term) -> Term:
+def _for_all_bindings(step: GuardedCommand, start: int, context: ExportContext, body: Term) -> Term:
     r"""Quantify `body` over an action's parameters from index `start` on.
 
     Equality guards restrict a record parameter: `\A r \in Receiver : \A m \in {m \in Request :
     m.receiver = r}`.
     """
+    scope = context.scope_with(step.parameters)
     for index, parameter in enumerate(step.parameters[start:], start):
         if parameter.domain is None:
             continue
         preceding, name = step.parameters[start:index], scope.names[parameter.name].flat_text
         guards = _equality_guards(step, parameter.name, {other.name for other in preceding})
         tests = [scope(guard) for guard in guards]
-        domain = _constant_domain(parameter, parameter.domain, scope)
+        domain = context.fair_ranges.get((step.name, parameter.name))
+        domain = domain or _constant_domain(parameter, parameter.domain, scope)
         if tests:
             domain = set_filter(name, domain, syntax.junction("/\\", tests))
         inner = syntax.quantify(
-            r"\A", name, domain, _for_all_bindings(step, index + 1, scope, body)
+            r"\A", name, domain, _for_all_bindings(step, index + 1, context, body)
         )
         return quantify_parameters(r"\A", preceding, scope, inner)
     return quantify_parameters(r"\A", step.parameters[start:], scope, body)

@@ -9,7 +9,6 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from modelcheck.compiler.tiers import require_compiled
 from modelcheck.engines.python.claims import check_assumptions
 from modelcheck.loader.spec_file import LoadedFile, SpecClass
 from modelcheck.loader.syntax.outline import attribute_docstrings
@@ -17,10 +16,14 @@ from modelcheck.manifests.parameters import RawParameters
 from modelcheck.runner import spec_loading
 from modelcheck.runner.isolation import stream_isolated
 from modelcheck.runner.request import NoteCallback
-from modelcheck.runner.speculation import check_presumptions, with_presumptions
+from modelcheck.runner.speculation import prepare_compiled
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.tla.module import TlaModule, export_module, variant_module
 
+_PRESUMPTIONS: Final = (
+    "Tables list the integers that the spec formats, and test that a stored value is not None.\n"
+    "If TLC stops because one lacks an entry, export again with the same constants as TLC's."
+)
 _OMITTED_HANDLERS: Final = (
     "The handlers of implicit exceptions are omitted. This module means the same as the spec\n"
     "for the constants with which `mc check --engine native` searches every state."
@@ -79,19 +82,14 @@ def _export_class(
     request: ExportRequest,
 ) -> TlaModule:
     overrides = spec_loading.applicable_parameters(parameters, spec, request.parameters)
-
-    def prepare(presuming: LoadedFile) -> spec_loading.PreparedSpec:
-        prepared = spec_loading.prepare_spec(target, overrides, presuming, spec)
-        require_compiled(prepared.loaded, "`mc export`")
-        check_presumptions(prepared)
-        return prepared
-
-    prepared = with_presumptions(file, prepare)
+    prepared = prepare_compiled(target, overrides, file, spec, "`mc export`")
     about = ast.get_docstring(spec.node) or ""
     if spec.variant is None:
         about = "\n\n".join(filter(None, (ast.get_docstring(file.tree), about)))
     if prepared.loaded.omitted_handlers:
         about = f"{about}\n\n{_OMITTED_HANDLERS}".lstrip()
+    if prepared.loaded.is_speculative:
+        about = f"{about}\n\n{_PRESUMPTIONS}".lstrip()
     assumptions = check_assumptions(prepared.program)
     return export_module(
         prepared.loaded.module,
@@ -99,4 +97,5 @@ def _export_class(
         docs=dict([*attribute_docstrings(file.tree.body), *attribute_docstrings(spec.node.body)]),
         false_assumptions=[result.name for result in assumptions if not result.holds],
         with_symmetry=request.with_symmetry,
+        is_strict=bool(prepared.loaded.omitted_handlers),
     )

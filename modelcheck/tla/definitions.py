@@ -44,6 +44,8 @@ class ExportContext:
     """The docstrings of constants and fields, by name."""
     false_assumptions: frozenset[str] = frozenset()
     """Assumptions that are false under these parameters, and so get no `ASSUME`."""
+    fair_ranges: Mapping[tuple[str, str], syntax.Term] = field(default_factory=dict)
+    """By action and parameter, the set over which `Fairness` ranges in place of the type."""
 
     def name(self, spec_name: str) -> str:
         """Return the TLA+ identifier for a name of the spec."""

@@ -7,8 +7,8 @@ from dataclasses import dataclass, field, replace
 from typing import Final
 
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.expr import Call
-from modelcheck.ir.module import Claim, NormalModule, Typed
+from modelcheck.ir.expr import Call, Compare, Local, Relation
+from modelcheck.ir.module import Bind, Claim, Clause, Guard, GuardedCommand, NormalModule, Typed
 from modelcheck.ir.monotonic import has_monotonic_parameter
 from modelcheck.ir.stmt import Function
 from modelcheck.ir.traversal import Node, walk
@@ -32,6 +32,7 @@ from modelcheck.tla.definitions import (
 )
 from modelcheck.tla.expressions.temporal import formula_expressions
 from modelcheck.tla.expressions.translator import translate
+from modelcheck.tla.fair_arguments import fair_ranges
 from modelcheck.tla.prelude import BOUND_NAMES, DEFINITIONS, required_modules, with_dependencies
 from modelcheck.tla.refinement import instance_name, mapped_fields, refinement_definitions
 from modelcheck.tla.scope import TlaScope
@@ -76,15 +77,20 @@ def export_module(
     false_assumptions: Iterable[str] = (),
     with_symmetry: bool = True,
     encoding: Encoding | None = None,
+    is_strict: bool = False,
 ) -> TlaModule:
     """Translate a spec to TLA+.
 
     `about` is the header comment, and `docs` documents constants and fields. `false_assumptions`
     get no `ASSUME`. An abstract spec takes the `encoding` of the spec that refines it.
+    With `is_strict`, TLC also evaluates the values that an action computes and does not use.
     Raises: `SpecError` (MC610) for a construct that TLA+ cannot express.
     """
     encoding = encoding or choose_encoding(module)
     context = _create_context(module, docs or {}, frozenset(false_assumptions), encoding)
+    if is_strict:
+        actions = tuple(map(_with_forced_bindings, context.normal.actions))
+        context = replace(context, normal=replace(context.normal, actions=actions))
     abstract = tuple(
         export_module(refinement.abstract, with_symmetry=False, encoding=encoding)
         for refinement in module.refinements
@@ -152,7 +158,26 @@ def _create_context(
         {action.name: action.function.parameters for action in module.actions},
         field_total_depths(normal),
     )
-    return ExportContext(module, normal, scope, helpers.non_claim_helpers, docs, false_assumptions)
+    return ExportContext(
+        module,
+        normal,
+        scope,
+        helpers.non_claim_helpers,
+        docs,
+        false_assumptions,
+        fair_ranges(module, values),
+    )
+
+
+def _with_forced_bindings(step: GuardedCommand) -> GuardedCommand:
+    """Add `x = x` after each binding, which TLC would otherwise evaluate only when it is used."""
+    clauses: list[Clause] = []
+    for clause in step.clauses:
+        clauses.append(clause)
+        if isinstance(clause, Bind):
+            local = Local(clause.name, clause.value.type)
+            clauses.append(Guard(Compare(Relation.EQ, local, local)))
+    return replace(step, clauses=tuple(clauses))
 
 
 def _definition_sections(

@@ -68,6 +68,11 @@ def action_definitions(context: ExportContext) -> Iterator[Definition]:
             guard for parameter in step.parameters for guard in _type_guard(parameter, scope)
         ]
         body, function = translate_action(step, fields, scope, guards), declaration.function
+        for parameter in step.parameters:
+            if members := context.fair_ranges.get((step.name, parameter.name)):
+                test = compare(scope.names[parameter.name], r"\in", members)
+                why = Term('"Fairness omits this argument: export again with these constants"')
+                body = junction("/\\", [body, apply_operator("Assert", test, why)], always=True)
         name, parameters = context.name(declaration.name), context.parameter_terms(step.parameters)
         yield define_operator(name, body, function.doc, function.span, parameters)
 

@@ -60,6 +60,8 @@ class ValueEncoding:
     encoding: Encoding
     constants: Mapping[str, Value]
     """The constants that have a TLA+ identifier of their own; the others are inlined."""
+    integers: frozenset[int] | None = None
+    """If given, the only values that `type_set` has for an integer without bounds."""
 
     def reference(self, name: str) -> Term:
         """Return a reference to a type, constant, field or method of the spec."""
@@ -142,6 +144,8 @@ class ValueEncoding:
                 return infix_operation(
                     self.literal(low), "..", self.literal(high), Precedence.RANGE
                 )
+            case ty.IntType() if self.integers is not None:
+                return self.literal(self.integers)
             case ty.IntType(None, None):
                 return Term("Int")
             case ty.IntType(0, None):
@@ -157,7 +161,7 @@ class ValueEncoding:
             case ty.EnumType(name) | ty.SortType(name):
                 return self.reference(name)
             case ty.RecordType(name) if not val.is_tuple(name):
-                return self.reference(name)
+                return self.reference(name) if self.integers is None else self.record_set(type_)
             case ty.RecordType(fields=[(_, only)]):
                 return Term(concat("[1..1 -> ", self.type_set(only, span).text, "]"))
             case ty.RecordType(fields=fields):
@@ -294,7 +298,7 @@ class UnsupportedInTla(Diagnostic):
 
     code = "MC610"
     message_template = "TLA+ cannot say {what}"
-    help_template = "{advice}"
+    help_template = "{advice} (the spec compiles; only `mc export` lacks this form)"
 
     what: str
     advice: str

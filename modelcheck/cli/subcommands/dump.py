@@ -33,11 +33,12 @@ Examples:
 def command(*, spec: str, stage: str, parameters: RawParameters) -> int:
     """Print an intermediate representation of SPEC."""
     from modelcheck.commands.dump import render_stage
-    from modelcheck.compiler.tiers import require_compiled
-    from modelcheck.runner.spec_loading import prepare_single_spec
+    from modelcheck.runner.spec_loading import load_target, resolve_single_target
+    from modelcheck.runner.speculation import prepare_compiled
 
-    prepared = prepare_single_spec(spec, parameters)
-    require_compiled(prepared.loaded, "`mc dump`")
+    target = resolve_single_target(spec)
+    file, (cls,) = load_target(target, parameters)
+    prepared = prepare_compiled(target, parameters, file, cls, "`mc dump`")
     if stage == "smt":
         options.require_z3()
     emit(render_stage(prepared, stage).rstrip("\n"))

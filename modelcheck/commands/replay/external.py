@@ -8,14 +8,15 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from modelcheck.commands.replay.action_inference import NoMatchingStep, Undecided, infer_actions
-from modelcheck.compiler.tiers import require_compiled
 from modelcheck.engines.replay import AcceptedTrace
 from modelcheck.ir.module import Module
 from modelcheck.ir.values import Value
+from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.errors import InvalidTraceValue
 from modelcheck.runner.errors import UnreadableTrace
-from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
+from modelcheck.runner.spec_loading import PreparedSpec, load_target, resolve_single_target
+from modelcheck.runner.speculation import prepare_compiled, with_presumptions
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.tla.trace_decoder import decode_value, rename_identifiers
 from modelcheck.tla.trace_parser import RawTrace, TraceParseError, parse_trace
@@ -46,8 +47,17 @@ def replay_external_trace(
         trace = parse_trace(text)
     if trace is None:
         return None
-    prepared = prepare_single_spec(spec, parameters)
-    require_compiled(prepared.loaded, "replaying a TLC or ITF trace")
+    target = resolve_single_target(spec)
+    file, (cls,) = load_target(target, parameters)
+
+    def replay(presuming: LoadedFile) -> ExternalReplay:
+        what = "replaying a TLC or ITF trace"
+        return _replay(prepare_compiled(target, parameters, presuming, cls, what), trace, path)
+
+    return with_presumptions(file, replay)
+
+
+def _replay(prepared: PreparedSpec, trace: RawTrace, path: Path) -> ExternalReplay:
     module = prepared.loaded.module
     with _reporting_parse_errors(path):
         states = _decode_states(trace, module, path)

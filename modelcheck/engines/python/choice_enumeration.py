@@ -20,7 +20,7 @@ from modelcheck.engines.python.value_interning import TypeMismatch
 from modelcheck.ir.module import Field, TrackedParameter
 from modelcheck.ir.monotonic import sorts_in
 from modelcheck.ir.type_relations import union_members
-from modelcheck.ir.types import IntType, MonotonicSort
+from modelcheck.ir.types import IntType, ListType, MonotonicSort
 from modelcheck.ir.values import Value
 from modelcheck.lang import Disabled, oneof
 from modelcheck.lang.defaults import assign_defaults
@@ -133,7 +133,10 @@ class InstanceFactory:
             table.codec.freeze(obj)
         except TypeMismatch as error:
             has_range = any(isinstance(member, IntType) for member in union_members(error.type))
-            if self._codecs.is_speculative and not (type(error.obj) is int and has_range):
+            limit = error.type.max_length if isinstance(error.type, ListType) else None
+            is_too_long = limit is not None and type(error.obj) is list and len(error.obj) > limit
+            exceeds_bound = is_too_long or (type(error.obj) is int and has_range)
+            if self._codecs.is_speculative and not exceeds_bound:
                 raise Misspeculation from None
             return describe_type_error(error, obj, table.type, table.name)
         return None

@@ -100,7 +100,7 @@ class NotEncodable(Diagnostic):
 
     code = "MC356"
     message_template = "cannot encode `{spec}` for the SMT solver: it uses {why}"
-    help_template = "{advice}"
+    help_template = "{advice} (the spec compiles; only this command's encoding lacks the form)"
 
     why: str
     spec: str

@@ -6,11 +6,13 @@ steps as this module, in the same order.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import assert_never
 
+from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import (
     Bind,
     Claim,
@@ -198,6 +200,33 @@ def claim_holds(
     """
     _, ending = evaluation.execute(claim.function.body, claim_env(module, binding, state, old))
     return isinstance(ending, evaluation.Returned) and ending.value is True
+
+
+def reachable_steps(module: Module) -> Iterator[tuple[State | None, Step]]:
+    """Yield the initial steps and those within the constraints, with their pre-states, by BFS."""
+    constraints = module.claims_of_kind(ClaimKind.CONSTRAINT)
+    queue, seen = deque[State | None]([None]), set[State]()
+    while queue:
+        old = queue.popleft()
+        for step in initial_states(module) if old is None else successors(module, old):
+            yield old, step
+            new = None if step.error else step.state
+            if new is not None and new not in seen and all_hold(module, constraints, new, old):
+                seen.add(new)
+                queue.append(new)
+
+
+def all_hold(module: Module, claims: Iterable[Claim], state: State, old: State | None) -> bool:
+    """Evaluate every binding of the claims; return whether none is false or raises."""
+    holds, env = True, claim_env(module, (), state, old)
+    for claim in (claim for claim in claims if old is not None or not claim.over_steps):
+        for binding in enumerate_bindings(claim.function.parameters, env):
+            try:
+                is_bound = not isinstance(binding, DomainError)
+                holds &= is_bound and claim_holds(module, claim, binding, state, old)
+            except EvaluationError:
+                holds = False
+    return holds
 
 
 def claim_env(module: Module, binding: Binding, state: State, old: State | None = None) -> Env:

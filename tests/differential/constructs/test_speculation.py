@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from pathlib import Path
 from typing import Final
 
@@ -207,18 +206,16 @@ def test_a_comparison_of_dict_items_is_left_to_the_python_tier(tmp_path: Path) -
     assert (result.verdict, result.figures.distinct) == ("holds", 3)
 
 
-@pytest.mark.parametrize(
-    ("proved", "codes"),
-    [("", []), ('proved = ["never_bad"]', ["MC134", "MC299"])],
-    ids=["search", "proof"],
-)
 @pytest.mark.thorough
-def test_the_gate_grows_a_table_but_proves_nothing_on_a_presumption(
-    proved: str, codes: list[str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
+@pytest.mark.parametrize("proved", ["", 'proved = ["never_bad"]'], ids=["search", "proof"])
+@pytest.mark.parametrize("guard", ["self.number != LAST", "0 <= self.number < LAST"])
+def test_the_gate_grows_a_table_and_proves_a_claim_only_if_no_lookup_misses(
+    proved: str, guard: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    path = write(TICKETS.replace("LAST = 3", "LAST = 9"), tmp_path)
+    text = TICKETS.replace("LAST = 3", "LAST = 9").replace("self.number != LAST", guard)
+    path = write(text, tmp_path)
     path.with_suffix(".toml").write_text(MANIFEST + proved, encoding="utf-8")
     status = run(["gate", str(path), "--workers", "1"])
     output = "".join(capsys.readouterr())
-    assert (status != 0, re.findall(r"error\[(MC\d+)\]", output)) == (bool(codes), codes)
-    assert ("not compiled" in output) == bool(codes)
+    assert (status != 0) == ("not 1-inductive" in output) == (bool(proved) and "!=" in guard)
+    assert "not compiled" not in output

@@ -1,0 +1,144 @@
+"""Proofs and exports share the presumptions of `mc check`, and never rest on a false one."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import Final
+
+import pytest
+from support.oracles.tlc import needs_tlc, run_tlc
+
+from modelcheck.cli.main import run
+from modelcheck.semantics.results.verdict import Holds, Violated
+
+pytestmark = pytest.mark.thorough
+
+TEMPLATE: Final = """\
+from typing import Annotated, NamedTuple
+from annotated_types import MaxLen
+from modelcheck import *
+
+N = 3
+
+class Message(NamedTuple):
+    number: int | None
+
+class System(Spec):
+    count: int = 0
+    name: str = ""
+    spare: int | None = None
+    last: int = 0
+    is_bad: bool = False
+
+    @action
+    def step(self):
+        require(0 <= self.count < N)
+        {}
+        self.count += 1
+
+    @invariant
+    def good(self):
+        return not self.is_bad
+"""
+
+STORED: Final = TEMPLATE.format('self.name = f"v{self.count}"; self.is_bad = self.count == 11')
+COMPARED: Final = TEMPLATE.format('self.is_bad = f"v{self.count}" == "v11"')
+OPTIONAL: Final = TEMPLATE.format(
+    "self.is_bad = self.count == 11; self.spare = None if self.is_bad else 1\n"
+    "        self.last = self.spare"
+)
+IN_CLAIM: Final = TEMPLATE.format("").replace("not self.is_bad", 'f"v{self.count}" != "v12"')
+HANDLER: Final = (
+    TEMPLATE.format("")
+    + """
+    @process
+    def work(self):
+        try:
+            yield "divide"
+            unused = 1 // (11 - self.count)
+        except ZeroDivisionError:
+            self.is_bad = True
+"""
+)
+BAD_FROM_TWELVE: Final = {
+    "stored": STORED,
+    "compared": COMPARED,
+    "optional": OPTIONAL,
+    "claim": IN_CLAIM,
+}
+FAIR: Final = (
+    TEMPLATE.format("self.sent.add(Message(self.count or None))")
+    + """
+    sent: set[Message] = set()
+
+    @action(fair="weak")
+    def receive(self, m: Message):
+        require(m in self.sent)
+        self.sent.remove(m)
+
+    @temporal
+    def drains(self):
+        return always(eventually(lambda: not self.sent))
+"""
+)
+
+
+@pytest.fixture
+def mc(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]):
+    monkeypatch.chdir(tmp_path)
+
+    def command(line: str, text: str) -> tuple[int, str]:
+        Path("spec.py").write_text(text, encoding="utf-8")
+        return run([*line.split(), "spec.py"]), "".join(capsys.readouterr())
+
+    return command
+
+
+@pytest.mark.parametrize("name", BAD_FROM_TWELVE)
+def test_a_proof_beyond_the_first_table_is_rechecked(mc, name: str) -> None:
+    for line in ("prove -p N=10 --certificate proof.json", "prove --recheck proof.json"):
+        code, text = mc(line, BAD_FROM_TWELVE[name])
+        assert code == 0, text
+
+
+@pytest.mark.parametrize("name", BAD_FROM_TWELVE)
+@pytest.mark.parametrize("options", ["-p N=12", "--for-all N", "--for-all N --property good"])
+def test_a_false_presumption_gives_no_proof_and_no_error(mc, name: str, options: str) -> None:
+    code, text = mc(f"prove {options}", BAD_FROM_TWELVE[name])
+    assert re.search(r"(?m)^(violated|inconclusive) +good|MC299", text), text
+    assert not re.search(r"(?m)^(proved +good|violated +evaluation)", text), text
+    assert code != 0
+
+
+@pytest.mark.parametrize(
+    "statement", ['self.name = f"v{self.count + N}"', "self.last = self.spare if N > 8 else 0"]
+)
+def test_a_presumption_that_the_solver_refutes_is_no_violation(mc, statement: str) -> None:
+    _, text = mc("prove --for-all N", TEMPLATE.format(statement))
+    assert re.search(r"(?m)^inconclusive +good|MC299|MC34", text), text
+    assert not re.search(r"(?m)^(proved|violated)", text), text
+
+
+def test_a_list_beyond_its_bound_is_still_an_error(mc) -> None:
+    spec = TEMPLATE.format('self.log.append(f"v{self.count}")')
+    _, text = mc("prove", spec + "    log: Annotated[list[str], MaxLen(2)] = []\n")
+    assert re.search(r"(?m)^violated +evaluation", text), text
+
+
+@needs_tlc
+@pytest.mark.parametrize(
+    ("spec", "states"),
+    [(COMPARED, 4), (OPTIONAL, 4), (HANDLER, 4 * 3), (FAIR, 1 + 2 + 4 + 8)],
+    ids=["table", "optional", "handler", "fairness"],
+)
+def test_tlc_agrees_or_stops_with_an_error(mc, spec: str, states: int, tmp_path: Path) -> None:
+    code, text = mc("export -o .", spec)
+    assert code == 0, text
+    result = run_tlc(tmp_path, "System.tla", "System.cfg")
+    assert (result.verdict, result.distinct) == (Holds, states)
+    config = tmp_path / "System.cfg"
+    larger = config.read_text(encoding="utf-8").replace("N = 3", "N = 12")
+    config.write_text(larger, encoding="utf-8")
+    result = run_tlc(tmp_path, "System.tla", "System.cfg")
+    assert result.verdict is Violated
