@@ -14,6 +14,7 @@ from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
 from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.expr import Expr
+from modelcheck.ir.traversal import walk
 from modelcheck.ir.types import Type
 from modelcheck.passes.expr_properties import is_total
 from modelcheck.proofs.encoding import operators
@@ -69,6 +70,8 @@ def evaluate(expr: Expr, env: SymbolicEnv) -> Symbolic:  # noqa: PLR0915  # a ca
                 return types.lift(value)
             case ex.Lookup(operand, key) | ex.Index(operand, key):
                 held = evaluate(operand, env)
+                if isinstance(operand, ex.Literal) and _reads_presumed_table(expr):
+                    held = _with_common_strings(held, env)
                 return _unwrap_partial(
                     collections.lookup(held, evaluate(key, env), algebra), expr, env
                 )
@@ -226,6 +229,32 @@ def evaluate(expr: Expr, env: SymbolicEnv) -> Symbolic:  # noqa: PLR0915  # a ca
     except EncodingError as error:
         error.locate(expr.span)
         raise
+
+
+def _reads_presumed_table(expr: Expr) -> bool:
+    return any(isinstance(node, ex.Lookup) and node.is_presumed for node in walk(expr))
+
+
+def _with_common_strings(table: Symbolic, env: SymbolicEnv) -> Symbolic:
+    """Give the values of a table one string pool, so that a lookup is linear and not quadratic.
+
+    Other tables than the presumed ones must keep the formulas that released certificates have.
+    """
+    match table:
+        case types.SymbolicMap(entries):
+            texts = {key: x for key, (_, x) in entries.items() if isinstance(x, types.SymbolicEnum)}
+            strings = tuple(sorted({string for x in texts.values() for string in x.strings}))
+            common = {
+                key: (
+                    True,
+                    types.SymbolicEnum(x.type_name, env.algebra.reindex(x, strings)[0], strings),
+                )
+                for key, x in texts.items()
+                if x.strings
+            }
+            return types.SymbolicMap({**entries, **common})
+        case _:
+            return table
 
 
 def _unwrap_partial(result: types.PartialValue, expr: Expr, env: SymbolicEnv) -> Symbolic:

@@ -115,6 +115,9 @@ def with_error_message(spec: PreparedSpec, trace: Trace) -> Trace:
         for step in () if before.state is None else successors(spec.program, before.state):
             if step.error and (step.action, step.arguments) == (last.action, last.arguments):
                 return Trace((before, step))
+    if spec.loaded.is_speculative and last.error:
+        why = "a value is outside the range for which the spec is encoded"
+        return Trace((before, replace(last, error=why)))
     return trace
 
 
