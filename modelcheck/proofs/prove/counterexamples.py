@@ -194,9 +194,12 @@ def bounded_bfs(
                 seen[state] = None
                 queue.append(state)
 
-    enqueue(system.initial_transitions())
-    while queue and not should_stop(seen):
-        enqueue(system.successors(queue.popleft()))
+    try:
+        enqueue(system.initial_transitions())
+        while queue and not should_stop(seen):
+            enqueue(system.successors(queue.popleft()))
+    except Misspeculation:  # beyond a constraint, the tables could grow for ever
+        return seen, False
     return seen, not queue
 
 

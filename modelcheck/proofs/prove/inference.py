@@ -75,6 +75,7 @@ from modelcheck.runner.engine_selection import native_unavailable_reason, search
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.speculation import refusing_omitted_handlers
 from modelcheck.semantics.history_vocabulary import PROOF_ONLY_FIELDS
+from modelcheck.semantics.interpreter.environment import Misspeculation
 from modelcheck.semantics.packed_states import PackedStates
 from modelcheck.semantics.results.proof import (
     InferredLemma,
@@ -460,7 +461,7 @@ def _collect_reachable_states(spec: PreparedSpec, limits: Limits) -> PackedState
     if native_unavailable_reason() is None:
         from modelcheck.proofs.prove.native_reachable_states import native_reachable_states
 
-        with suppress(Unsupported):
+        with suppress(Unsupported, Misspeculation):
             return native_reachable_states(spec.program, limits, EngineOptions(uses_symmetry=False))
     return python_reachable_states(spec.program, limits)
 

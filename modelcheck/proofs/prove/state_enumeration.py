@@ -24,6 +24,7 @@ from modelcheck.ir.values import Value
 from modelcheck.limits import Deadline
 from modelcheck.runner.engine_selection import native_unavailable_reason
 from modelcheck.runner.spec_loading import PreparedSpec
+from modelcheck.semantics.interpreter.environment import Misspeculation
 from modelcheck.semantics.trace import State
 
 _MAX_PYTHON_STATES: Final = 2000
@@ -48,7 +49,7 @@ def reachable_states(
     model = (spec.parameters, spec.loaded.module.fields)
     limit, states = spec.enumerations.states.get(model, (0, None))
     if states is None and limit < max_states:
-        with suppress(_ValueTooLargeError):
+        with suppress(_ValueTooLargeError, Misspeculation):
             states = _search(spec.program, deadline, max_states)
         spec.enumerations.states[model] = max_states, states
     return states if states is not None and len(states) <= max_states else None

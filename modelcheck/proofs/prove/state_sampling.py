@@ -13,6 +13,7 @@ from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.limits import Deadline
 from modelcheck.proofs.smt.cancellation import CancellationCheck
 from modelcheck.proofs.strengthening.instances import Instance
+from modelcheck.semantics.interpreter.environment import Misspeculation
 from modelcheck.semantics.trace import State
 
 _WALK_STEPS: Final = 700
@@ -42,7 +43,10 @@ def walk_states(program: Program, steps: int, check_cancelled: CancellationCheck
             for _ in range(random.choice(_WALK_LENGTHS)):
                 check_cancelled()
                 steps -= 1
-                transitions, partial = system.sample_successors(state, _RUNS_PER_ACTION, random)
+                try:
+                    transitions, partial = system.sample_successors(state, _RUNS_PER_ACTION, random)
+                except Misspeculation:  # beyond a constraint, the tables could grow for ever
+                    break
                 random.shuffle(transitions)
                 targets: dict[int, InternedState] = {
                     action: target
