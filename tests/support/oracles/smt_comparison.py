@@ -200,6 +200,7 @@ class SmtComparison:
                 *(now if term is None else term for now, term in self._next_state_terms(each)),
             )
             arguments = [term for _, _, terms in each.arguments for term in terms]
+            arguments = ground.simplify(*arguments) if arguments else []
             for values in _satisfying_values(enabled, [*arguments, *after]):
                 binding = self._decode_binding(each, values[: len(arguments)])
                 taken.add((each.action, binding, self._decode_state(values[len(arguments) :])))

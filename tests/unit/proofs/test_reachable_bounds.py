@@ -9,6 +9,7 @@ from modelcheck.limits import Deadline
 from modelcheck.proofs.prove import smt_encoding, state_enumeration
 from modelcheck.proofs.prove.command import prove_all
 from modelcheck.proofs.prove.encoding_limits import EncodingLimits
+from modelcheck.proofs.prove.errors import ObligationMismatch
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.runner.request import CheckRequest
 from modelcheck.runner.spec_loading import Target, load_target, prepare_spec
@@ -165,7 +166,9 @@ class Aliases(Spec):
 
 
 @pytest.fixture
-def write(tmp_path):
+def write(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
     def write_spec(text):
         (path := tmp_path / "spec.py").write_text(HEAD + text, encoding="utf-8")
         return path
@@ -211,8 +214,8 @@ def test_a_proof_over_wide_records_is_found_and_rechecked(write, tmp_path):
 
 
 def lose_the_last_state(monkeypatch):
-    search = state_enumeration._search
-    monkeypatch.setattr(state_enumeration, "_search", lambda *args: search(*args)[:-1])
+    search = state_enumeration.reachable_states
+    monkeypatch.setattr(smt_encoding, "reachable_states", lambda *args: search(*args)[:-1])
 
 
 LATE = REQUESTS.replace("count < 2", "count < 9").replace(
@@ -226,14 +229,22 @@ def test_a_bound_that_cuts_off_a_violation_proves_nothing(write, monkeypatch, pr
     assert not proved(write(LATE), properties=properties, cross_check=0)
 
 
-def test_a_certificate_without_evaluation_is_rejected(write, monkeypatch, tmp_path):
+def test_a_certificate_without_evaluation_is_rejected(write, monkeypatch, tmp_path, capsys):
     lose_the_last_state(monkeypatch)
     certificate = tmp_path / "proof.json"
     with monkeypatch.context() as patch:
         patch.setattr(EncodingLimits, "_is_narrowed", False)
-        options = ["--property", "counted", "--cross-check", "0", "--certificate", str(certificate)]
+        options = [
+            "--property",
+            "counted",
+            "--cross-check",
+            "off",
+            "--certificate",
+            str(certificate),
+        ]
         assert run(["prove", str(write(LATE)), *options]) == 0
-    assert run(["prove", "--recheck", str(certificate)]) != 0
+    assert run(["prove", "--recheck", str(certificate)]) == 2
+    assert ObligationMismatch.code in capsys.readouterr().err
 
 
 def test_both_engines_find_the_same_states_up_to_the_same_limit(write, monkeypatch):
