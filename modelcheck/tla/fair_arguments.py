@@ -19,10 +19,13 @@ from modelcheck.ir.types import ListType
 from modelcheck.ir.values import Record, Value
 from modelcheck.passes.temporal_analysis import reads_state
 from modelcheck.semantics.interpreter.transition_system import reachable_steps
+from modelcheck.semantics.trace import State
 from modelcheck.tla.syntax import Term
 from modelcheck.tla.value_encoding import ValueEncoding
 
 _MAX_STEPS: Final = 20_000
+_MAX_DEPTH: Final = 200
+"""Ends the search of a collection that grows for ever, which takes quadratic memory."""
 
 
 def fair_ranges(module: Module, values: ValueEncoding) -> dict[tuple[str, str], Term]:
@@ -34,8 +37,9 @@ def fair_ranges(module: Module, values: ValueEncoding) -> dict[tuple[str, str], 
         if action.fair is not None and _needs_range(parameter)
     }
     seen = {key: set[int]() for key in parameters}
-    for count, (_, step) in enumerate(reachable_steps(module) if parameters else ()):
-        if count == _MAX_STEPS:
+    depths: dict[State | None, int] = {None: 0}
+    for count, (old, step) in enumerate(reachable_steps(module) if parameters else ()):
+        if count == _MAX_STEPS or depths.setdefault(step.state, depths[old] + 1) > _MAX_DEPTH:
             return {}
         for name, value in step.arguments:
             seen.get((step.action or "", name), set()).update(_integers(value))
@@ -53,8 +57,11 @@ def _needs_range(parameter: Parameter) -> bool:
 
 
 def _integers(value: Value) -> Iterator[int]:
-    if type(value) is int:
-        yield value
-    elif isinstance(value, Record | tuple | frozenset):
-        for part in value.values if isinstance(value, Record) else value:
-            yield from _integers(part)
+    match value:
+        case int() if not isinstance(value, bool):
+            yield value
+        case Record(values=parts) | (tuple() | frozenset() as parts):
+            for part in parts:
+                yield from _integers(part)
+        case _:
+            pass

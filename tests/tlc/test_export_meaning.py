@@ -78,7 +78,7 @@ def test_fairness_over_an_infinite_type_is_refused_until_the_help_is_applied(
         "from typing import Annotated\nfrom annotated_types import Interval\n"
         "from modelcheck.lang import *\nclass S(Spec):\n    todo: set[int] = {1, 2}\n"
         "    @action(fair='weak')\n    def finish(self, k: int):\n"
-        "        require(k in self.todo)\n        self.todo.remove(k)\n"
+        "        require(k in self.todo)\n        self.todo = {k + 1}\n"
     )
     path = tmp_path / "spec.py"
     path.write_text(text, encoding="utf-8")
