@@ -60,8 +60,10 @@ def _integers(value: Value) -> Iterator[int]:
     match value:
         case int() if not isinstance(value, bool):
             yield value
-        case Record(values=parts) | (tuple() | frozenset() as parts):
-            for part in parts:
+        case Record():
+            yield from _integers(value.values)
+        case tuple() | frozenset():
+            for part in value:
                 yield from _integers(part)
         case _:
             pass

@@ -120,6 +120,12 @@ def test_a_presumption_that_the_solver_refutes_is_no_violation(mc, statement: st
     assert not re.search(r"(?m)^(proved|violated)", text), text
 
 
+def test_the_states_beyond_a_constraint_do_not_grow_the_tables(mc) -> None:
+    spec = STORED.replace("0 <= self.count < N", "True").replace("self.count == 11", "False")
+    _, text = mc("prove", spec + "    @constraint\n    def few(self): return self.count < N\n")
+    assert re.search(r"(?m)^inconclusive +good", text), text
+
+
 def test_a_list_beyond_its_bound_is_still_an_error(mc) -> None:
     spec = TEMPLATE.format('self.log.append(f"v{self.count}")')
     _, text = mc("prove", spec + "    log: Annotated[list[str], MaxLen(2)] = []\n")
