@@ -61,6 +61,8 @@ class Enumerations:
     """For each model, the limit of its search, and all its states if they are within it."""
     narrowed: set[object] = field(default_factory=set)
     """The models whose encodings have fallen back to the bounds of those states."""
+    is_preferred: bool = True
+    """Whether to search as soon as a list seems to have no inductive bound."""
 
 
 @dataclass(frozen=True)

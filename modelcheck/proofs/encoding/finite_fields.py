@@ -6,13 +6,17 @@ them.  They never restrict the spec: a result counts only if no relevant step ex
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Final
 
 from modelcheck.ir.bit_width import is_bounded
+from modelcheck.ir.expr import Constant, Literal
 from modelcheck.ir.module import Field, NormalModule, Typed
+from modelcheck.ir.traversal import walk
+from modelcheck.ir.type_relations import nested_types
+from modelcheck.ir.types import ListType
 from modelcheck.limits import Deadline
 from modelcheck.proofs.encoding.encoder import NarrowedModule, encode_system
 from modelcheck.proofs.encoding.operators import constant_ranges
@@ -32,6 +36,9 @@ from modelcheck.semantics.trace import State, Step
 
 _MAX_ROUNDS: Final = 8
 """How often the bounds of a proof may grow.  A list doubles in each round."""
+
+_LONG_LIST: Final = 12
+"""Beyond this length rounds are slow, since the encoding of a list is quadratic."""
 
 _MAX_SEARCHED_STATES: Final = 2000
 _MAX_SEARCHED_DEPTH: Final = 64
@@ -128,21 +135,27 @@ class FiniteFields:
         return replace(self, states=tuple(states))
 
 
-def encode_with_inferred_bounds(normal: NormalModule, deadline: Deadline) -> SymbolicSystem:
+def encode_with_inferred_bounds(
+    normal: NormalModule, deadline: Deadline, *, stops_early: bool = False
+) -> SymbolicSystem:
     """Encode a spec for proofs.  Its integers stay unbounded, unless the encoding needs bounds.
 
     Raises: as `with_inductive_bounds` does.
     """
     try:
         return encode_bounded(
-            with_inductive_bounds(normal, deadline, bounds_integers=False), deadline
+            with_inductive_bounds(normal, deadline, bounds_integers=False, stops_early=stops_early),
+            deadline,
         )
     except UnboundedFieldError:
         raise
     except EncodingError:  # perhaps an integer is stored in a set, or ends a range
         if _is_finite(normal):
             raise
-    return encode_bounded(with_inductive_bounds(normal, deadline, bounds_integers=True), deadline)
+    return encode_bounded(
+        with_inductive_bounds(normal, deadline, bounds_integers=True, stops_early=stops_early),
+        deadline,
+    )
 
 
 def _is_finite(normal: NormalModule) -> bool:
@@ -156,12 +169,13 @@ def encode_bounded(normal: NormalModule, deadline: Deadline) -> SymbolicSystem:
 
 
 def with_inductive_bounds(
-    normal: NormalModule, deadline: Deadline, *, bounds_integers: bool
+    normal: NormalModule, deadline: Deadline, *, bounds_integers: bool, stops_early: bool = False
 ) -> NormalModule:
     """Return the spec with bounds on its collections that no step from within them exceeds.
 
     The initial states respect them too, so the reachable states are unchanged.  Failing that, a
     small spec gets the bounds of its reachable states, which a proof treats like declared ones.
+    With `stops_early`, a list that seems to have no inductive bound is not doubled any further.
     Raises: `UnboundedFieldError` if there are none; as `encode_system` does; `CancelledError`.
     """
     fields = FiniteFields(normal, bounds_integers)
@@ -174,13 +188,24 @@ def with_inductive_bounds(
             break
         field, state = overflow
         grown = fields.with_successors(state, deadline.check_cancelled)
-        if grown is None or not remaining:
+        if grown is None or not remaining or (stops_early and _is_unguarded(normal, field, state)):
             reachable = fields.with_reachable_states(deadline.check_cancelled)
             if reachable is None:
                 raise UnboundedFieldError(field)
             return reachable.normal
         fields = grown
     return fields.normal
+
+
+def _is_unguarded(normal: NormalModule, field: Field, state: State) -> bool:
+    """Return whether `field` has a list that is longer than any constant that might limit it."""
+    value = state[normal.module.fields.index(field)]
+    parts = nested_types(narrow_type(field.type, [value]))
+    length = max((part.max_length or 0 for part in parts if isinstance(part, ListType)), default=0)
+    roots = (x for step in normal.actions for x in (*step.clauses, *dict(step.updates).values()))
+    constants = (node.value for node in walk(*roots) if isinstance(node, Literal | Constant))
+    limits = (abs(x) for x in constants if isinstance(x, int) and abs(x) < 1 << _MAX_ROUNDS)
+    return length >= _LONG_LIST and length > max(limits, default=0)
 
 
 def _find_overflow(

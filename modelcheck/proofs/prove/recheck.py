@@ -170,6 +170,10 @@ def recheck_certificate(path: Path, spec: str | None, timeout_s: float | None) -
     try:
         extended = add_lemmas(prepared, methods)
         regenerated, axioms = _regenerate_certificate(certificate, extended, deadline)
+        if compare(regenerated) and not (certificate.unknowns or certificate.reachable_set):
+            # An earlier release went on doubling the bounds of lists.
+            extended = replace(extended, enumerations=spec_loading.Enumerations(is_preferred=False))
+            regenerated, axioms = _regenerate_certificate(certificate, extended, deadline)
         difference = compare(regenerated)
         if difference is not None and regenerated.claims == certificate.claims:
             # The text may be an earlier release's.  Only today's obligations are ever checked,

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Generator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -166,11 +167,11 @@ def _encode_at_fixed_size(spec: PreparedSpec, deadline: Deadline) -> SymbolicSys
     module = spec.loaded.module
     model = (spec.parameters, module.fields, *(claim.name for claim in module.claims))
     if model not in spec.enumerations.narrowed:
-        try:
-            return finite_fields.encode_with_inferred_bounds(_normalise_spec(spec), deadline)
-        except (EncodingError, TooWideError):
-            if not can_enumerate(spec) or not reachable_states(spec, deadline, _MAX_STATES):
-                raise
+        encode = partial(finite_fields.encode_with_inferred_bounds, _normalise_spec(spec), deadline)
+        with suppress(EncodingError, TooWideError):
+            return encode(stops_early=spec.enumerations.is_preferred)
+        if not can_enumerate(spec) or not reachable_states(spec, deadline, _MAX_STATES):
+            return encode()
     spec.enumerations.narrowed.add(model)  # `EncodingLimits` now requires `evaluation`
     return finite_fields.encode_bounded(reachable_bounds(spec, deadline).normal, deadline)
 

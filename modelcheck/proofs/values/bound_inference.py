@@ -122,8 +122,6 @@ def narrow_type(type_: Type, values: Iterable[Value]) -> Type:
             return type_
 
 
-
-
 def _listed_keys(type_: Type, keys: set[Value]) -> ListedKeys:
     return ListedKeys(union_members(narrow_type(type_, keys)), tuple(sorted_canonically(keys)))
 

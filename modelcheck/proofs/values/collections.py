@@ -14,7 +14,18 @@ from modelcheck.proofs.values import types
 from modelcheck.proofs.values.algebra import MAX_CASES, Algebra, EncodingError, guarded_alternatives
 from modelcheck.proofs.values.case_splitting import key_cases
 from modelcheck.proofs.values.lists import delete_item, get_item, make_list, set_item
-from modelcheck.proofs.values.types import Key, Counts, Members, has_symbolic_key, Entries, Guarded, PartialValue, Symbolic, lift, type_tag
+from modelcheck.proofs.values.types import (
+    Counts,
+    Entries,
+    Guarded,
+    Key,
+    Members,
+    PartialValue,
+    Symbolic,
+    has_symbolic_key,
+    lift,
+    type_tag,
+)
 
 
 def unpack(value: Symbolic, algebra: Algebra) -> tuple[Symbolic, ...]:
@@ -93,9 +104,7 @@ def _matching_entries(contents: Entries, key: Symbolic, algebra: Algebra) -> lis
     return [(test, value) for test, value in results if test is not False]
 
 
-def _lookup_in_bag(
-    contents: Counts, key: Symbolic, algebra: Algebra
-) -> SymbolicInt:
+def _lookup_in_bag(contents: Counts, key: Symbolic, algebra: Algebra) -> SymbolicInt:
     result = concrete(0)
     if has_symbolic_key(contents):
         return algebra.counts_at(contents, [key]).get(key, result)
@@ -177,7 +186,9 @@ def remove_key(container: Symbolic, key: Symbolic, algebra: Algebra) -> PartialV
             )
 
 
-def set_operation(op: SetOp, left: Symbolic, right: Symbolic, algebra: Algebra) -> types.SymbolicSet:
+def set_operation(
+    op: SetOp, left: Symbolic, right: Symbolic, algebra: Algebra
+) -> types.SymbolicSet:
     """Encode `left op right` for sets."""
     left_contents, right_contents = _set_members(left), _set_members(right)
     result: dict[Key, Formula] = {}

@@ -6,6 +6,7 @@ from support.oracles.smt_comparison import SmtComparison, first_states_with_step
 from modelcheck.cli.main import run
 from modelcheck.commands.check.command import check
 from modelcheck.limits import Deadline
+from modelcheck.proofs.encoding import finite_fields
 from modelcheck.proofs.prove import smt_encoding, state_enumeration
 from modelcheck.proofs.prove.command import prove_all
 from modelcheck.proofs.prove.encoding_limits import EncodingLimits
@@ -211,6 +212,14 @@ def test_a_proof_over_wide_records_is_found_and_rechecked(write, tmp_path):
     certificate = str(tmp_path / "proof.json")
     assert run(["prove", str(write(REQUESTS)), "--find", "--certificate", certificate]) == 0
     assert run(["prove", "--recheck", certificate]) == 0
+
+
+def test_a_certificate_with_a_large_inductive_bound_is_rechecked(write, monkeypatch):
+    text = JOURNAL.replace("< 7", "< 2 and len(self.entries) // 5 < 5")
+    with monkeypatch.context() as patch:
+        patch.setattr(finite_fields, "_is_unguarded", lambda *_: False)
+        assert run(["prove", str(write(text)), "--certificate", "proof.json"]) == 0
+    assert run(["prove", "--recheck", "proof.json"]) == 0
 
 
 def lose_the_last_state(monkeypatch):
