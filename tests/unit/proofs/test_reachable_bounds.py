@@ -205,7 +205,11 @@ def network(kind):
     ids=["growing bounds", "no inductive bound", "snapshot", "wide records"],
 )
 def test_a_finite_model_without_inductive_bounds_is_proved(write, text, claim):
-    assert proved(write(text), properties=(claim,), k=3) == {claim, "evaluation"}
+    assert proved(write(text), k=3) == {claim, "evaluation"}
+
+
+def test_narrowed_bounds_select_evaluation_too(write):
+    assert proved(write(REQUESTS), properties=("counted",)) == {"counted", "evaluation"}
 
 
 def test_a_proof_over_wide_records_is_found_and_rechecked(write, tmp_path):
