@@ -29,6 +29,7 @@ from modelcheck.lang.processes import (
     ProcessLayout,
     Site,
     Slot,
+    local_queries,
 )
 
 # --- Observe the loops that yield: CPython keeps their iterators on a frame's private stack.
@@ -134,8 +135,8 @@ def _places(layout: ProcessLayout) -> Iterator[_Place]:
         yield _Place(copies, slots, frame)
 
 
-def _own_locals(slots: Iterable[Slot]) -> dict[str, str]:
-    return {slot.name: slot.attribute for slot in slots if slot.kind == "local" and not slot.depth}
+def _named_slots(slots: Iterable[Slot]) -> dict[str, str]:
+    return local_queries(slot.attribute for slot in slots)
 
 
 # --- Instances.
@@ -170,7 +171,7 @@ class LiveProcess:
 
     def local(self, name: str, cls: type) -> object:
         # A real frame keeps its dead locals, so the layout has to say which are live.
-        if len({name in _own_locals(location.slots) for location in self._copies}) > 1:
+        if len({_named_slots(location.slots).get(name) for location in self._copies}) > 1:
             raise Undecidable
         if self._locals.get(name, UNASSIGNED) is UNASSIGNED:
             message = f"`{name}` of `{self._name}` is not live here"
@@ -234,11 +235,13 @@ class LiveProcess:
                 value = _read_slot(frames[slot.depth], slot)
                 object.__setattr__(self.frame, slot.attribute, value)
                 self.is_partial |= value is UNASSIGNED
-            for name, attribute in _own_locals(place.slots).items():
+            for name, attribute in _named_slots(place.slots).items():
                 self._locals[name] = getattr(self.frame, attribute)
 
     def __repr__(self) -> str:
-        saved = ", ".join(f"{name}={value!r}" for name, value in self._locals.items())
+        saved = ", ".join(
+            f"{name}={value!r}" for name, value in self._locals.items() if " " not in name
+        )
         return f"{self._label}({saved})" if saved else self._label
 
 

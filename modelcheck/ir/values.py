@@ -120,6 +120,14 @@ def written_name(attribute: str) -> str:
     return match[2] if match else attribute
 
 
+def local_query(attribute: str) -> tuple[str | None, int]:
+    """Return the name that `local` has for an attribute of a frame, if any, and its nesting."""
+    if (match := _FRAME_ATTRIBUTE.fullmatch(attribute)) is None:
+        return attribute, 0
+    word = {"temp": None, "call": "helper"}.get(match[1], "for")
+    return word and f"{word} {match[2]}", int(attribute[match.end(1) :].partition("_")[0])
+
+
 def format_selector(name: str) -> str:
     """Format the selector of a record field or tuple item: `.voter` or `[0]`."""
     return f"[{name}]" if name.isdecimal() else f".{name}"

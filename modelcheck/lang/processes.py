@@ -69,7 +69,10 @@ class ProcessHandle(ProcessDefinition):
         raise OutsideRunError(_OUTSIDE_RUN)
 
     def local(self, name: str, cls: type[_T], /) -> _T:
-        """Return a local of its body; an evaluation error if that is dead or not a `cls`."""
+        """Return a local of its body; an evaluation error if that is dead or not a `cls`.
+
+        "helper x" names the local `x` of a helper, and "for x" the position of a loop over `x`.
+        """
         raise OutsideRunError(_OUTSIDE_RUN)
 
     def restart(self) -> None:
@@ -220,6 +223,23 @@ class ProcessLayout:
     """The `def` of each inlined function that is no method of the spec, by its qualified name."""
 
 
+def local_queries(attributes: Iterable[str]) -> dict[str, str]:
+    """Return the attributes of a frame by the names that `local` has for them.
+
+    Among helpers or loops with the same variable, the innermost has the name.
+    """
+    named: list[tuple[int, str, str]] = []
+    for attribute in attributes:
+        prefix, _, name = attribute.partition("__")
+        kind = prefix.rstrip("0123456789")
+        if kind == prefix or not name or kind not in {"call", "temp", "next", "index", "rest"}:
+            named.append((0, attribute, attribute))
+        elif kind != "temp":
+            word = "helper" if kind == "call" else "for"
+            named.append((int(prefix.removeprefix(kind)), f"{word} {name}", attribute))
+    return {name: attribute for _, name, attribute in sorted(named)}
+
+
 def expect_method(receiver: object, cls: type, name: str) -> None:
     """Check that `receiver.name` is the method of `cls`, which the loader has inlined.
 
@@ -256,7 +276,7 @@ def declare_layouts(cls: type, seen: tuple[str, ...], *layouts: ProcessLayout) -
 def _add_queries(layout: ProcessLayout, location: Location) -> None:
     """Give a frame `at` and `local`, for code that is not expanded, such as a log's mapping."""
     known = {START, DONE, STOPPED, *(other.label for other in layout.locations)}
-    live = {x.name: x.attribute for x in location.slots if x.kind == "local" and not x.depth}
+    live = local_queries(slot.attribute for slot in location.slots)
 
     def at(_frame: object, *labels: str) -> bool:
         if unknown := sorted({*labels} - known):

@@ -2,8 +2,10 @@
 
     isinstance(increment[t], increment__at__swap)       increment[t].at("swap")
     increment[t].seen                                   increment[t].local("seen", int)
+    increment[t].call1__seen                            increment[t].local("helper seen", int)
+    deploy.index0__host                                 deploy.local("for host", int)
 
-They cannot name the locals of a helper, the rest of a loop, or one of two calls of a helper.
+They cannot name a temporary, a variable that an inner one hides, or one of two calls of a helper.
 """
 
 from __future__ import annotations
@@ -18,7 +20,7 @@ from modelcheck.ir.expr import Expr
 from modelcheck.ir.module import Field, Module
 from modelcheck.ir.processes import local_class_name
 from modelcheck.ir.traversal import Node, children, rewrite
-from modelcheck.ir.values import frame_label, written_name
+from modelcheck.ir.values import frame_label, local_query, written_name
 from modelcheck.source.quoting import string_literal
 
 
@@ -39,7 +41,7 @@ def label_tests(instance: Expr) -> Iterator[tuple[Expr, list[Expr]]]:
         locals_: list[Expr] = [
             ex.Attribute(narrowed, *slot)
             for slot in first.fields
-            if _is_body_local(slot[0]) and all(slot in frame.fields for frame in others)
+            if _query_name(narrowed.type, slot[0]) and all(slot in frame.fields for frame in others)
         ]
         yield ex.IsInstance(instance, (*frames,)), locals_
 
@@ -68,8 +70,8 @@ def query_subject(node: Node) -> list[str]:
             tested = frames_by_label(ty.UnionType(options))
             is_whole = all(len(frames.get(label, ())) == len(tested[label]) for label in tested)
             return [f"at_{label}" for label in tested] if is_whole else []
-        case ex.Attribute(operand, name) if frames_by_label(operand.type) and _is_body_local(name):
-            return [f"local_{name}"]
+        case ex.Attribute(operand, name) if query := _query_name(operand.type, name):
+            return [f"local_{query}"]
         case _:
             return []
 
@@ -96,7 +98,11 @@ def _to_query(identifiers: Mapping[str, str], expr: Expr) -> Expr:
         case ex.Attribute(instance, name, type_) | ex.Narrow(
             ex.Attribute(instance, name), type_
         ) if frames_by_label(instance.type):
-            local = name.split('"')[1] if isinstance(expr, ex.Narrow) else name
+            local = (
+                name.split('"')[1]
+                if isinstance(expr, ex.Narrow)
+                else _query_name(instance.type, name)
+            )
             return ex.Attribute(instance, f'local("{local}", {local_class_name(type_)})', type_)
         case _:
             return expr
@@ -104,19 +110,16 @@ def _to_query(identifiers: Mapping[str, str], expr: Expr) -> Expr:
 
 def inference_note(fields: Iterable[Field]) -> str | None:
     """Return how to change the locals of processes so that more lemmas can be found."""
-    slots = {
-        (attribute, f"`{written_name(attribute)}` of `{field.name}`"): type_
+    unbounded = {
+        f"`{written_name(attribute)}` of `{field.name}`": None
         for field in fields
         for attribute, type_ in saved_locals(field.type)
+        if not is_bounded(type_)
     }
-    unbounded = {name: None for (_, name), type_ in slots.items() if not is_bounded(type_)}
-    hidden = {name: None for attribute, name in slots if not _is_body_local(attribute)}
-    notes = {
-        "more lemmas may be found if you annotate bounds on the local {}": unbounded,
-        "a lemma cannot name a helper's local or the position of a `for` ({}): "
-        "use the process's own locals, and `while`": hidden,
-    }
-    return "; ".join(text.format(", ".join(x)) for text, x in notes.items() if x) or None
+    names = ", ".join(unbounded)
+    return (
+        f"more lemmas may be found if you annotate bounds on the local {names}" if names else None
+    )
 
 
 def saved_locals(type_: ty.Type) -> list[tuple[str, ty.Type]]:
@@ -125,8 +128,12 @@ def saved_locals(type_: ty.Type) -> list[tuple[str, ty.Type]]:
     return [slot for group in frames.values() for frame in group for slot in frame.fields]
 
 
-def _is_body_local(attribute: str) -> bool:
-    return written_name(attribute) == attribute
+def _query_name(type_: ty.Type, attribute: str) -> str | None:
+    """Return the name with which `local` reads `attribute` in every frame of `type_`."""
+    name, nesting = local_query(attribute)
+    slots = [local_query(other) for other, _ in saved_locals(type_)]
+    is_hidden = any(other == name and deeper > nesting for other, deeper in slots)
+    return name if slots and not is_hidden else None
 
 
 def _without_casts(expr: Expr) -> Expr:

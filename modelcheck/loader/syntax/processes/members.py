@@ -12,11 +12,12 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterable, Iterator, Mapping
+from functools import cached_property
 from typing import Final, NamedTuple, cast
 from zlib import crc32
 
 from modelcheck.ir.processes import frame_name, label_identifier
-from modelcheck.lang.processes import DONE, FAULTS, START, STOPPED, Site, Slot
+from modelcheck.lang.processes import DONE, FAULTS, START, STOPPED, Site, Slot, local_queries
 from modelcheck.loader.errors.loading import InvalidDecoratorArguments
 from modelcheck.loader.errors.processes import InvalidLabel
 from modelcheck.loader.syntax.processes import control_flow as flow
@@ -258,14 +259,19 @@ class ProcessEmitter:
         test = self._test(self._place, (x for x in frames if not (has_ended and x.resume)))
         return self._query(["at", label], " -> $bool", f"return {test}")
 
+    @cached_property
+    def _local_queries(self) -> list[tuple[_Frame, dict[str, str]]]:
+        slots, frames = self.process.slots, self._frames.values()
+        return [(it, local_queries(slots[x].attribute for x in it.saved)) for it in frames]
+
     def _local(self, name: str) -> ast.FunctionDef:
         lines = [f"{self._frame} = {self._place}"]
         lines += (
             f"if {self._test(self._frame, [frame])}: "
-            f"return {self._checks.get(saved, '')}({self._frame}.{name})"
-            for frame in self._frames.values()
+            f"return {self._checks.get(saved, '')}({self._frame}.{attribute})"
+            for frame, attributes in self._local_queries
             for saved in frame.saved
-            if self.process.slots[saved].attribute == name
+            if (attribute := self.process.slots[saved].attribute) == attributes.get(name)
         )
         returns = "" if lines[1:] else self._expected_type(name)
         message = (
