@@ -109,6 +109,19 @@ class InductionProver:
             for name in conditions.queries
         }
 
+    def find_core(
+        self, query: Query, lemmas: Sequence[str], is_thorough: bool
+    ) -> frozenset[str] | None:
+        """Return hypotheses that discharge `query`, if a short search finds some in `lemmas`."""
+        names = (*self._assumptions, *((_DOMAIN, *lemmas) if query.has_pre_state else ()))
+        formulas = (*query.premise, query.failure)
+        if self._refuter is not None and not is_thorough:
+            given = (*self.conditions.sort_axioms, *self.conditions.assumptions.values(), *formulas)
+            return self._refuter.unsat_core(given, names, _NATIVE_ATTEMPTS - 1)
+        hypotheses = {name: self._hypotheses[name] for name in names}
+        result = self._search(formulas, hypotheses, _UNSPLIT_SCHEDULE[:2])
+        return result.names if isinstance(result, _Core) else None
+
     def check_assumptions(self) -> SolverAnswer:
         """Return whether some sizes satisfy all assumptions."""
         return self._make_finder((), self._assumptions, 0).solve(_RESTART_SCHEDULE[0])
@@ -156,7 +169,7 @@ class InductionProver:
         # The claims about an order of deliveries bind four variables, in many cases.
         fields = conditions.spec.normal.module.fields
         is_better |= any(field.name.endswith(".delivery_pairs") for field in fields)
-        if conditions.cardinalities or not is_better:
+        if (conditions.cardinalities and not conditions.spec.signature.has_lists) or not is_better:
             return None
         # The assumptions are left out, since a core that is not minimal would call them needed.
         return NativeRefuter({_DOMAIN: conditions.domain, **conditions.lemmas}, self.deadline)
@@ -273,7 +286,7 @@ class InductionProver:
         conditions = self.conditions
         formulas = (*conditions.sort_axioms, *formulas)
         counted, has_lists = conditions.cardinalities, conditions.spec.signature.has_lists
-        # With cardinalities there is no `_refuter` to instantiate the integers.
+        # With cardinalities, `_refuter` cannot be relied on to instantiate the integers.
         has_indexes = has_lists or (counted and self._quantifies_integers)
         kind = IndexModelFinder if has_indexes else model_finding.ModelFinder
         return model_finding.make_model_finder(

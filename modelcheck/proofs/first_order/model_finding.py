@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from itertools import product
+from itertools import islice, product
 from typing import Final, TypeAlias
 
 from modelcheck.limits import Deadline
@@ -370,11 +370,8 @@ class ModelFinder:
         if empty:  # sorts are nonempty, so instantiate on at least one element
             self._add_skolem_constants(empty)
             return True
-        violated = [
-            name
-            for name, formula in self.lazy_hypotheses.items()
-            if not self._is_true(formula, model, ())
-        ]
+        hypotheses = self.lazy_hypotheses.items()
+        violated = [*islice((x for x, nnf in hypotheses if not self._is_true(nnf, model, ())), 1)]
         if not violated:
             instances = cardinality.violated_axioms(
                 self.counted_sets, self.elements, model, self.first_schema

@@ -25,7 +25,7 @@ _DECORATOR: Final = "invariant(lemma=True)"
 _LANGUAGE: Final = {"invariant": invariant, "the": the}
 _FUNCTIONS: Final = frozenset(
     {"abs", "all", "any", "bool", "frozenset", "isinstance", "len", "list", "max", "min", "range"}
-    | {"reversed", "set", "sorted", "sum", "tuple"}
+    | {"enumerate", "reversed", "set", "sorted", "sum", "tuple"}
 )
 _KEYWORDS: Final = ("default", "instance", "reverse")
 _METHODS: Final = frozenset(
@@ -194,6 +194,8 @@ class _BodyChecker:
                 self.used.add(name)
             case ast.Attribute(value, name) if name in self.attributes:
                 children = [value]
+            case ast.Call(ast.Name("isinstance") as function, [value, ast.Name("int" | "str")], []):
+                children = [function, value]
             case ast.Call(ast.Name(name)) if name in self.functions:
                 children = ast.iter_child_nodes(node)
             case ast.Call(ast.Attribute(value, "local"), [ast.Constant(), ast.Name(name)], []) if (

@@ -34,6 +34,7 @@ from modelcheck.proofs.prove.inference import (
     time_share,
 )
 from modelcheck.proofs.prove.lemma_trials import LemmaTrials, Trial, prove_with_lemmas
+from modelcheck.proofs.prove.lists.search import has_lists, try_list_lemmas
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.prove.ranks.candidates import rank_lemmas
 from modelcheck.proofs.prove.recheck import (
@@ -66,6 +67,7 @@ _MAX_ROUNDS: Final = 4
 """The number of rounds after the first."""
 _MAX_FAILURES_SAMPLED: Final = 4
 _MAX_SAMPLED_SIZE: Final = 8
+_LISTS_TIME_FRACTION: Final = 0.7
 _ROUNDS_TIME_FRACTION: Final = 0.85
 """The rest is for a trial of the lemmas so far."""
 _OUT_OF_TIME_NOTE: Final = "the search for lemmas ran out of time; allow more with `--time`"
@@ -183,6 +185,8 @@ def search_lemmas(trials: LemmaTrials, refuted: dict[str, Refuted]) -> None:
     """
     if ranked := rank_lemmas(trials.spec, trials.deadline):
         trials.try_lemmas(ranked)
+    if trials.best.open_claims and has_lists(trials.spec):
+        try_list_lemmas(trials, time_share(trials.deadline, _LISTS_TIME_FRACTION))
     if not trials.best.open_claims:
         return
     with suppress(EncodingError, TooWideError):  # a spec may have no encoding at a fixed size

@@ -81,10 +81,7 @@ class LemmaTrials:
         Raises: `CancelledError`; `KeyboardInterrupt`.
         """
         self.report(f"trying {len(lemmas)} lemmas for every size")
-        conditions = self._encode(lemmas)
-        if conditions is None:
-            lemmas = self._encodable(lemmas)
-            conditions = self._encode(lemmas)
+        lemmas, conditions = self.encode_valid(lemmas)
         if conditions is None:
             return self.best
         # Only inductive candidates are kept, and those do not raise.
@@ -96,6 +93,15 @@ class LemmaTrials:
         trial = Trial(self.claims, (*lemmas,), results)
         self.best = min(self.best, trial, key=lambda x: (len(x.open_claims), -len(x.inductive)))
         return trial
+
+    def encode_valid(
+        self, lemmas: Sequence[InferredLemma]
+    ) -> tuple[Sequence[InferredLemma], VerificationConditions | None]:
+        """Return the `lemmas` that can be compiled and encoded, and the spec's queries with them."""
+        if (conditions := self._encode(lemmas)) is None:
+            lemmas = self._encodable(lemmas)
+            conditions = self._encode(lemmas)
+        return lemmas, conditions
 
     def _encode(self, lemmas: Sequence[InferredLemma]) -> VerificationConditions | None:
         self.deadline.check_cancelled()

@@ -31,7 +31,16 @@ def sample_instance(program: Program, deadline: Deadline, *, is_fixed: bool = Fa
 
 def walk_states(program: Program, steps: int, check_cancelled: CancellationCheck) -> list[State]:
     """Return the distinct states on and beside seeded random walks of `steps` steps in all."""
-    system, random = TransitionSystem(program), Random(0)  # noqa: S311  # reproducible
+    system = TransitionSystem(program)
+    with use_context(system.context):
+        return [*map(system.instances.to_values, walk(system, steps, check_cancelled))]
+
+
+def walk(
+    system: TransitionSystem, steps: int, check_cancelled: CancellationCheck
+) -> list[InternedState]:
+    """Return the states of `walk_states` as the Python engine has them."""
+    program, random = system.program, Random(0)  # noqa: S311  # reproducible
     with use_context(system.context):
         starts = islice(system.initial_transitions(), _MAX_INITIAL_STATES)
         initial = [state for *_, state in starts if not isinstance(state, StepError)]
@@ -55,4 +64,4 @@ def walk_states(program: Program, steps: int, check_cancelled: CancellationCheck
                     (state,) = random.choices([*targets.values()], odds)
                 elif not partial:
                     break
-        return [*map(system.instances.to_values, seen)]
+        return [*seen]

@@ -41,13 +41,14 @@ class Samples:
         sizes = (zip(reversed(types), pair, strict=True) for pair in _SIZES)
         values = [{name: size for name, size in row if name in parameters} for row in sizes]
         resized = [model for row in values if (model := try_instantiate_spec(spec, row))]
+        methods = [f"{path}.{name}" for name in _VOCABULARY]
         for instance in resized or [spec]:
             model = spec_model(instance.program)
             fields = [field.name for field in instance.loaded.module.fields]
             with model.activate():
                 for state in dict.fromkeys(_walk(model, deadline)):
-                    snapshot = _snapshot(model.view(state), fields, path)
-                    self._scopes.append({**model.system.program.classes, "self": snapshot})
+                    copy = snapshot(model.view(state), fields, methods)
+                    self._scopes.append({**model.system.program.classes, "self": copy})
 
     def holds(self, premises: Sequence[str], conclusion: str) -> bool:
         """Return whether the clause is true, and does not raise, in every sample.
@@ -100,10 +101,9 @@ def _walk(model: SpecModel, deadline: Deadline) -> Iterator[ModelState]:
         yield from (path[0], path[-1], *random.sample(path, min(len(path), _STATES_PER_WALK)))
 
 
-def _snapshot(instance: object, fields: Sequence[str], history: str) -> SimpleNamespace:
-    """Copy the fields to plain attributes, with the history's vocabulary memoised."""
+def snapshot(instance: object, fields: Sequence[str], methods: Sequence[str]) -> SimpleNamespace:
+    """Copy the fields to plain attributes, and memoise the methods."""
     root = SimpleNamespace()
-    methods = [f"{history}.{name}" for name in _VOCABULARY]
     for path in (*fields, *methods):
         *owners, name = path.split(".")
         owner, value = root, attrgetter(path)(instance)

@@ -99,7 +99,7 @@ class Flattener:
             elif isinstance(type_, ty.IntType):
                 table = replace(table, numbers=(*table.numbers, text))
             else:
-                cases += _cases(text, type_)
+                cases += value_tests(text, type_)
         yield table
         yield from (table.given(case) for case in cases if table.message)
         parent = replace(table, numbers=()) if table.message else table
@@ -164,7 +164,7 @@ class Flattener:
         return f"{'' if is_tuple(name) else name}({text})" if is_record else text, parts
 
 
-def _cases(text: str, type_: Type) -> list[str]:
+def value_tests(text: str, type_: Type) -> list[str]:
     """Return a condition for each value of a flag or an enum."""
     match type_:
         case ty.BoolType():

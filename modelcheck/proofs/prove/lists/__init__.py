@@ -1,0 +1,1 @@
+"""Lemma inference for specs with lists: prefixes, positions and indexes."""

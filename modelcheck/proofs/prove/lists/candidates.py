@@ -1,0 +1,382 @@
+"""Instantiate lemma templates about lists, each under the weakest premises that samples allow.
+
+    copy[p] == log[: len(copy[p])]                          a prefix
+    log[x.index - 1] == x.value, for x in net               a record names a position
+    log[i + len(copy[p])] == queue[p][i], for every i       a queue is a segment of a list
+    len(copy[p]) + len(queue[p]) == sent[p]                 sums and bounds of indexes
+
+Source: after M. Ernst, J. Cockrell, W. Griswold and D. Notkin, "Dynamically discovering likely
+program invariants to support program evolution", IEEE TSE 2001.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Container, Iterator, Sequence
+from itertools import combinations, count, islice, permutations, product, starmap
+from typing import Final, NamedTuple, TypeAlias
+
+from modelcheck.ir import types as ty
+from modelcheck.ir.type_relations import element_type, union_members
+from modelcheck.limits import Deadline
+from modelcheck.proofs.prove.lists.scopes import (
+    Scope,
+    Term,
+    guards_of,
+    is_canonical,
+    is_true,
+    outermost_scope,
+    substitute,
+    values_of,
+    variables,
+)
+from modelcheck.proofs.prove.ranks.clauses import Clause, format_lemma, is_loop, negate
+from modelcheck.proofs.prove.ranks.tables import value_tests
+from modelcheck.proofs.strengthening.vocabulary import variable_kind
+from modelcheck.runner.spec_loading import PreparedSpec
+from modelcheck.semantics.results.proof import InferredLemma
+
+_Implications: TypeAlias = defaultdict[str, list[tuple[str, ...]]]
+"""For each conclusion, the premises from which it is known to follow."""
+
+_MAX_LEMMAS: Final = 250
+_OFFSETS: Final = ("", " - 1", " + 1")
+_CLASS_TEST: Final = re.compile(r"(?:not )?isinstance\((.*), \w+\)|(.*) is (?:not )?None")
+_COSTLY: Final = ("{}_is_distinct", "{}_is_not_in_{}", "{}_is_sorted")
+"""Lemmas about two positions slow the solver, so the first try is without them."""
+_SUMMARIES: Final = {
+    "{}_has_minimum": "`{}` has a lower bound",
+    "{}_has_maximum": "`{}` has an upper bound",
+    "{}_within_{}": "`{}` is bounded by `{}`",
+    "{}_plus_{}": "`{}` and `{}` add up to `{}`",
+    "{}_is_prefix_of_{}": "`{}` is a prefix of `{}`",
+    "{}_agrees_with_{}": "`{}` agrees with `{}`",
+    "{}_is_in_{}": "`{}` is in `{}`",
+    "{}_is_not_in_{}": "`{}` is not in `{}`",
+    "{}_is_distinct": "No item occurs twice in `{}`",
+    "{}_is_sorted": "`{}` grows with the position",
+    "{}_is_position": "`{}` counts the positions",
+    "{}_is_known": "`{}` holds",
+}
+"""The docstring of a lemma, by the pattern of its name."""
+
+
+class _Guess(NamedTuple):
+    """Conclusions about some terms, strongest first; trivial unless the `witnesses` can hold."""
+
+    pattern: str
+    terms: Sequence[Term]
+    conclusions: Sequence[str]
+    witnesses: Sequence[str] = ()
+    corollaries: Sequence[str] = ()
+    """What follows: conclusions, or `v at log` for some position of `v` in `log`."""
+    unless: Sequence[str] = ()
+    """The corollaries of other guesses that make this one redundant."""
+
+
+class ListLemmas:
+    """The lemmas that hold in the samples of one model.  They may be false."""
+
+    def __init__(self, spec: PreparedSpec, deadline: Deadline) -> None:
+        """Sample `spec`.  Raises: `CancelledError`."""
+        outermost, self._domains = outermost_scope(spec, deadline)
+        scopes = [*outermost.nested()]
+        keys = [*dict.fromkeys(key for scope in scopes for key in scope.keys)]
+        self._miners = [_Miner(scope, keys, deadline) for scope in scopes]
+        loaded, fields = spec.loaded, (x.name for x in spec.loaded.module.fields)
+        self._taken = {*dir(loaded.spec_class), *loaded.file.namespace, *fields}
+        self._printed: dict[Clause, InferredLemma] = {}
+
+    def mine(self, max_premises: int, failed: Container[str]) -> list[InferredLemma]:
+        """Return the lemmas, simplest first, with weaker ones in place of those named `failed`.
+
+        Raises: `CancelledError`.
+        """
+        banned = {clause for clause, lemma in self._printed.items() if lemma.name in failed}
+        known: _Implications = defaultdict(list)
+        found = (
+            pair
+            for size in range(max_premises + 1)
+            for miner in self._miners
+            for pair in miner.mine(size, known, banned)
+            if max_premises or pair[0].pattern not in _COSTLY
+        )
+        return [*dict.fromkeys(starmap(self._print, islice(found, _MAX_LEMMAS)))]
+
+    def _print(self, guess: _Guess, clause: Clause) -> InferredLemma:
+        if clause not in self._printed:
+            domains = self._domains
+            stem = guess.pattern.format(*map(_keyword, guess.terms))
+            names = (stem if number == 1 else f"{stem}_{number}" for number in count(1))
+            self._taken.add(name := next(name for name in names if name not in self._taken))
+            summary = _SUMMARIES[guess.pattern].format(*guess.terms)
+            tests = " and ".join(x for x in clause.premises if not is_loop(x))
+            summary = f"{summary}{tests and f' if `{tests}`'}.".replace("self.", "")
+            *premises, conclusion = _with_named_items([*clause.premises, clause.conclusion])
+            used = sorted(domains.keys() & {*variables(*premises, conclusion)})
+            parameters = {x: domains[x] for x in used if domains[x].isidentifier()}
+            loops = (f"for {x} in {domains[x]}" for x in used if x not in parameters)
+            source = format_lemma(
+                name, summary, Clause((*loops, *premises), conclusion), parameters
+            )
+            self._printed[clause] = InferredLemma(name, *source, "", None)
+        return self._printed[clause]
+
+
+def _with_named_items(texts: list[str]) -> list[str]:
+    """Loop over the items of each list: only a variable can be narrowed by `isinstance`."""
+    for at in range(len(texts)):
+        if loop := re.fullmatch(r"for (\w) in range\(len\((.*)\)\)", texts[at]):
+            index, items, item = loop[1], loop[2], "xy"["ij".index(loop[1])]
+            body = [text.replace(f"{items}[{index}]", item) for text in texts[at + 1 :]]
+            if index not in variables(*body):
+                texts[at:] = f"for {item} in {items}", *body
+            elif item in variables(*body):
+                texts[at:] = f"for {index}, {item} in enumerate({items})", *body
+    return texts
+
+
+def _narrows_twice(clause: Clause) -> bool:
+    """Return whether a clause tests the class of a term again, which does not compile."""
+    tests = (_CLASS_TEST.fullmatch(x) for x in (*clause.premises, clause.conclusion))
+    subjects = [test[1] or test[2] for test in tests if test]
+    return len({*subjects}) < len(subjects)
+
+
+def _keyword(term: Term) -> str:
+    """Return the last field or attribute on the path to a term."""
+    path = re.sub(r"\[[^\]]*\]", "", term.text)
+    return ["item", *re.findall(r"\._*([^\W\d]\w*)", path)][-1]
+
+
+def _is_comparable(one: ty.Type, other: ty.Type) -> bool:
+    kinds = [{variable_kind(x) for x in union_members(it) if x != ty.NONE} for it in (one, other)]
+    return kinds[0] == kinds[1]
+
+
+class _Miner:
+    """Finds the clauses about the innermost variable of one scope."""
+
+    def __init__(self, scope: Scope, keys: Sequence[Term], deadline: Deadline) -> None:
+        self._scope, self._keys, self._deadline = scope, keys, deadline
+        self._lists = [x for x in scope.terms if isinstance(x.type, ty.ListType)]
+        numbers = [x for x in scope.terms if isinstance(x.type, ty.IntType)]
+        self._limits = [x for x in numbers if x.text.isidentifier() and not variables(x)]
+        self._numbers = [x for x in numbers if x not in self._limits]
+        self._numbers += (Term(f"len({x})", ty.INT, x.guards) for x in self._lists)
+        self._tests = [*dict.fromkeys(self._find_tests())]
+        self._regions: dict[object, list[tuple[int, tuple[str, ...]]]] = {}
+        self._false = defaultdict[str, int](int)
+        """For each conclusion, rows in which it was seen to be false."""
+        self._true = defaultdict[str, int](int)
+        guesses = (*self._about_lists(), *self._about_numbers(), *self._about_items())
+        names = {*variables(*scope.parameters)}
+        # General guesses come before their instances.
+        self._guesses = sorted(guesses, key=lambda x: -len(names & {*variables(*x.terms)}))
+
+    def mine(
+        self, size: int, known: _Implications, banned: Container[Clause]
+    ) -> Iterator[tuple[_Guess, Clause]]:
+        """Yield the clauses with `size` premises that are not `known`, and add them to that."""
+        scope = self._scope
+        for guess in self._guesses:
+            self._deadline.check_cancelled()
+            guards = guards_of(guess.terms)
+            exists, matters = scope.where(*guards), scope.where(*guards, *guess.witnesses)
+            regions = self._premises(frozenset(variables(*scope.loops, *guess.terms)), size)
+            for at, conclusion in enumerate(guess.conclusions if matters else ()):
+                for region, premises in regions:
+                    rows = region & exists
+                    if rows & self._false[conclusion] or not rows & matters:
+                        continue
+                    given = (*dict.fromkeys((*scope.loops, *guards, *premises)),)
+                    clause = Clause(given, conclusion)
+                    if conclusion in given or clause in banned or _narrows_twice(clause):
+                        continue
+                    earlier = [x for it in (conclusion, *guess.unless) for x in known.get(it, ())]
+                    if size == 1 and guess.terms[0] in self._tests:
+                        # Dropping a clause by its rows relies on these implications between tests.
+                        earlier = [x for x in earlier if {*x} <= {*given}]
+                    if not self._is_known(rows, earlier) and self._holds(conclusion, rows):
+                        self._learn(known, given, (*guess.conclusions[at:], *guess.corollaries))
+                        yield guess, clause
+
+    def _holds(self, conclusion: str, rows: int) -> bool:
+        code = compile(conclusion, "<lemma>", "eval")
+        # One of the first rows refutes most conclusions.
+        for digit in re.finditer("1", f"{rows & ~self._true[conclusion]:b}"[::-1]):
+            if not is_true(code, self._scope.rows[digit.start()]):
+                self._false[conclusion] |= 1 << digit.start()
+                return False
+        self._true[conclusion] |= rows
+        return True
+
+    def _is_known(self, rows: int, sufficient: Sequence[Sequence[str]]) -> bool:
+        rests = ({*premises}.difference(self._scope.loops) for premises in sufficient)
+        return any(not any(map(is_loop, x)) and not rows & ~self._scope.where(*x) for x in rests)
+
+    def _learn(self, known: _Implications, premises: Sequence[str], facts: Sequence[str]) -> None:
+        """Record each instance of the implications."""
+        used = [x for x in self._scope.parameters if x.text in variables(*premises, *facts)]
+        for keys in product(*(values_of(x.type, self._keys) for x in used)):
+            terms = {x.text: key.text for x, key in zip(used, keys, strict=True)}
+            for fact in facts:
+                known[substitute(fact, terms)].append((*(substitute(x, terms) for x in premises),))
+
+    def _premises(self, names: frozenset[str], size: int) -> list[tuple[int, tuple[str, ...]]]:
+        """Return the conjunctions of `size` tests of these variables with their rows, most first."""
+        if (names, size) not in self._regions:
+            tests = [x for x in self._tests if names.issuperset(variables(x))]
+            # A clause about an equal element says the same as one with `==` as its premise.
+            tests = [x for x in tests if not re.search(r"^\w == | == \w$", x.text)]
+            choices = [(*guards_of(x), *map(str, x)) for x in combinations(tests, size)]
+            regions = [(rows, x) for x in choices if (rows := self._scope.where(*x))]
+            self._regions[names, size] = sorted(regions, key=lambda x: -x[0].bit_count())
+        return self._regions[names, size]
+
+    def _find_tests(self) -> Iterator[Term]:
+        """Yield the possible premises: flags, tags, membership, and comparisons of elements."""
+        keys, tests = self._scope.keys, list[tuple[str, Sequence[Term]]]()
+        for term in self._scope.terms:
+            if isinstance(term.type, ty.SetType | ty.MapType):
+                tests += (
+                    (f"{x} in {term}", (x, term)) for x in values_of(element_type(term.type), keys)
+                )
+            elif isinstance(term.type, ty.UnionType):
+                options = (x for x in self._scope.parts(term) if x.text == term.text and x != term)
+                tests += ((x.guards[-1], (term,)) for x in options)
+            elif term not in keys and term not in self._scope.parameters:
+                tests += ((x, (term,)) for x in value_tests(term.text, term.type))
+        for one, other in combinations(keys, 2):
+            if one.type == other.type:
+                tests.append((f"{one} == {other}", (one, other)))
+                if isinstance(one.type, ty.SortType) and not one.type.symmetric:
+                    tests += ((f"{a} < {b}", (a, b)) for a, b in permutations((one, other)))
+        scalars = [x for x in self._scope.terms if isinstance(x.type, ty.IntType | ty.SortType)]
+        for one, other in permutations(scalars, 2):
+            # An epoch that a message or a node has copied usually keeps its name.
+            is_copy = _keyword(other) in _keyword(one) and variables(one) and one not in keys
+            if is_copy and other in self._scope.roots and "." in other.text:
+                tests += [(f"{one} == {other}", (one, other))] * _is_comparable(
+                    one.type, other.type
+                )
+        for test, terms in tests:
+            yield from (Term(x, ty.BOOL, guards_of(terms)) for x in (test, negate(test)))
+
+    def _is_new(self, *terms: Term) -> bool:
+        """Return whether a clause about these terms belongs to this scope, and is no renaming."""
+        return self._scope.variable in variables(*terms) and is_canonical(
+            *self._scope.loops, *terms
+        )
+
+    def _is_related(self, *terms: Term) -> bool:
+        """Return whether one of the terms, or the loops, have all the variables of the others."""
+        loops = self._scope.loops
+        most = len(variables(*loops)) or max(len(variables(x)) for x in terms)
+        return len(variables(*loops, *terms)) == most and self._is_new(*terms)
+
+    # --- Templates
+
+    def _about_numbers(self) -> Iterator[_Guess]:
+        numbers = self._numbers
+        stored = [x for x in numbers if x.text not in {"i", "j"}]
+        for term in filter(self._is_new, stored):
+            lows = (1,) if term.text.startswith("len(") else (1, 0, -1)
+            yield _Guess("{}_has_minimum", (term,), [f"{term} >= {low}" for low in lows])
+            yield _Guess("{}_has_maximum", (term,), [f"{term} <= {high}" for high in (0, 1)])
+            for limit in self._limits:
+                yield _Guess("{}_has_maximum", (term,), [f"{term} <= {limit}"], [f"{term} > 1"])
+            if (position := self._scope.variable) in {"i", "j"}:
+                earlier = term.text.replace(f"[{position}]", "[k]")
+                tests = [
+                    f"all({earlier} {x} {term} for k in range({position}))" for x in ("<", "<=")
+                ]
+                if term.text.count("self.") == 1 and not term.guards:
+                    yield _Guess("{}_is_sorted", (term,), tests, [f"{position} > 0"])
+                    tests = [f"{term} == {position}{x}" for x in _OFFSETS]
+                    yield _Guess("{}_is_position", (term,), tests, [f"{position} > 0"])
+        for low, high in permutations(stored, 2):
+            if self._is_new(low, high):
+                bounds = f"{low} < {high}", f"{low} <= {high}", f"{low} <= {high} + 1"
+                yield _Guess("{}_within_{}", (low, high), bounds, [f"{low} > 1"])
+        for (one, other), total in product(combinations(numbers, 2), stored):
+            if total not in {one, other} and self._is_related(one, other, total):
+                sums = [f"{one} + {other} == {total}{x}" for x in _OFFSETS]
+                witnesses = f"{one} > 0", f"{other} > 0"
+                yield _Guess("{}_plus_{}", (one, other, total), sums, witnesses)
+
+    def _about_lists(self) -> Iterator[_Guess]:
+        for term in filter(self._is_new, self._lists):
+            test = f"len(set({term})) == len({term})"
+            yield _Guess("{}_is_distinct", (term,), [test], [f"len({term}) > 1"])
+        weaker: list[_Guess] = []
+        for pair in permutations(self._lists, 2):
+            if self._is_new(*pair) and _is_comparable(*(element_type(x.type) for x in pair)):
+                kinds = {x.type.kind for x in pair if isinstance(x.type, ty.ListType)}
+                is_alike = len(kinds) == 1 and ty.ListKind.DEQUE not in kinds
+                one, other = (x if is_alike else f"list({x})" for x in pair)
+                tests = [f"{one} == {other}[: len({pair[0]})]"]
+                witnesses = [f"len({pair[0]}) > 0"]
+                member = [f"{pair[0]}[i] {x} {pair[1]}" for x in ("in", "at")]
+                common = [
+                    f"{a}[: len({pair[b is other]})] == {b}[: len({pair[a is other]})]"
+                    for a, b in permutations((one, other))
+                ]
+                yield _Guess("{}_is_prefix_of_{}", pair, tests, witnesses, [*member, *common])
+                both = [f"len({x}) > 0" for x in pair]
+                weaker.append(_Guess("{}_agrees_with_{}", pair, common, both))
+        yield from weaker
+
+    def _about_items(self) -> Iterator[_Guess]:
+        scope = self._scope
+        for test in filter(self._is_new, self._tests):
+            if not re.search(r"^\w [!=<>]|[=<>] \w$", test.text):
+                yield _Guess("{}_is_known", (test,), [test.text])
+        values = [x for x in scope.terms if x not in (*scope.parameters, *self._limits)]
+        for table, key in product(scope.terms, self._numbers):
+            is_numbered = isinstance(table.type, ty.MapType) and _is_comparable(
+                table.type.key, ty.INT
+            )
+            if (
+                is_numbered
+                and self._is_related(key, table)
+                and f"for {key} in {table}" not in scope.loops
+            ):
+                yield _Guess(
+                    "{}_is_in_{}", (key, table), [f"{key}{x} in {table}" for x in _OFFSETS]
+                )
+        collections = [x for x in scope.terms if isinstance(x.type, ty.ListType | ty.SetType)]
+        for pair in product(values, collections):
+            value, items = pair
+            if not (self._is_new(value) and self._is_new(*pair)) or value.text in {"i", "j"}:
+                continue
+            if f"{items}[" in value.text or f"for {value} in {items}" in scope.loops:
+                continue
+            if items in self._lists:
+                yield from self._about_positions(value, items)
+            if value.type == element_type(items.type) and not isinstance(value.type, ty.IntType):
+                yield _Guess("{}_is_in_{}", pair, [f"{value} in {items}"])
+                yield _Guess("{}_is_not_in_{}", pair, [f"{value} not in {items}"], [items.text])
+
+    def _about_positions(self, value: Term, items: Term) -> Iterator[_Guess]:
+        """Guess at which index of `items` a value is."""
+        position, item = self._scope.variable, Term(f"{items}[#]", element_type(items.type))
+        parts = [x for x in self._scope.parts(item) if _is_comparable(value.type, x.type)]
+        bases = [x for x in self._numbers if self._is_related(value, x)] if parts else []
+        starts = [(x, x.text) for x in bases]
+        if position in {"i", "j"}:  # in a queue, count from its head or from its tail
+            length = self._scope.loops[-1].partition(" in range(")[2][:-1]
+            others = [x for x in bases if position not in variables(x)]
+            starts = [(x, text) for x, text in starts if x not in others]
+            starts += ((x, f"{x}{y} + {position}") for y in ("", f" - {length}") for x in others)
+        found = [f"{value} {x} {items}" for x in ("in", "at")]
+        wholes = [x for x in self._scope.terms if value.text.startswith(x.text)]
+        unless = [f"{x} at {items}" for x in wholes]
+        for part, (base, start) in product((x for x in parts if not x.guards), starts):
+            tests = [
+                f"0 <= {x} < len({items}) and {part.text.replace('#', x)} == {value}"
+                for x in (start + offset for offset in _OFFSETS)
+            ]
+            terms = value, items, base
+            yield _Guess("{}_agrees_with_{}", terms, tests, [f"{base} > 0"], found, unless)

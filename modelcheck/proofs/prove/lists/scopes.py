@@ -1,0 +1,244 @@
+"""The terms that a lemma can name inside some loops, and their values in sampled states.
+
+    for x in self.net       x.index, x.value, self.log, self.copy[x.to], self.copy[p]
+
+Terms and conditions are Python source.  A *row* is a sample with values for the variables, and a
+set of rows is a bit mask.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+from itertools import product
+from random import Random
+from types import CodeType
+from typing import Any, Final, NamedTuple, TypeAlias
+
+from modelcheck.engines.python.spec_model import spec_model
+from modelcheck.ir import traversal
+from modelcheck.ir import types as ty
+from modelcheck.ir.expr import Constant
+from modelcheck.ir.module import Bind
+from modelcheck.ir.values import Atom, format_selector, is_tuple
+from modelcheck.limits import Deadline
+from modelcheck.passes.normal_form import normalise
+from modelcheck.proofs.prove.ranks.samples import snapshot
+from modelcheck.proofs.prove.state_sampling import walk
+from modelcheck.proofs.strengthening.process_queries import frames_by_label
+from modelcheck.runner.spec_loading import PreparedSpec
+
+Row: TypeAlias = dict[str, Any]
+
+_PARAMETERS: Final = ("pq", "rs", "uv")
+"""Two variables for each type of key."""
+_LOOP_VARIABLES: Final = ("xi", "yj")
+"""For each depth, the variable for a member and that for a position."""
+_VARIABLE: Final = re.compile(r"""(?<![.\w"'])[a-z]\b""")
+_WALK_STEPS: Final = 4000
+_MAX_ROWS: Final = 6000
+_KEPT_ROWS: Final = 200
+
+
+class Term(NamedTuple):
+    """An expression, which has a value of this type where the `guards` hold."""
+
+    text: str
+    type: ty.Type
+    guards: tuple[str, ...] = ()
+
+    def __str__(self) -> str:
+        return self.text
+
+
+def variables(*texts: object) -> str:
+    """Return the distinct variables, which are letters, in order of appearance."""
+    return "".join(dict.fromkeys(_VARIABLE.findall(" ".join(map(str, texts)))))
+
+
+def substitute(text: str, terms: Mapping[str, str]) -> str:
+    """Replace variables by terms."""
+    return _VARIABLE.sub(lambda match: terms.get(match[0], match[0]), text)
+
+
+def is_canonical(*texts: object) -> bool:
+    """Return whether `q` comes only after `p`; otherwise a renaming says the same."""
+    order = variables(*texts)
+    return all(a in order.partition(b)[0] for a, b in _PARAMETERS if b in order)
+
+
+def is_true(condition: CodeType, row: Row) -> bool:
+    """Return whether a condition is true in a row, without raising."""
+    try:
+        return bool(eval(condition, row))  # noqa: S307  # built from the spec's own names
+    except (LookupError, TypeError, AttributeError):
+        return False
+
+
+@dataclass(frozen=True, eq=False)
+class Scope:
+    """The inside of `loops`, which may include conditions; `bound` has their current items."""
+
+    rows: Sequence[Row]
+    roots: Sequence[Term]
+    """The parameters, constants and fields."""
+    loops: tuple[str, ...] = ()
+    bound: tuple[Term, ...] = ()
+    variable: str = ""
+    """That of the innermost loop."""
+    _masks: dict[str, int] = field(default_factory=dict, init=False)
+
+    def where(self, *conditions: str) -> int:
+        """Return the rows in which all the conditions are true."""
+        rows = (1 << len(self.rows)) - 1
+        for condition in conditions:
+            if condition not in self._masks:
+                code = compile(condition, "<lemma>", "eval")
+                digits = ["01"[is_true(code, row)] for row in reversed(self.rows)]
+                self._masks[condition] = int("".join(digits) or "0", 2)
+            rows &= self._masks[condition]
+        return rows
+
+    @cached_property
+    def parameters(self) -> list[Term]:
+        """The variables that range over the keys of dicts."""
+        return [x for x in self.roots if variables(x) == x.text]
+
+    @cached_property
+    def keys(self) -> list[Term]:
+        """The elements with which dicts are indexed."""
+        parts = (x for root in (*self.bound, *self.roots) for x in self.parts(root))
+        types = [x.type for x in self.parameters]
+        return [x for x in parts if x.type in types]
+
+    @cached_property
+    def terms(self) -> list[Term]:
+        """The parts of the state and of the current items that exist in some row."""
+        parts = (x for root in (*self.bound, *self.roots) for x in self.parts(root, self.keys))
+        return [x for x in dict.fromkeys(parts) if self.where(*x.guards)]
+
+    def parts(self, term: Term, keys: Sequence[Term] = ()) -> Iterator[Term]:
+        """Yield `term`, its attributes and alternatives, and its values for `keys`."""
+        inner: list[Term] = []
+        match term.type:
+            case _ if frames_by_label(term.type):
+                return
+            case ty.RecordType(fields=fields):
+                for name, type_ in fields:
+                    path = f'["{name}"]' if ty.is_dict_record(term.type) else format_selector(name)
+                    inner.append(Term(f"{term}{path}", type_, term.guards))
+            case ty.UnionType(options):
+                present = [option for option in options if option != ty.NONE]
+                for option in present:
+                    name = ty.show_type(option)
+                    test = f"isinstance({term}, {name})" if present[1:] else f"{term} is not None"
+                    inner.append(Term(term.text, option, (*term.guards, test)))
+            case ty.MapType(key_type, value_type):
+                for key in values_of(key_type, keys):
+                    guards = (*term.guards, *key.guards)
+                    if self.where(*guards) & ~self.where(f"{key} in {term}"):
+                        guards += (f"{key} in {term}",)
+                    inner.append(Term(f"{term}[{key}]", value_type, guards))
+            case _:
+                pass
+        yield term
+        for part in inner:
+            yield from self.parts(part, keys)
+
+    def nested(self, names: Sequence[str] = _LOOP_VARIABLES) -> Iterator[Scope]:
+        """Yield this scope, and one inside a loop over each collection."""
+        yield self
+        parameters = self.parameters
+        for term in (x for it in self.bound or self.roots for x in self.parts(it, parameters)):
+            used = _VARIABLE.findall(term.text)
+            is_general = len(used) == len({*used}) and is_canonical(*self.loops, term)
+            if not (names and is_general and self.variable in variables(term)):
+                continue
+            match term.type:
+                case ty.ListType(item):
+                    name, items = names[0][1], f"range(len({term}))"
+                    bound = [Term(name, ty.INT), Term(f"{term}[{name}]", item)]
+                case ty.SetType(key) | ty.BagType(key) | ty.MapType(key):
+                    if values_of(key, parameters) and not isinstance(key, ty.UnionType):
+                        continue
+                    name, items = names[0][0], term.text
+                    bound = [Term(name, key)]
+                    if isinstance(term.type, ty.MapType):
+                        bound.append(Term(f"{term}[{name}]", term.type.value))
+                case _:
+                    continue
+            rows = _bind(self.rows, name, f"{items} if {' and '.join(term.guards) or 1} else ()")
+            loops = (*self.loops, *term.guards, f"for {name} in {items}")
+            inner = replace(
+                self, rows=rows, loops=loops, bound=(*self.bound, *bound), variable=name
+            )
+            yield from inner.nested(names[1:])
+
+
+def values_of(type_: ty.Type, keys: Sequence[Term]) -> list[Term]:
+    """Return the `keys` of this type, or the records of this type that consist of them."""
+    if isinstance(type_, ty.UnionType):
+        return [value for option in type_.options for value in values_of(option, keys)]
+    if not isinstance(type_, ty.RecordType):
+        return [key for key in keys if key.type == type_]
+    name = "" if is_tuple(type_.name) else type_.name
+    return [
+        Term(f"{name}({', '.join(map(str, parts))})", type_, guards_of(parts))
+        for parts in product(*(values_of(part, keys) for _, part in type_.fields))
+    ]
+
+
+def guards_of(terms: Iterable[Term]) -> tuple[str, ...]:
+    """Return the conditions under which all the terms exist."""
+    return (*dict.fromkeys(guard for term in terms for guard in term.guards),)
+
+
+def outermost_scope(spec: PreparedSpec, deadline: Deadline) -> tuple[Scope, Mapping[str, str]]:
+    """Sample `spec`; return the scope without loops, and what each parameter ranges over.
+
+    Raises: `CancelledError`.
+    """
+    module, model = spec.loaded.module, spec_model(spec.program)
+    hidden = {name for history in module.histories for name in history.fields}
+    fields = {x.name: x.type for x in module.fields if x.name not in hidden}
+    roots = [Term(f"self.{name}", type_) for name, type_ in fields.items()]
+    names: Row = {**spec.program.classes}
+    normal, namespace = normalise(module), spec.loaded.file.namespace
+    code = [x.value if isinstance(x, Bind) else x.test for it in normal.actions for x in it.clauses]
+    code += (value for action in normal.actions for _, value in action.updates)
+    for node in traversal.walk(*code):
+        is_scalar = isinstance(node, Constant) and isinstance(node.value, Atom | int)
+        if is_scalar and node.name in namespace.keys() - names.keys():
+            names[node.name] = namespace[node.name]
+            roots.append(Term(node.name, node.type))
+    with model.activate():
+        states = walk(model.system, _WALK_STEPS, deadline.check_cancelled)
+        rows = [{**names, "self": snapshot(model.view(x), [*fields], ())} for x in states]
+    keys = dict.fromkeys(key for type_ in fields.values() for key in _key_types(type_))
+    parameters = [Term(x, key) for key, pair in zip(keys, _PARAMETERS, strict=False) for x in pair]
+    domains = {
+        name: repr([*type_.members]) if isinstance(type_, ty.StrType) else ty.show_type(type_)
+        for name, type_, _ in parameters
+    }
+    for name, domain in domains.items():
+        rows = _bind(rows, name, domain)
+    return Scope(rows, [*parameters, *roots]), domains
+
+
+def _key_types(type_: ty.Type) -> Iterator[ty.Type]:
+    if isinstance(type_, ty.MapType):
+        parts = dict(type_.key.fields).values() if isinstance(type_.key, ty.RecordType) else ()
+        yield from (x for x in (type_.key, *parts) if isinstance(x, ty.SortType | ty.EnumType))
+        yield from _key_types(type_.value)
+
+
+def _bind(rows: Sequence[Row], name: str, items: str) -> list[Row]:
+    """Return a seeded selection of the rows with each of `items` as the variable `name`."""
+    code = compile(f"sorted({items}, key=repr)", "<lemma>", "eval")
+    pairs = [(row, item) for row in rows for item in eval(code, row)]  # noqa: S307
+    # The first rows have the initial state and its neighbours, which the walks seldom revisit.
+    later = pairs[_KEPT_ROWS:]
+    pairs[_KEPT_ROWS:] = Random(0).sample(later, len(later))  # noqa: S311
+    return [{**row, name: item} for row, item in pairs[:_MAX_ROWS]]

@@ -1,0 +1,132 @@
+"""Select the list lemmas that the claims need, by Houdini on demand.
+
+All candidates are assumed, but only those in an unsat core are checked.  The selection is not
+trusted: the claims are proved again with it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Hashable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Final, TypeVar
+
+from modelcheck.ir import types as ty
+from modelcheck.ir.graph_search import depth_first
+from modelcheck.ir.type_relations import nested_types
+from modelcheck.limits import CancelledError, Deadline
+from modelcheck.proofs.first_order.induction import InductionProver
+from modelcheck.proofs.parametric.symbolic_parameters import sorts_among
+from modelcheck.proofs.prove.counterexamples import try_instantiate_spec
+from modelcheck.proofs.prove.lemma_trials import LemmaTrials
+from modelcheck.proofs.prove.lists.candidates import ListLemmas
+from modelcheck.runner.spec_loading import PreparedSpec
+from modelcheck.semantics.results.proof import InferredLemma
+from modelcheck.semantics.results.verdict import Reason
+
+_Query = TypeVar("_Query", bound=Hashable)
+
+_SAMPLED_SIZE: Final = 3
+_MAX_PREMISES: Final = 2
+_THOROUGH_ROUNDS: Final = 3
+
+
+def has_lists(spec: PreparedSpec) -> bool:
+    """Return whether there is a list in a field other than those of histories and processes."""
+    module = spec.loaded.module
+    hidden = {name for owner in (*module.histories, *module.processes) for name in owner.fields}
+    types = (x for it in module.fields if it.name not in hidden for x in nested_types(it.type))
+    return any(isinstance(type_, ty.ListType) for type_ in types)
+
+
+def try_list_lemmas(trials: LemmaTrials, deadline: Deadline) -> None:
+    """Submit list lemmas to `trials`, until no claim is open or `deadline` expires.
+
+    Raises: `CancelledError` for another limit.
+    """
+    sampled, module = trials.spec, trials.spec.loaded.module
+    sorts, sizes = sorts_among(module, trials.for_all), dict[str, int]()
+    for name, value in module.parameters:
+        if name in sorts or (name in trials.for_all and value == _SAMPLED_SIZE - 1):
+            if resized := try_instantiate_spec(trials.spec, {**sizes, name: _SAMPLED_SIZE}):
+                sampled, sizes[name] = resized, _SAMPLED_SIZE
+    failed: set[str] = set()
+    try:
+        for candidates, is_thorough in _rounds(ListLemmas(sampled, deadline), failed):
+            lemmas, conditions = replace(trials, deadline=deadline).encode_valid(candidates)
+            if conditions is None:
+                return
+            queries = {
+                name: [x for x in own if not x.is_framed and x.raiser not in conditions.queries]
+                for name, own in conditions.queries.items()
+            }
+            find_core = InductionProver(conditions, deadline).find_core
+            optional = (
+                () if is_thorough or conditions.cardinalities else {lemma.name for lemma in lemmas}
+            )
+            needed = _select(
+                trials.claims, [*conditions.lemmas], queries, find_core, failed, optional
+            )
+            if not needed.isdisjoint(trials.best.open_claims):
+                trials.try_lemmas([x for x in lemmas if x.name in needed])
+            if not trials.best.open_claims:
+                return
+    except CancelledError as error:
+        if error.reason is not Reason.TIME:
+            raise
+
+
+def _rounds(source: ListLemmas, failed: set[str]) -> Iterator[tuple[list[InferredLemma], bool]]:
+    """Yield each round's candidates, and whether it is thorough; the caller fills `failed`.
+
+    Quick rounds allow more and more premises.  Thorough ones replace the lemmas that have failed.
+    """
+    banned = set[str]()
+    for sizes, is_thorough in (
+        (range(_MAX_PREMISES + 1), False),
+        ([_MAX_PREMISES] * _THOROUGH_ROUNDS, True),
+    ):
+        seen = set[InferredLemma]()
+        for size in sizes:
+            if not seen.issuperset(candidates := source.mine(size, banned)):
+                seen.update(candidates)
+                failed.clear()
+                yield candidates, is_thorough
+                if is_thorough:
+                    banned |= failed
+        if failed.isdisjoint(lemma.name for lemma in seen):
+            return  # the claims fail even if all candidates are assumed
+
+
+def _select(
+    claims: Sequence[str],
+    hypotheses: Sequence[str],
+    queries: Mapping[str, Sequence[_Query]],
+    find_core: Callable[[_Query, Sequence[str], bool], frozenset[str] | None],
+    failed: set[str],
+    optional: Container[str] = (),
+) -> set[str]:
+    """Return the claims that can be proved, with the hypotheses that they use; add to `failed`.
+
+    The last argument of `find_core` asks for a thorough search, which `optional` lemmas do not get.
+    """
+    cores: dict[_Query, frozenset[str]] = {}
+
+    def support(name: str) -> list[str]:
+        return [x for query in queries.get(name, ()) for x in sorted(cores.get(query, ()))]
+
+    while True:
+        needed = [*depth_first([x for x in claims if x not in failed], support)]
+        pending = ((x, query) for x in needed for query in queries.get(x, ()) if query not in cores)
+        if (task := next(pending, None)) is None:
+            return {*needed}
+        name, query = task
+        core = find_core(query, [x for x in hypotheses if x in needed], False)
+        if core is None:
+            core = find_core(
+                query, [x for x in hypotheses if x not in failed], name not in optional
+            )
+        if core is None:
+            failed.add(name)
+            cores = {x: used for x, used in cores.items() if name not in used}
+        else:
+            cores[query] = core
