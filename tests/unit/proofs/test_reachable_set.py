@@ -1,0 +1,237 @@
+"""Proofs whose invariant is the reachable set: the diagram, the verdicts and the certificate."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+from itertools import product
+from pathlib import Path
+from random import Random
+from typing import Final
+
+import pytest
+
+from modelcheck.cli.main import run
+from modelcheck.limits import Deadline
+from modelcheck.proofs.encoding.unrolling import Unrolling
+from modelcheck.proofs.induction import decision_diagram
+from modelcheck.proofs.induction.k_induction import Proved
+from modelcheck.proofs.prove import inference, reachable_set
+from modelcheck.proofs.prove.certificates import read_certificate, serialize_certificate
+from modelcheck.proofs.prove.command import prove_all
+from modelcheck.proofs.prove.counterexamples import CounterexampleSearch
+from modelcheck.proofs.prove.errors import NotEncodable
+from modelcheck.proofs.prove.recheck import recheck_certificate
+from modelcheck.proofs.prove.request import ProveRequest
+from modelcheck.proofs.prove.smt_encoding import encode_within
+from modelcheck.proofs.prove.state_enumeration import StateSpace
+from modelcheck.proofs.smt.cancellation import never_cancel
+from modelcheck.proofs.smt.solver import Sat, Solver, Unknown
+from modelcheck.proofs.smt.terms import disj_all
+from modelcheck.report.results.outcome import Outcome
+from modelcheck.runner.spec_loading import prepare_single_spec
+from modelcheck.semantics.results.proof import ReachableSet
+from modelcheck.semantics.results.verdict import Holds, Result
+from modelcheck.source.diagnostic import ConfigError
+from support.oracles.cvc5_solver import solve_with_cvc5
+
+pytestmark = pytest.mark.thorough
+
+SQUARES: Final = """\
+from modelcheck import Spec, action, constraint, invariant, old, require, step_invariant
+
+class Squares(Spec):
+    n: int = 0
+    total: int = 0
+    odd: list[int] = []
+
+    @action
+    def add(self):
+        require(self.n < 4)
+        self.odd.append(2 * self.n + 1)
+        self.total += self.odd[-1]
+        self.n += 1
+
+    @invariant
+    def skips(self):
+        return self.total != 15
+
+    @step_invariant
+    def slow(self):
+        return self.total - old(self).total < 8
+"""
+"""Five states, in which `total` is 0, 1, 4, 9 and 16."""
+WITHIN: Final = f"""{SQUARES.replace("require(self.n < 4)", "pass")}
+    @constraint(within=True)
+    def few(self):
+        return self.n < 4
+"""
+"""The same states, of which the last is checked and not expanded."""
+WITHIN_STEPS: Final = WITHIN.replace("return self.n < 4", "return old(self).n < 3")
+SCOPE: Final = "proved at this size only, without readable lemmas"
+each_form = pytest.mark.parametrize(
+    "source", [SQUARES, WITHIN, WITHIN_STEPS], ids=["finite", "within", "within steps"]
+)
+
+
+@pytest.fixture(autouse=True)
+def _without_time_for_lemmas(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    monkeypatch.setattr(inference, "_SHORT_BUDGET_S", 0.0)
+    monkeypatch.setattr(inference, "_TIMEOUT_PER_CLAIM_S", 0.0)
+    monkeypatch.chdir(tmp_path)
+
+
+def write(source: str) -> str:
+    Path("squares.py").write_text(source, encoding="utf-8")
+    return "squares.py"
+
+
+def find(source: str, *properties: str) -> Result:
+    (outcome,) = prove_all(ProveRequest(spec=write(source), find=True, properties=properties))
+    assert isinstance(outcome, Outcome)
+    return outcome.result
+
+
+def proved(result: Result) -> set[str]:
+    return {claim.name for claim in result.properties if isinstance(claim.verdict, Holds)}
+
+
+def make_prover(source: str) -> reachable_set.ReachableSetProver:
+    spec = prepare_single_spec(write(source), ())
+    space = reachable_set.enumerate_states(spec, Deadline(None))
+    assert space is not None
+    return reachable_set.ReachableSetProver(spec, space, Deadline(None))
+
+
+@pytest.mark.parametrize("max_labels", [1, 8])
+def test_the_clauses_accept_just_the_members_or_just_the_others(
+    max_labels: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(decision_diagram, "_MAX_LABELS", max_labels)
+    universe = [*product(range(-2, 2), range(4), [(), (0,), (1,)])]
+    members = Random(max_labels).sample(universe, 20)
+    system = encode_within(prepare_single_spec(write(SQUARES), ()), universe, Deadline(None)).system
+    diagram = decision_diagram.build_diagram(system, members, never_cancel)
+    backwards = decision_diagram.build_diagram(system, members[::-1], never_cancel)
+    assert diagram.layers == backwards.layers
+    unrolling = Unrolling(system)
+    variables = [unrolling.variable_at(term, 0) for term in system.current]
+    for is_member in (True, False):
+        solver, found = Solver(Deadline(None), finite=True), set[object]()
+        solver.add(unrolling.at_frame(system.domain, 0))
+        solver.add(diagram.encode(unrolling, 0, is_member=is_member))
+        while isinstance(answer := solver.check(), Sat):
+            found.add(unrolling.decode_state(answer.model, 0))
+            solver.add(disj_all(x != answer.model.eval(x, model_completion=True) for x in variables))
+        assert found == {state for state in universe if (state in members) == is_member}
+
+
+@each_form
+def test_any_lost_state_is_noticed(source: str) -> None:
+    prover = make_prover(source)
+    assert isinstance(prover.prove(()), Proved)
+    states, excluded = prover.space
+    for lost in states:
+        fewer = StateSpace([state for state in states if state != lost], excluded)
+        assert isinstance(replace(prover, space=fewer).prove(()), Unknown)
+
+
+@each_form
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("!= 15", "!= 0"),
+        ("!= 15", "!= 16"),
+        ("< 8", "< 7"),
+        ("self.total != 15", "1 // (16 - self.total) < 2"),
+        ("self.n += 1", "self.n += 1 + 0 // (3 - self.n)"),
+    ],
+)
+def test_z3_rejects_a_broken_variant_that_no_search_reported(source: str, old: str, new: str) -> None:
+    assert isinstance(make_prover(source.replace(old, new)).prove({"skips", "slow"}), Unknown)
+
+
+def test_a_violation_beyond_the_short_search_gets_its_trace(monkeypatch: pytest.MonkeyPatch) -> None:
+    def find_nothing(*_: object) -> CounterexampleSearch:
+        return CounterexampleSearch({}, is_complete=False)
+
+    monkeypatch.setattr(inference, "find_counterexamples", find_nothing)
+    result = find(SQUARES.replace("!= 15", "!= 16"))
+    assert [(x.name, verdict.trace.depth) for x, verdict in result.violations] == [("skips", 4)]
+    assert result.cross_check is not None
+    assert result.cross_check.traces == 1
+    assert proved(result) == {"slow", "evaluation"}
+
+
+def test_a_selected_claim_is_not_proved_if_a_step_raises() -> None:
+    assert not proved(find(SQUARES.replace("n += 1", "n += 1 + 0 // (3 - self.n)"), "skips"))
+
+
+def test_a_spec_that_the_templates_refuse_is_proved(monkeypatch: pytest.MonkeyPatch) -> None:
+    def refuse(*_: object) -> None:
+        raise ConfigError(NotEncodable("a template", "squares.py"))
+
+    monkeypatch.setattr(inference, "prove_with_inferred_lemmas", refuse)
+    assert proved(find(SQUARES)) == {"skips", "slow", "evaluation"}
+
+
+@pytest.mark.parametrize(("limit", "size"), [("MAX_STATES", "1 states"), ("MAX_EDGES", "1 edges")])
+def test_a_large_model_gets_advice(limit: str, size: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(reachable_set, limit, 1)
+    result = find(SQUARES)
+    assert not proved(result)
+    assert f"more than {size}" in str(result.note)
+    assert "smaller parameters" in str(result.note)
+
+
+def test_only_an_accepted_constraint_is_assumed(capsys: pytest.CaptureFixture[str]) -> None:
+    assert run(["prove", write(WITHIN), "--find"]) == 0
+    assert "skips within few" in capsys.readouterr().out
+    result = find(WITHIN)
+    assert (result.within, result.complete) == (("few",), False)
+    result = find(WITHIN.replace("(within=True)", ""))
+    assert not proved(result)
+    assert "within=True" in str(result.note)
+
+
+@pytest.mark.parametrize("report", ["text", "html", "markdown", "junit", "json"])
+def test_a_report_states_the_scope(report: str, capsys: pytest.CaptureFixture[str]) -> None:
+    assert run(["prove", write(SQUARES), "--find", "--report", report]) == 0
+    text = " ".join(capsys.readouterr().out.split())
+    if report == "json":
+        assert '"reachable_states": 5' in json.dumps(json.loads(text))
+    else:
+        assert f"the 5 reachable states: {SCOPE}" in text
+
+
+@each_form
+def test_the_certificate_passes_a_recheck_and_cvc5(
+    source: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert run(["prove", write(source), "--find", "--certificate", "proof.json"]) == 0
+    capsys.readouterr()
+    assert run(["prove", "--recheck", "proof.json"]) == 0
+    assert SCOPE in " ".join(capsys.readouterr().out.split())
+    (induction,) = read_certificate(Path("proof.json")).inductions
+    assert induction.claims == ("skips", "slow", "evaluation")
+    for obligation in induction.obligations:
+        assert solve_with_cvc5(obligation.smtlib) == obligation.answer.value
+
+
+def test_an_edited_certificate_is_rejected() -> None:
+    path = Path("proof.json")
+    assert run(["prove", write(WITHIN), "--find", "--certificate", str(path)]) == 0
+    certificate = read_certificate(path)
+    (induction,) = certificate.inductions
+    shorter = replace(induction, obligations=induction.obligations[:-1])
+    for edited in (
+        replace(certificate, reachable_set=ReachableSet(4)),
+        replace(certificate, inductions=()),
+        replace(certificate, inductions=(shorter,)),
+        replace(certificate, unknowns=("N",)),
+        replace(certificate, claims=("other", *certificate.claims)),
+    ):
+        path.write_text(serialize_certificate(edited), encoding="utf-8")
+        with pytest.raises(ConfigError) as error:
+            recheck_certificate(path, None, None)
+        assert error.value.diagnostics[0].code == "MC361"
