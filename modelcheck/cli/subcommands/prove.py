@@ -109,7 +109,7 @@ def _run_recheck(
 @click.option(
     "--find",
     is_flag=True,
-    help="Infer the lemmas that a proof needs (limit: 60 s per claim, or --time in total).",
+    help="Infer the lemmas that a proof needs, or else use a small model's reachable states.",
 )
 @click.option(
     "--certificate",
