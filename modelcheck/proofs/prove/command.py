@@ -107,6 +107,8 @@ def _prove_spec(
             with cancellation.translate_z3_errors(is_out_of_memory):
                 task = _with_evaluation(task)
                 attempt = _attempt_proof(task)
+                if not request.find and (wider := _with_evaluation(task)) is not task:
+                    task, attempt = wider, _attempt_proof(wider)  # the encoding was narrowed
                 result = build_result(task, attempt)
         except CancelledError as error:  # usually during encoding
             result = build_result(task, attempt.abandon(error.reason))
@@ -155,7 +157,7 @@ def _attempt_proof(task: ProofTask) -> Attempt:
 def _certify_inference(task: ProofTask, attempt: Attempt) -> Attempt:
     """Add the certificate of an ordinary proof from the printed lemmas, if it was requested."""
     is_over = attempt.is_abandoned or attempt.stopped is Reason.INTERRUPTED
-    if is_over or not task.request.wants_certificate:
+    if is_over or attempt.reachable_set or not task.request.wants_certificate:
         return attempt
     task.report("writing the certificate")
     proved = tuple(goal.name for goal, proof in attempt.proofs if isinstance(proof, Proved))

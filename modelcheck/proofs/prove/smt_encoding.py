@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator
+from collections.abc import Generator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
@@ -17,7 +17,7 @@ from modelcheck.ir.values import written_name
 from modelcheck.limits import CancelledError, Deadline
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.encoding import finite_fields
-from modelcheck.proofs.encoding.encoder import NO_SYMBOLIC_PARAMETERS, encode_system
+from modelcheck.proofs.encoding.encoder import NO_SYMBOLIC_PARAMETERS, encode_system, is_quick
 from modelcheck.proofs.encoding.transition_system import SymbolicSystem
 from modelcheck.proofs.encoding.unrolling import Unrolling
 from modelcheck.proofs.induction.k_induction import ProofContext
@@ -25,18 +25,23 @@ from modelcheck.proofs.parametric.symbolic_parameters import analyse_symbolic_pa
 from modelcheck.proofs.parametric.user_locations import is_bundled, user_location
 from modelcheck.proofs.prove.counterexamples import assumptions_hold
 from modelcheck.proofs.prove.errors import ContradictoryAssumptions, NotEncodable
+from modelcheck.proofs.prove.state_enumeration import reachable_states
 from modelcheck.proofs.prove.uniformity import check_uniform
 from modelcheck.proofs.smt.integers import TooWideError, UnboundedIntEncoding
 from modelcheck.proofs.smt.solver import Unknown, Unsat
 from modelcheck.proofs.strengthening.process_queries import saved_locals
 from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.runner.spec_loading import PreparedSpec
+from modelcheck.semantics.trace import State
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.quoting import quote_names
 from modelcheck.source.span import NO_SPAN
 
 _MAX_UNROLLED_BINDINGS: Final = 64
 """In a counter system, an action with at most this many bindings gets a transition for each."""
+
+_MAX_STATES: Final = 100_000
+"""The largest model whose bounds are taken from a search."""
 
 _COMPONENT_ADVICE: Final = "in what you give the component, or in a class that replaces it, "
 _BOUNDS_ADVICE: Final = (
@@ -52,10 +57,12 @@ def encode_spec(
     deadline: Deadline,
     *,
     as_counters: bool = False,
+    may_narrow: bool = True,
 ) -> ProofContext:
     """Encode a spec and its assumptions, with the constants in `for_all` symbolic.
 
-    With `as_counters`, integers are z3 Ints even if no constant is symbolic.
+    With `as_counters`, integers are z3 Ints even if no constant is symbolic.  With `may_narrow`,
+    a spec that has no other encoding gets the bounds of its reachable states.
 
     Raises: `ConfigError` if the assumptions are contradictory (MC355), the spec is not encodable
     (MC356), or a constant cannot be symbolic (MC340 to MC346); `CancelledError` and
@@ -63,7 +70,10 @@ def encode_spec(
     """
     # A `KeyboardInterrupt` raised in a z3 destructor is lost, so the deadline reports it.
     with reporting_encoding_errors(spec), current_latch().deferred():
-        system = _encode_transition_system(spec, for_all, deadline, as_counters=as_counters)
+        if may_narrow and not for_all and not as_counters:
+            system = _encode_at_fixed_size(spec, deadline)
+        else:
+            system = _encode_transition_system(spec, for_all, deadline, as_counters=as_counters)
     # With concrete constants the assumptions hold, or this is a variant that may break them.
     assumptions = system.assumption if for_all else True
     context = ProofContext(Unrolling(system), assumptions, deadline)
@@ -77,6 +87,17 @@ def encode_spec(
         named = ", ".join(f"`{claim.claim.name}`" for claim in claims)
         raise ConfigError(ContradictoryAssumptions(", ".join(for_all), spec.spec, named))
     return context
+
+
+def encode_within(spec: PreparedSpec, states: Sequence[State], deadline: Deadline) -> ProofContext:
+    """Encode a spec over bit-vectors, within the exact bounds of `states`.
+
+    A proof in this context is void unless `evaluation` is proved in it too.
+    Raises: as `encode_spec` does.
+    """
+    with reporting_encoding_errors(spec), current_latch().deferred():
+        system = finite_fields.encode_bounded(_narrow(spec, states).normal, deadline)
+    return ProofContext(Unrolling(system), assumptions=True, deadline=deadline)
 
 
 @contextmanager
@@ -137,6 +158,37 @@ def _encode_transition_system(
         unknown,
         max_bindings=max_bindings,
         check_cancelled=deadline.check_cancelled,
+    )
+
+
+def _encode_at_fixed_size(spec: PreparedSpec, deadline: Deadline) -> SymbolicSystem:
+    """Encode within inductive bounds, or else within those of the reachable states."""
+    module = spec.loaded.module
+    model = (spec.parameters, module.fields, *(claim.name for claim in module.claims))
+    if model not in spec.enumerations.narrowed:
+        try:
+            return finite_fields.encode_with_inferred_bounds(_normalise_spec(spec), deadline)
+        except (EncodingError, TooWideError):
+            if not can_enumerate(spec) or not reachable_states(spec, deadline, _MAX_STATES):
+                raise
+    spec.enumerations.narrowed.add(model)  # `EncodingLimits` now requires `evaluation`
+    return finite_fields.encode_bounded(reachable_bounds(spec, deadline).normal, deadline)
+
+
+def can_enumerate(spec: PreparedSpec) -> bool:
+    """Return whether no step has a range so long that a search would seem to hang."""
+    normal = _normalise_spec(spec)
+    return all(map(is_quick, (normal.init, *normal.actions)))
+
+
+def reachable_bounds(spec: PreparedSpec, deadline: Deadline) -> finite_fields.FiniteFields:
+    """Return the exact bounds of the reachable states, or of no state if there are too many."""
+    return _narrow(spec, reachable_states(spec, deadline, _MAX_STATES) or ())
+
+
+def _narrow(spec: PreparedSpec, states: Sequence[State]) -> finite_fields.FiniteFields:
+    return finite_fields.FiniteFields(
+        _normalise_spec(spec), bounds_integers=True, states=tuple(states), is_narrow=True
     )
 
 
