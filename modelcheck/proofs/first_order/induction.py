@@ -18,6 +18,7 @@ from modelcheck.limits import Deadline
 from modelcheck.proofs.first_order import model_finding
 from modelcheck.proofs.first_order.index_instantiation import IndexModelFinder
 from modelcheck.proofs.first_order.native_instantiation import NativeRefuter
+from modelcheck.proofs.first_order.values import SymbolicInt
 from modelcheck.proofs.first_order.verification_conditions import (
     MANY_INVARIANTS,
     Query,
@@ -26,7 +27,7 @@ from modelcheck.proofs.first_order.verification_conditions import (
 )
 from modelcheck.proofs.induction.k_induction import EVALUATION
 from modelcheck.proofs.smt.solver import SolverAnswer, Unknown, Unsat
-from modelcheck.proofs.smt.terms import Formula, conj_all, neg, z3
+from modelcheck.proofs.smt.terms import Formula, conj_all, int_value_in, neg, z3
 from modelcheck.semantics.results.proof import CardinalityAxiom, Hints
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import InternalError
@@ -62,6 +63,8 @@ class NotInductive:
     """There is a counterexample to induction at these sort sizes; it may be unreachable."""
 
     sizes: Mapping[str, int]
+    constants: Mapping[str, int] = field(default_factory=dict, compare=False)
+    """Its values of the symbolic integer constants, including derived ones."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -262,7 +265,12 @@ class InductionProver:
         if isinstance(answer, Unknown):
             return answer
         sorts = [name for name in finder.elements if name != str(z3.IntSort())]
-        return NotInductive({sort: finder.sort_size(sort, answer.model) for sort in sorts})
+        constants = {
+            name: int_value_in(answer.model, value.value)
+            for name, value in self.conditions.spec.constants.items()
+            if isinstance(value, SymbolicInt) and not isinstance(value.value, int)
+        }
+        return NotInductive({x: finder.sort_size(x, answer.model) for x in sorts}, constants)
 
     def _make_finder(
         self,

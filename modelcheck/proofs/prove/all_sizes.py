@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
+from itertools import islice
 from typing import Final, TypeAlias
 
 from modelcheck.limits import CancelledError
@@ -46,7 +47,7 @@ from modelcheck.proofs.smt.cancellation import (
 )
 from modelcheck.proofs.smt.integers import TooWideError
 from modelcheck.proofs.strengthening.instances import Instance
-from modelcheck.proofs.strengthening.uniform_search import UniformSearch
+from modelcheck.proofs.strengthening.uniform_search import Cube, UniformSearch
 from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.proof import (
@@ -206,6 +207,8 @@ class _Growth:
         self._specs: dict[str, PreparedSpec | None] = {}
         self._instances: dict[str, Instance] = {}
         self._hopeless: set[str] = set()
+        self._variations: list[_Sizes] = []
+        """Sizes with other values of the integers, at which each round searches too."""
 
     @property
     def _claims(self) -> list[str]:
@@ -219,7 +222,8 @@ class _Growth:
     def search(self) -> None:
         trials, declared = self._trials, {**self._sorts, **self._integers}
         sizes = self._nearest(declared, dict.fromkeys(self._sorts, _FIRST_SIZE))
-        for other in (sizes, *self._neighbours(sizes)):
+        self._variations += self._corners(sizes)
+        for other in (sizes, *self._neighbours(sizes), *self._variations):
             if not self._is_finished and self._load(other):
                 self._sample(other)
         if self._is_finished or not self._load(sizes):
@@ -236,7 +240,7 @@ class _Growth:
                 return
             trials.report(f"inferring lemmas with {format_sizes(sizes)}")
             try:
-                self._hopeless |= search.strengthen(self._sample(sizes), self._claims)
+                self._strengthen(search, sizes)
             except CancelledError as error:
                 if error.reason not in {Reason.TIME, Reason.UNKNOWN}:
                     raise
@@ -245,18 +249,49 @@ class _Growth:
                 if error.reason is Reason.TIME:
                     raise
                 return
-            # Lemmas from the first size are often too weak, and a round is cheaper than a trial.
-            if is_later or self._is_finished or self._grow(sizes, {}) == sizes:
+            # Lemmas from the first size are often too weak, and a round is cheaper than a trial
+            # as long as there are few predicates.
+            is_plain = all(map(search.is_plain, search.lemmas)) and not self._variations
+            if is_later or not is_plain or self._is_finished or self._grow(sizes, {}) == sizes:
                 failures = self._try(search.print_lemmas())
             if self._is_finished:
                 return
+            known = len(self._variations)
             for failure in [*failures.values()][:_MAX_FAILURES_SAMPLED]:
-                if max(failure.values(), default=0) <= _MAX_SAMPLED_SIZE:
-                    self._add_samples(search, self._nearest(sizes, failure))
-            if search.candidates.keys() >= {*search.lemmas}:  # no lemma was false: some are missing
+                wanted = {name: failure[name] for name in sizes if name in failure}
+                if max(wanted.values(), default=0) <= _MAX_SAMPLED_SIZE:
+                    self._add_samples(search, other := self._nearest(sizes, wanted))
+                    if other not in self._variations and any(
+                        other[x] != sizes[x] for x in self._integers
+                    ):
+                        self._variations.append(other)
+            # No lemma was false, so some are missing.
+            if search.candidates.keys() >= {*search.lemmas} and known == len(self._variations):
                 sizes, smaller = self._grow(sizes, failures), sizes
                 if sizes == smaller:
                     return
+
+    def _strengthen(self, search: UniformSearch, sizes: _Sizes) -> None:
+        """Find lemmas that are inductive at `sizes` and at all variations."""
+        instances = [*dict.fromkeys(map(self._sample, (sizes, *self._variations)))]
+        kept, agreeing = list[Cube](), 0
+        for instance in instances * _MAX_ROUNDS:
+            self._hopeless |= search.strengthen(instance, self._claims, kept)
+            agreeing = agreeing + 1 if {*kept} == {*search.lemmas} else 1
+            kept = search.lemmas
+            if agreeing == len(instances) or self._is_finished:
+                return
+
+    def _corners(self, sizes: _Sizes) -> Iterator[_Sizes]:
+        """Yield for each integer the least sizes at which only it is positive.
+
+        Such an integer often limits a kind of fault, whose actions are disabled while it is 0.
+        """
+        lowest = self._nearest(sizes, dict.fromkeys(self._integers, 0))
+        for name in (x for x in self._integers if not lowest[x] and not sizes[x]):
+            counts = range(_FIRST_SIZE, _MAX_SAMPLED_SIZE)
+            grown = ({**lowest, name: 1, sort: n} for n in counts for sort in self._sorts)
+            yield from islice(filter(self._load, grown), 1)
 
     def _add_samples(self, search: UniformSearch, sizes: _Sizes) -> None:
         if (instance := self._sample(sizes)) not in search.tables:

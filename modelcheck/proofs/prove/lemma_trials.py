@@ -48,8 +48,12 @@ class Trial:
 
     @property
     def counterexample_sizes(self) -> Mapping[str, Mapping[str, int]]:
-        """For each claim or candidate with a counterexample to induction, its sizes by sort."""
-        return {name: x.sizes for name, x in self.results.items() if isinstance(x, NotInductive)}
+        """For each claim or candidate with a counterexample to induction, its parameters."""
+        return {
+            name: {**x.sizes, **x.constants}
+            for name, x in self.results.items()
+            if isinstance(x, NotInductive)
+        }
 
     def needed_by(self, *claims: str) -> tuple[InferredLemma, ...]:
         """Return the candidates that the proofs of these claims use, transitively."""

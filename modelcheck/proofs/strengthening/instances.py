@@ -23,8 +23,8 @@ from modelcheck.proofs.encoding.transition_system import EncodedClaim
 from modelcheck.proofs.encoding.unrolling import Unrolling
 from modelcheck.proofs.induction.k_induction import ProofContext
 from modelcheck.proofs.smt.terms import conj, conj_all, neg
+from modelcheck.proofs.strengthening import existentials, vocabulary
 from modelcheck.proofs.strengthening import predicate_templates as mining
-from modelcheck.proofs.strengthening import vocabulary
 from modelcheck.proofs.strengthening.predicate_templates import Template
 from modelcheck.proofs.strengthening.samples import Samples
 from modelcheck.proofs.values.algebra import EncodingError
@@ -43,7 +43,7 @@ class Instance:
         self, module: Typed, states: Sequence[State], deadline: Deadline, *, is_fixed: bool
     ) -> None:
         """Take samples, an initial one first.  If the size `is_fixed`, predicates name numbers."""
-        self.module, self.deadline = module, deadline
+        self.module, self.deadline, self.is_fixed = module, deadline, is_fixed
         self.normal = normalise(module)
         self.samples = Samples(self.module, states)
         first = max(map(_magnitude, states[0] if states else ()), default=0)
@@ -55,6 +55,47 @@ class Instance:
         types = {x.type: None for template in self.rich.values() for x in template.parameters}
         self.types = {vocabulary.variable_kind(type_): type_ for type_ in types}
         self.domains = {kind: enumerate_type(type_) for kind, type_ in self.types.items()}
+
+    @cached_property
+    def claimed(self) -> dict[str, Template]:
+        """The `any` and `all` within the claims."""
+        claims = (x for x, _ in vocabulary.conditions_of(replace(self.normal, actions=())))
+        return vocabulary.by_text(existentials.subformulas(claims, (ex.Quantified,)))
+
+    @cached_property
+    def bounds(self) -> dict[str, Template]:
+        """The limits on the sizes of sets that hold in every sample."""
+        candidates = existentials.bounds(self.normal, (self.plain | self._tested).values())
+        return vocabulary.by_text(
+            x
+            for x in candidates
+            if not x.parameters
+            and vocabulary.is_transparent(x.condition)
+            and self.truths(x) == [{True: self.samples.all_ones}]
+        )
+
+    @cached_property
+    def projections(self) -> dict[str, Template]:
+        """The projections of the relations, quorums of either, and the parts of the guards."""
+        relations = [*filter(existentials.is_relation, self.plain.values())]
+        projected = vocabulary.by_text(existentials.projections(relations))
+        counts = vocabulary.counts(self.quorums, [*relations, *projected.values()])
+        hull = mining.integer_parameter_hull(relations)
+        return projected | self._tested | vocabulary.by_text(counts, hull)
+
+    @cached_property
+    def quorums(self) -> vocabulary.Quorums:
+        """The tests of the sizes of sets in the guards and claims."""
+        return vocabulary.quorum_tests(self._conditions, is_rich=True)
+
+    @cached_property
+    def _tested(self) -> dict[str, Template]:
+        kinds = (ex.Quantified, ex.Compare, ex.Membership, ex.And, ex.Or)
+        return vocabulary.by_text(existentials.subformulas(self._conditions, kinds))
+
+    @cached_property
+    def _conditions(self) -> list[ex.Expr]:
+        return [condition for condition, _ in vocabulary.conditions_of(self.normal)]
 
     def _with_bounds(self, normal: NormalModule, *, bounds_integers: bool) -> NormalModule:
         fields = []

@@ -12,8 +12,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from functools import cached_property
-from itertools import islice, product
+from functools import cached_property, reduce
+from itertools import islice
+from operator import or_
 from typing import Final, NamedTuple
 
 from modelcheck.ir.values import Value
@@ -22,6 +23,9 @@ from modelcheck.proofs.strengthening.predicate_templates import Template
 from modelcheck.proofs.strengthening.samples import Samples
 from modelcheck.proofs.strengthening.vocabulary import variable_kind
 from modelcheck.semantics.packed_states import BitSlice
+
+ANY_VALUE: Final = -1
+"""In place of a variable or value of an atom: it is true if some value makes it so."""
 
 _MAX_CLAUSES: Final = 12
 _MAX_WORK: Final = 1_500_000
@@ -34,34 +38,57 @@ class SampleTable:
     """The truth of each predicate in the samples of one size, computed on demand."""
 
     samples: Samples
-    templates: Sequence[Template]
+    templates: list[Template]
     domains: Mapping[str, Sequence[Value]]
     """The values of each kind of variable.  Elsewhere a value is given by its index here."""
     _slices: dict[tuple[int, ...], BitSlice] = field(default_factory=dict)
 
     def truth(self, key: tuple[int, ...]) -> BitSlice:
         """Return where the template `key[0]` is true of the values `key[1:]`."""
-        if (states := self._slices.get(key)) is None:
+        if (states := self._slices.get(key)) is not None:
+            return states
+        if ANY_VALUE in key:
+            states = reduce(or_, map(self.truth, self.cases(key)), 0)
+        else:
             template = self.templates[key[0]]
             pairs = zip(template.parameters, key[1:], strict=True)
             locals_ = {x.name: self.domains[variable_kind(x.type)][index] for x, index in pairs}
             states = self.samples.evaluate(template.condition, locals_).get(True, 0)
-            self._slices[key] = states
+        self._slices[key] = states
         return states
+
+    def cases(self, key: tuple[int, ...]) -> list[tuple[int, ...]]:
+        """Return `key` with each value in place of its first `ANY_VALUE`."""
+        at = key.index(ANY_VALUE)
+        kind = variable_kind(self.templates[key[0]].parameters[at - 1].type)
+        return [(*key[:at], index, *key[at + 1 :]) for index in range(len(self.domains[kind]))]
 
     def find_example(
         self, literals: Sequence[tuple[OpenAtom, bool]], kinds: Mapping[int, str]
     ) -> tuple[dict[int, int], BitSlice] | None:
         """Return values for the variables in `kinds`, and the samples where the literals hold."""
-        for chosen in product(*(range(len(self.domains[kind])) for kind in kinds.values())):
-            values, states = dict(zip(kinds, chosen, strict=True)), self.samples.all_ones
-            for atom, polarity in literals:
+        order, values = [*kinds], {ANY_VALUE: ANY_VALUE}
+        # Backtracking: a literal is tested as soon as its variables have values.
+        ready: list[list[tuple[OpenAtom, bool]]] = [[] for _ in range(len(order) + 1)]
+        for literal in literals:
+            ready[max(map([ANY_VALUE, *order].index, literal[0].variables), default=0)].append(
+                literal
+            )
+
+        def search(depth: int, states: BitSlice) -> BitSlice:
+            for atom, polarity in ready[depth]:
                 truth = self.truth(atom.key(values))
                 if not (states := states & (truth if polarity else ~truth)):
-                    break
-            else:
-                return values, states
-        return None
+                    return 0
+            if depth == len(order):
+                return states
+            for index in range(len(self.domains[kinds[order[depth]]])):
+                values[order[depth]] = index
+                if found := search(depth + 1, states):
+                    return found
+            return 0
+
+        return (values, states) if (states := search(0, self.samples.all_ones)) else None
 
 
 class OpenAtom(NamedTuple):

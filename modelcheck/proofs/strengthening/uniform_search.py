@@ -12,10 +12,10 @@ et al., "ICE: a robust framework for learning invariants", CAV 2014.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
-from itertools import product
+from itertools import combinations, islice, product
 from typing import Final
 
 from modelcheck.ir import expr as ex
@@ -33,12 +33,13 @@ from modelcheck.proofs.smt.terms import (
     conj,
     conj_all,
     disj,
+    disj_all,
     int_value_in,
     is_true_in,
     neg,
     z3,
 )
-from modelcheck.proofs.strengthening import vocabulary
+from modelcheck.proofs.strengthening import existentials, vocabulary
 from modelcheck.proofs.strengthening.atoms import AtomTable, GroundPredicate
 from modelcheck.proofs.strengthening.generalisation import (
     BoundVariable,
@@ -51,7 +52,13 @@ from modelcheck.proofs.strengthening.instances import Instance
 from modelcheck.proofs.strengthening.lemma_printer import print_lemmas
 from modelcheck.proofs.strengthening.predicate_templates import Template
 from modelcheck.proofs.strengthening.samples import Samples
-from modelcheck.proofs.strengthening.separation import OpenAtom, SampleTable, Separator, set_bits
+from modelcheck.proofs.strengthening.separation import (
+    ANY_VALUE,
+    OpenAtom,
+    SampleTable,
+    Separator,
+    set_bits,
+)
 from modelcheck.semantics.results.proof import InferredLemma
 
 _MAX_LITERALS: Final = 6
@@ -72,6 +79,29 @@ class Cube:
     kinds: tuple[str, ...]
     literals: tuple[tuple[OpenAtom, bool], ...]
 
+    def miniscoped(self) -> tuple[list[tuple[OpenAtom, bool]], dict[int, str]]:
+        """Return the literals with `ANY_VALUE` where possible, and the remaining variables."""
+        uses = [x for atom, _ in self.literals for x in atom.variables]
+        negated = {x for atom, sign in self.literals if not sign for x in atom.variables}
+        kinds = {x: self.kinds[x] for x in uses if x in negated or uses.count(x) > 1}
+        return [
+            (OpenAtom(number, tuple(x if x in kinds else ANY_VALUE for x in variables)), sign)
+            for (number, variables), sign in self.literals
+        ], kinds
+
+    def splits(self) -> Iterator[Cube]:
+        """Yield the cubes in which a new variable takes over some uses of an element variable."""
+        uses = [x for atom, _ in self.literals for x in atom.variables]
+        for count, (variable, kind) in product((1, 2), enumerate(self.kinds)):
+            places = [at for at, x in enumerate(uses) if x == variable and kind != "int"]
+            for moved in combinations(places, count) if 2 * count <= len(places) else ():
+                renamed = (len(self.kinds) if at in moved else x for at, x in enumerate(uses))
+                literals = (
+                    (OpenAtom(number, (*islice(renamed, len(variables)),)), sign)
+                    for (number, variables), sign in self.literals
+                )
+                yield Cube((*self.kinds, kind), (*literals,))
+
 
 class UniformSearch:
     """The vocabulary, samples and candidate lemmas that all sizes share."""
@@ -80,17 +110,17 @@ class UniformSearch:
         """Use the predicates that all `instances` have; lemmas are printed for the first."""
         self.first = first = instances[0]
         self._partial = {shape for instance in instances for shape in instance.partial_dicts()}
-        shared = [
-            key
-            for key, template in first.rich.items()
-            if all(key in other.rich for other in instances)
-            and not vocabulary.is_redundant(
-                vocabulary.guard_lookups(template.condition, self._partial)
-            )
+        self._tiers: list[Callable[[Instance], Mapping[str, Template]]] = [
+            lambda x: x.plain | x.claimed | x.bounds,
+            lambda x: x.projections,
+            self._instantiate_joins,
+            lambda x: x.rich,
         ]
-        self._keys = sorted(shared, key=lambda key: key not in first.plain)
-        self._plain_count = sum(key in first.plain for key in shared)
-        self._is_rich = False
+        """The sources of predicates.  Each is added only when those before it have failed."""
+        if first.is_fixed:
+            self._tiers[:-1] = [lambda x: x.plain]
+        self._shared: list[dict[str, Template]] = []
+        """The predicates that each tier in use has added."""
         self.tables: dict[Instance, SampleTable] = {}
         self.candidates: dict[Cube, Lemma] = {}
         """The lemmas that are not retracted, oldest first."""
@@ -101,37 +131,70 @@ class UniformSearch:
         self.needed_by: dict[str, list[Cube | str]] = {}
         for instance in instances:
             self.add_samples(instance)
+        self._add_tier()
+
+    def _add_tier(self) -> None:
+        """Append the next predicates, so that the cubes found so far keep their indexes."""
+        mined = {x: self._tiers[len(self._shared)](x) for x in self.tables}
+        added = {
+            key: template
+            for key, template in mined[self.first].items()
+            if not any(key in earlier for earlier in self._shared)
+            and all(key in other for other in mined.values())
+            and not vocabulary.is_redundant(self._guard(template).condition)
+        }
+        self._shared.append(added)
+        for instance, table in self.tables.items():
+            table.templates.extend(self._guard(mined[instance][key]) for key in added)
+
+    def _guard(self, template: Template) -> Template:
+        return replace(
+            template, condition=vocabulary.guard_lookups(template.condition, self._partial)
+        )
+
+    def _instantiate_joins(self, instance: Instance) -> Mapping[str, Template]:
+        templates, quorums = self.tables[instance].templates, instance.quorums
+        return vocabulary.by_text(x for y in self._joins for x in y.instantiate(templates, quorums))
+
+    @cached_property
+    def _joins(self) -> list[existentials.Join]:
+        return existentials.choose_joins([*self.tables.values()], self.first.quorums)
 
     def add_samples(self, instance: Instance) -> None:
         """Let later lemmas hold in the samples of `instance` too."""
-        templates = []
-        for key in self._keys:
-            found = instance.rich.get(key) or replace(self.first.rich[key], condition=_FALSE)
-            guarded = vocabulary.guard_lookups(found.condition, self._partial)
-            templates.append(replace(found, condition=guarded))
-        table = self.tables[instance] = SampleTable(instance.samples, templates, instance.domains)
+        table = self.tables[instance] = SampleTable(instance.samples, [], instance.domains)
+        for tier, shared in zip(self._tiers, self._shared, strict=False):
+            mined = tier(instance)
+            for key, template in shared.items():
+                table.templates.append(
+                    self._guard(mined.get(key) or replace(template, condition=_FALSE))
+                )
         self.candidates = {
             cube: cause for cube, cause in self.candidates.items() if not _is_seen(cube, table)
         }
 
-    def strengthen(self, instance: Instance, claims: Sequence[str]) -> set[str]:
+    def strengthen(
+        self, instance: Instance, claims: Sequence[str], kept: Sequence[Cube] = ()
+    ) -> set[str]:
         """Find lemmas that make `claims` inductive at one size; return those that remain open.
 
+        The lemmas `kept`, which other sizes need, are made inductive too, or else retracted.
         Requires: the samples of `instance` were added.
         Raises: as `Instance.encode` does; `KeyboardInterrupt`.
         """
-        templates = self.tables[instance].templates
-        # The plain predicates are a prefix of the templates, so the cubes found with them keep
-        # their indexes when the rest is added.
-        if not self._is_rich:
-            if not _Round(self, instance, templates[: self._plain_count]).run(claims):
-                return set()
-            self._is_rich = True
-        return _Round(self, instance, templates).run(claims)
+        while True:
+            unproved = _Round(self, instance, self.tables[instance].templates).run(claims, kept)
+            if not unproved or len(self._shared) == len(self._tiers):
+                return unproved
+            self._add_tier()
+            # A long clause is most likely a poor substitute for a predicate that was missing.
+            for cube in [*self.candidates]:
+                if len(cube.literals) > _SHORT_CLAUSE and not instance.is_fixed:
+                    del self.candidates[cube]
 
     def is_plain(self, cube: Cube) -> bool:
         """Return whether a cube has none of the predicates that are tried only after a failure."""
-        return all(atom.template < self._plain_count for atom, _ in cube.literals)
+        return all(atom.template < len(self._shared[0]) for atom, _ in cube.literals)
 
     def print_lemmas(self, claim: str | None = None) -> tuple[InferredLemma, ...]:
         """Return the source of the lemmas that one claim, or any, needed at the last size."""
@@ -186,7 +249,7 @@ def _with_history_call(template: Template) -> Template:
 
 
 def _is_seen(cube: Cube, table: SampleTable) -> bool:
-    return table.find_example(cube.literals, dict(enumerate(cube.kinds))) is not None
+    return table.find_example(*cube.miniscoped()) is not None
 
 
 class _Round:
@@ -247,14 +310,21 @@ class _Round:
         self._supports = {x: used for x, used in supports if x != name and name not in used}
 
     def _to_goal(self, cube: Cube) -> Goal:
-        domains = (range(len(self._instance.domains[kind])) for kind in cube.kinds)
+        literals, kinds = cube.miniscoped()
+        domains = (range(len(self._instance.domains[kind])) for kind in kinds.values())
+        bindings = (
+            dict(zip((ANY_VALUE, *kinds), x, strict=True)) for x in product([ANY_VALUE], *domains)
+        )
         formula = conj_all(
-            neg(conj_all(self._literal(atom.key(values), sign) for atom, sign in cube.literals))
-            for values in product(*domains)
+            neg(conj_all(self._literal(atom.key(values), sign) for atom, sign in literals))
+            for values in bindings
         )
         return Goal(f"lemma {cube}", formula)
 
     def _literal(self, key: tuple[int, ...], polarity: bool) -> Formula:
+        if ANY_VALUE in key:
+            cases = self._search.tables[self._instance].cases(key)
+            return disj_all(self._literal(x, polarity) for x in cases)
         formula = self._formulas.get(key, not polarity)
         return formula if polarity else neg(formula)
 
@@ -263,14 +333,14 @@ class _Round:
         roots: list[Cube | str] = [name for name in claims if name in self._goals]
         return [*depth_first(roots, lambda name: self._supports.get(name, ()))]
 
-    def run(self, claims: Sequence[str]) -> set[str]:
-        budget = _MAX_COUNTEREXAMPLES
+    def run(self, claims: Sequence[str], kept: Sequence[Cube]) -> set[str]:
+        budget, roots = _MAX_COUNTEREXAMPLES, [*claims, *kept]
         try:
             # `_supports` has the unsat core of each hypothesis that is relatively inductive.  Only
             # what the claims reach through these cores needs a proof, so a poor guess that no core
             # cites costs no further query.  When nothing is pending, that set is closed under
             # support, and therefore inductive.
-            while pending := [x for x in self._needed(claims) if x not in self._supports]:
+            while pending := [x for x in self._needed(roots) if x not in self._supports]:
                 # Only counterexamples count against the budget.
                 budget -= not self._prove(pending[0])
                 if not budget:
@@ -278,7 +348,7 @@ class _Round:
             return {*claims} - self._goals.keys()
         finally:
             self._search.needed_by = {name: self._needed([name]) for name in claims}
-            found = self._needed(claims)
+            found = self._needed(roots)
             if not self._supports.keys() >= {*claims, *found}:  # keep a start for the user
                 found += filter(self._search.is_plain, self._search.candidates)
             self._search.lemmas = [x for x in dict.fromkeys(found) if isinstance(x, Cube)]
@@ -398,6 +468,8 @@ class _Atoms:
         ground = {GroundPredicate(key[0], (), formulas[key], 0): at for at, key in enumerate(keys)}
         self._indexes = {x: at for x, at in ground.items() if not isinstance(x.formula, bool)}
         self._rigid = sum(1 << at for x, at in ground.items() if isinstance(x.formula, bool))
+        bounds = () if instance.is_fixed else {*instance.bounds.values()}
+        self._bounds = sum(1 << at for at, key in enumerate(keys) if templates[key[0]] in bounds)
         self._lifter = Lifter(context, AtomTable(templates, 0, {}, (*self._indexes,), frozenset()))
         at = context.unrolling.at_frame
         self._lifter.solver.add(*(at(formula, 0) for formula in context.state_invariants))
@@ -412,6 +484,8 @@ class _Atoms:
     def separate(self, cti: CounterexampleToInduction) -> list[Cube]:
         """Return cubes that contain the pre-state and no sample, cheapest first."""
         truth = int_value_in(cti.model, self._truth)
+        if found := self._cubes(truth, self._bounds, 1):
+            return found
         lifted = unwrap_or_cancel(self._lifter.lift(cti))
         allowed = self._rigid | sum(1 << self._indexes[atom] for atom, _ in lifted)
         everything = (1 << len(self._costs)) - 1
@@ -419,7 +493,14 @@ class _Atoms:
         length = len(found[0].literals) if found else _MAX_LITERALS + 1
         if length > _SHORT_CLAUSE and allowed != everything:
             found = self._cubes(truth, everything, length - 1) or found
-        return found
+        return [*map(self._generalise, found[:1])]
+
+    def _generalise(self, cube: Cube) -> Cube:
+        """Split variables while the samples allow: in a small model, elements coincide by chance."""
+        for split in cube.splits():
+            if not any(_is_seen(split, table) for table in self.separator.tables):
+                return self._generalise(split)
+        return cube
 
     def _cubes(self, truth: int, allowed: int, max_length: int) -> list[Cube]:
         def cost(indexes: Sequence[int]) -> float:

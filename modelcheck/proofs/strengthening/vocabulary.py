@@ -13,7 +13,7 @@ import re
 from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import combinations_with_replacement, product
-from typing import Final
+from typing import Final, TypeAlias
 
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
@@ -30,12 +30,16 @@ from modelcheck.proofs.strengthening.predicate_templates import Template, value_
 from modelcheck.semantics.history_vocabulary import PROOF_ONLY_FIELDS
 from modelcheck.semantics.interpreter.domains import enumerate_type
 
+Quorums: TypeAlias = Sequence[tuple[Expr, ty.SortType]]
+"""Tests of a count, each with the sort that it counts."""
+
 _MAX_PARAMETERS: Final = 4
 """The limit for a comparison of two terms."""
 _MAX_NODES: Final = 80
 _MAX_LIST_ITEMS: Final = 3
 _OPAQUE_NODES: Final = (ex.Fold, ex.MapComprehension, ex.OneOf, ex.Happened, ex.Possible, ex.Call)
 _PATH_NODES: Final = (ex.FieldRead, ex.Lookup, ex.Attribute, ex.Local)
+_COUNT: Final = ex.Local("the count", ty.INT)
 _EQ, _LT = ex.Relation.EQ, ex.Relation.LT
 
 
@@ -62,14 +66,14 @@ def mine_vocabulary(
     fields = [ex.FieldRead(x.name, old=False, type=x.type) for x in normal.module.fields]
     parts = [part for field in fields for part in _parts(_Term(field))]
     stored = [x for part in parts for x in _part_templates(part)]
-    conditions = [*_conditions(normal)]
+    conditions = [*conditions_of(normal)]
     tested = [x for condition in conditions for x in mining.atom_templates(*condition)]
     terms = [part for part in parts if isinstance(part.expr.type, ty.IntType | ty.SortType)]
     terms += [term for template in tested for term in _compared_terms(template)]
     terms += [
         replace(part, expr=ex.Size(part.expr))
         for part in parts
-        if isinstance(part.expr.type, ty.ListType) or (is_rich and _counted_sort(part.expr))
+        if isinstance(part.expr.type, ty.ListType) or (is_rich and _element_sort(part.expr))
     ]
     literals = (x for condition, _ in conditions for x in walk(condition))
     numbers = {0, *numbers, *(x.value for x in literals if _is_number(x) and is_rich)}  # pyrefly: ignore
@@ -85,16 +89,23 @@ def mine_vocabulary(
     ]
     templates = [*stored, *_comparisons([*terms, *map(_Term, constants)]), *tested]
     templates += mining.constant_table_templates(normal)
-    templates += _counts([condition for condition, _ in conditions], stored, is_rich=is_rich)
+    templates += counts(quorum_tests((x for x, _ in conditions), is_rich=is_rich), stored)
     templates += [x for template in stored for x in _projections(template, is_rich=is_rich)]
-    vocabulary: dict[str, Template] = {}
-    for template in (x for general in templates for x in _specialise(general, hull)):
-        sorts = [variable_kind(parameter.type) for parameter in template.parameters]
+    return {
+        key: x
+        for key, x in by_text(templates, hull).items()
+        if hull in types or not _integer_parameters(x)
         # A quantifier over the order alone is much harder to prove than comparisons.
-        is_hard = template.is_rigid and template.generator_count and not is_rich
-        has_domains = hull in types or not _integer_parameters(template)
-        if _is_usable(template) and has_domains and not is_hard:
-            vocabulary.setdefault(f"{show_expr(template.condition)} {sorts}", template)
+        if is_rich or not (x.is_rigid and x.generator_count)
+    }
+
+
+def by_text(templates: Iterable[Template], hull: ty.IntType = ty.INT) -> dict[str, Template]:
+    """Return the usable templates in canonical form, with integer parameters of type `hull`."""
+    vocabulary: dict[str, Template] = {}
+    for template in filter(_is_usable, (x for y in templates for x in _specialise(y, hull))):
+        sorts = [variable_kind(parameter.type) for parameter in template.parameters]
+        vocabulary.setdefault(f"{show_expr(template.condition)} {sorts}", template)
     return vocabulary
 
 
@@ -300,11 +311,12 @@ def _projections(template: Template, *, is_rich: bool) -> Iterator[Template]:
         for parameter in parameters:
             if isinstance(parameter.type, ty.SortType):
                 yield Template(
-                    ex.Quantified(ex.Quantifier.ANY, condition, _over(parameter)), parameters
+                    ex.Quantified(ex.Quantifier.ANY, condition, over(parameter)), parameters
                 )
 
 
-def _over(parameter: Parameter, *conditions: Expr) -> tuple[ex.Generator]:
+def over(parameter: Parameter, *conditions: Expr) -> tuple[ex.Generator]:
+    """Return the generator `for parameter in Sort if conditions`."""
     sort = ex.Domain(parameter.type, ty.IterableType(parameter.type, ordered=False))  # pyrefly: ignore
     return (ex.Generator((parameter.name,), unpack=False, iterable=sort, conditions=conditions),)
 
@@ -335,7 +347,7 @@ def bind_integers(tests: Sequence[Expr], names: set[str]) -> Expr | None:
         if not reads(pattern) - values.keys():
             matches.append(ex.Compare(_EQ, place, pattern))
             continue
-        if isinstance(place.type, ty.UnionType):
+        if isinstance(place.type, ty.UnionType) and place.type != pattern.type:
             matches.append(ex.IsInstance(place, (pattern.type,)))
         narrowed = ex.Narrow(place, pattern.type)
         if isinstance(pattern, ex.MakeRecord):
@@ -359,7 +371,7 @@ def bind_integers(tests: Sequence[Expr], names: set[str]) -> Expr | None:
 # Predicates from guards and claims
 
 
-def _conditions(normal: NormalModule) -> Iterator[tuple[Expr, tuple[Parameter, ...]]]:
+def conditions_of(normal: NormalModule) -> Iterator[tuple[Expr, tuple[Parameter, ...]]]:
     """Yield the inlined claims, guards and tests; a choice counts as a parameter."""
     for claim in normal.claims:
         if claim.kind.is_safety and claim.kind is not ClaimKind.ASSUME:
@@ -373,7 +385,9 @@ def _conditions(normal: NormalModule) -> Iterator[tuple[Expr, tuple[Parameter, .
             for node in walk(expr):
                 if isinstance(node, ex.Conditional):
                     yield node.test, parameters
-                elif isinstance(node, ex.Subsets):
+                elif isinstance(node, ex.Subsets) and node.minimum != ex.Literal(
+                    0, node.minimum.type
+                ):
                     chosen = ex.Local("chosen", node.type.element)
                     yield ex.Compare(ex.Relation.GE, ex.Size(chosen), node.minimum), ()
             if not isinstance(clause, Bind):
@@ -405,7 +419,7 @@ def _compared_terms(template: Template) -> Iterator[_Term]:
                 yield _renumber(_Term(side, template.parameters), "_")
 
 
-def _counted_sort(collection: Expr) -> ty.SortType | None:
+def _element_sort(collection: Expr) -> ty.SortType | None:
     match collection.type:
         case ty.SetType(ty.SortType() as sort) | ty.MapType(ty.SortType() as sort):
             return sort
@@ -413,23 +427,48 @@ def _counted_sort(collection: Expr) -> ty.SortType | None:
             return None
 
 
-def _counts(
-    conditions: Iterable[Expr], stored: Sequence[Template], *, is_rich: bool
-) -> Iterator[Template]:
-    """Apply each test of the size of a chosen set to the elements that satisfy a predicate."""
+def counted_sort(node: object) -> ty.SortType | None:
+    """Return the sort of which `node` counts some elements, if it does."""
+    match node:
+        case ex.Size(ex.ListComprehension(_, (first,))) | ex.Sum(ex.ListComprehension(_, (first,))):
+            element = getattr(first.iterable.type, "element", None)
+            return element if isinstance(element, ty.SortType) else None
+        case ex.Size(operand):
+            return _element_sort(operand)
+        case _:
+            return None
+
+
+def quorum_tests(conditions: Iterable[Expr], *, is_rich: bool) -> Quorums:
+    """Return the tests of the size of a chosen set, or with `is_rich` of any, with its sort."""
+    shapes: list[tuple[Expr, ty.SortType]] = []
     for test in dict.fromkeys(x for x in walk(*conditions) if isinstance(x, ex.Compare)):
-        for size in (x for x in walk(test) if isinstance(x, ex.Size)):
-            sort, count = _counted_sort(size.operand), ex.Local("the count", ty.INT)
-            shape = rewrite(test, lambda x, size=size, count=count: count if x == size else x)
-            is_closed = {*free_variables(shape)} == {count} and not _reads_state(shape)
-            if sort is None or not is_closed or (_reads_state(size) and not is_rich):
-                continue
-            for template in stored:
-                for voter in (x for x in template.parameters if x.type == sort):
-                    element, condition = ex.Local(voter.name, sort), template.condition
-                    voters = ex.SetComprehension(element, _over(voter, condition), ty.SetType(sort))
-                    counted = rename(shape, {}, {count.name: ex.Size(voters)})
-                    yield Template(counted, template.parameters)
+        for size in (x for x in walk(test) if isinstance(x, ex.Size | ex.Sum)):
+            shape = rewrite(test, lambda x, size=size: _COUNT if x == size else x)
+            is_closed = {*free_variables(shape)} == {_COUNT} and not _reads_state(shape)
+            if (sort := counted_sort(size)) and is_closed and (is_rich or not _reads_state(size)):
+                shapes.append((shape, sort))
+    return [*dict.fromkeys(shapes)]
+
+
+def counts(
+    quorums: Quorums, predicates: Iterable[Template], free: Container[str] = ()
+) -> Iterator[Template]:
+    """Apply each quorum test to the values of a parameter, not `free`, that satisfy a predicate."""
+    for (shape, sort), template in product(quorums, predicates):
+        for voter in (x for x in template.parameters if x.type == sort and x.name not in free):
+            counted = rename(shape, {}, {_COUNT.name: count_of(template.condition, voter)})
+            yield Template(counted, template.parameters)
+
+
+def count_of(condition: Expr, voter: Parameter) -> Expr:
+    """Return the number of values of `voter`, an element of a sort, that satisfy `condition`."""
+    element, type_ = ex.Local(voter.name, voter.type), ty.SetType(voter.type)
+    match condition:
+        case ex.Membership(ex.Local(), ex.FieldRead() as field) if field.type == type_:
+            return ex.Size(field)
+        case _:
+            return ex.Size(ex.SetComprehension(element, over(voter, condition), type_))
 
 
 # Partial dicts
