@@ -419,6 +419,13 @@ def _three_set_axioms(sort_model: _SortModel) -> Iterator[AxiomInstance]:
 _SCHEMAS: Final = (_pigeonhole_axioms, _difference_axioms, _three_set_axioms, _witness_axioms)
 
 
+def bonferroni_axiom(in_: Sequence[CountedSet], out: Sequence[CountedSet]) -> AxiomInstance:
+    """Return that some element is in all of `in_` and none of `out`, if their sizes force that."""
+    size = sort_size_constant(str((*in_, *out)[0].sort))
+    excluded = sum(size - set_.size for set_ in in_) + sum(set_.size for set_ in out)
+    return _make_axiom_instance(size > excluded, [], in_, out)
+
+
 def _make_axiom_instance(
     premise: Formula,
     besides: Sequence[Term],

@@ -15,6 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from itertools import product
 from typing import Final, TypeAlias
 
@@ -22,6 +23,7 @@ from modelcheck.limits import Deadline
 from modelcheck.proofs.first_order import cardinality
 from modelcheck.proofs.first_order.environment import CardinalityDefinition
 from modelcheck.proofs.first_order.signature import sort_size_constant
+from modelcheck.proofs.first_order.venn_regions import EmptyRegions
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.solver import Sat, SolverAnswer, Unknown, Unsat, check_with_deadline
 from modelcheck.proofs.smt.terms import Formula, Term, z3
@@ -30,6 +32,8 @@ from modelcheck.semantics.results.verdict import Reason
 
 _MAX_ANONYMOUS_ELEMENTS: Final = 3
 """Models with at most this many unnamed elements are tried before larger ones."""
+_FEW_SETS: Final = 2
+"""With more counted sets than this, the axioms about empty regions come first."""
 _RESOURCE_LIMIT: Final = 5_000_000
 """z3's effort for one search.  Beyond it the universe has grown too large, and a restart is better.
 
@@ -183,6 +187,16 @@ def bound_variables(node: NnfFormula) -> Iterator[Term]:
         yield from (variable for part in node.operands for variable in bound_variables(part))
 
 
+def _to_z3(node: NnfFormula) -> Formula:
+    match node:
+        case QuantifierFree(formula):
+            return formula
+        case Junction(parts, is_conjunction=is_all):
+            return (smt.conj_all if is_all else smt.disj_all)(map(_to_z3, parts))
+        case Quantified(is_universal=is_all, z3_formula=formula):
+            return formula if formula.is_forall() is is_all else smt.neg(formula)
+
+
 def _has_cardinalities(node: NnfFormula) -> bool:
     """Return whether the formula contains a cardinality term."""
     match node:
@@ -246,6 +260,8 @@ class ModelFinder:
     counted_sets: list[cardinality.CountedSet] = field(default_factory=list[cardinality.CountedSet])
     axioms: set[CardinalityAxiom] = field(default_factory=set[CardinalityAxiom])
     """The axioms that imply everything asserted about cardinalities."""
+    problem: list[NnfFormula] = field(default_factory=list[NnfFormula])
+    """All formulas and hypotheses, as guidance for the choice of axioms."""
 
     def assert_formula(self, formula: NnfFormula, guard: Formula) -> None:
         """Assert `guard => formula`."""
@@ -376,7 +392,10 @@ class ModelFinder:
             if not self._is_true(formula, model, ())
         ]
         if not violated:
-            instances = cardinality.violated_axioms(
+            instances = []
+            if len(self.counted_sets) > _FEW_SETS:
+                instances = self._regions.violated_axioms(self.counted_sets, model)
+            instances = instances or cardinality.violated_axioms(
                 self.counted_sets, self.elements, model, self.first_schema
             )
             for instance in instances:
@@ -399,6 +418,10 @@ class ModelFinder:
         bound = (x for formula in self.lazy_hypotheses.values() for x in bound_variables(formula))
         unseen = {str(x.sort()): x for x in bound if str(x.sort()) not in self.elements}
         return bool(self._add_skolem_constants([*unseen.values()]))
+
+    @cached_property
+    def _regions(self) -> EmptyRegions:
+        return EmptyRegions(map(_to_z3, self.problem), self.deadline)
 
     def _is_true(self, node: NnfFormula, model: Term, pairs: Pairs) -> bool:
         """Evaluate `node` in `model`, with quantifiers ranging over the named elements."""
@@ -601,8 +624,10 @@ def make_model_finder(
     finder = kind(deadline, converter, attempt, cardinalities=cardinalities)
     # The order of the hypotheses steers the search.
     finder.lazy_hypotheses = dict((*items[rotation:], *items[:rotation]))
-    for formula in formulas:
-        finder.assert_formula(converter.convert(formula), True)
+    finder.problem += hypotheses.values()
+    for formula in map(converter.convert, formulas):
+        finder.problem.append(formula)
+        finder.assert_formula(formula, True)
     return finder
 
 
