@@ -198,7 +198,9 @@ class _Growth:
         self._tried = {frozenset[str]()}
         self._deadline = time_share(trials.deadline, _ROUNDS_TIME_FRACTION)
         module = trials.spec.loaded.module
-        self._sorts = {name: x.size for name, x in sorts_among(module, trials.for_all).items()}
+        # In the order of declaration, so that the order in `--for-all` does not matter.
+        names = tuple(name for name, _ in module.parameters if name in trials.for_all)
+        self._sorts = {name: x.size for name, x in sorts_among(module, names).items()}
         self._integers = {
             name: value
             for name, value in module.parameters

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from collections import Counter, defaultdict
 from collections.abc import Sequence
+from functools import partial
 from itertools import islice
+from math import prod
 from random import Random
 from typing import Final
 
-from modelcheck.engines.model import StepError, Transition
+from modelcheck.engines.model import StepError
 from modelcheck.engines.python.choice_enumeration import (
     ChoiceEnumerator,
     InternedState,
@@ -23,6 +26,9 @@ from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.trace import State
 
 _WALK_STEPS: Final = 700
+_SKEWED_STEPS: Final = 6000
+_REWEIGHT_PROBABILITY: Final = 0.1
+_ARGUMENT_WEIGHTS: Final = (0.02, 1.0, 1.0)
 _MAX_INITIAL_STATES: Final = 256
 _MAX_INIT_RUNS: Final = 2000
 _WALK_LENGTHS: Final = (10, 25, 60)
@@ -34,17 +40,15 @@ _ACTION_WEIGHTS: Final = (0.05, 0.3, 1.0, 1.0)
 def sample_instance(program: Program, deadline: Deadline, *, is_fixed: bool = False) -> Instance:
     """Return a model with samples; twice as many if no other size will be sampled."""
     states = walk_states(program, _WALK_STEPS * (1 + is_fixed), deadline.check_cancelled)
-    return Instance(program.module, states, deadline, is_fixed=is_fixed)
+    more = None if is_fixed else partial(_skewed_instance, program, deadline)
+    return Instance(program.module, states, deadline, is_fixed=is_fixed, resample=more)
 
 
 def walk_states(program: Program, steps: int, check_cancelled: CancellationCheck) -> list[State]:
     """Return the distinct states on and beside seeded random walks of `steps` steps in all."""
     system, random = TransitionSystem(program), Random(0)  # noqa: S311  # reproducible
     with use_context(system.context):
-        starts = system.initial_transitions_if_few(_MAX_INITIAL_STATES) or _random_starts(
-            system, random
-        )
-        initial = [state for *_, state in starts if not isinstance(state, StepError)]
+        initial = _initial_states(system, random)
         seen = dict.fromkeys(initial)
         while steps > 0 and initial:
             state = random.choice(random.choice((initial, [*seen])))
@@ -52,7 +56,7 @@ def walk_states(program: Program, steps: int, check_cancelled: CancellationCheck
             for _ in range(random.choice(_WALK_LENGTHS)):
                 check_cancelled()
                 steps -= 1
-                transitions, partial = system.sample_successors(state, _RUNS_PER_ACTION, random)
+                transitions, incomplete = system.sample_successors(state, _RUNS_PER_ACTION, random)
                 random.shuffle(transitions)
                 targets: dict[int, InternedState] = {
                     action: target
@@ -63,17 +67,57 @@ def walk_states(program: Program, steps: int, check_cancelled: CancellationCheck
                 if targets:
                     odds = [weights[action] for action in targets]
                     (state,) = random.choices([*targets.values()], odds)
-                elif not partial:
+                elif not incomplete:
                     break
         return [*map(system.instances.to_values, seen)]
 
 
-def _random_starts(system: TransitionSystem, random: Random) -> list[Transition]:
-    """Return some of many initial transitions.  The first few would all share their first choices."""
-    first = next(system.initial_transitions())
+def _skewed_instance(program: Program, deadline: Deadline) -> Instance:
+    """Return a model with many more samples, from walks that also neglect some arguments.
+
+    They reach the states in which one node lags far behind, which uniform walks hardly do.
+    """
+    system, random = TransitionSystem(program), Random(1)  # noqa: S311  # reproducible
+    initial = _initial_states(system, random)
+    seen, path = dict.fromkeys(initial), list[InternedState]()
+    weights = defaultdict[object, float](partial(random.choice, _ARGUMENT_WEIGHTS))
     with use_context(_RandomChoices(system, random)):
-        runs = (system.initial_transition_for(()) for _ in range(_MAX_INIT_RUNS))
-        return [first, *islice(filter(None, runs), _MAX_INITIAL_STATES)]
+        for _ in range(_SKEWED_STEPS if initial else 0):
+            deadline.check_cancelled()
+            path = path or [random.choice(initial)]
+            transitions, _ = system.sample_successors(path[-1], _RUNS_PER_ACTION, random)
+            steps = [
+                x
+                for x in transitions
+                if not isinstance(x.target, StepError) and x.target not in path
+            ]
+            if not steps or len(path) > max(_WALK_LENGTHS):
+                del path[random.choice((0, random.randrange(len(path)))) :]
+                weights.clear()
+                continue
+            counts = Counter(x.action for x in steps)
+            odds = [
+                prod(weights[y] for y in (x.action, *map(repr, x.arguments))) / counts[x.action]
+                for x in steps
+            ]
+            path += (x.target for x in random.choices(steps, odds))
+            seen[path[-1]] = seen[random.choice(steps).target] = None
+            if random.random() < _REWEIGHT_PROBABILITY:
+                weights.clear()
+        states = [*map(system.instances.to_values, seen)]
+    return Instance(program.module, states, deadline, is_fixed=False)
+
+
+def _initial_states(system: TransitionSystem, random: Random) -> list[InternedState]:
+    """Return the initial states, or random ones: the first of many share their first choices."""
+    with use_context(system.context):
+        starts = system.initial_transitions_if_few(_MAX_INITIAL_STATES)
+        if starts is None:
+            starts = [next(system.initial_transitions())]
+            with use_context(_RandomChoices(system, random)):
+                runs = (system.initial_transition_for(()) for _ in range(_MAX_INIT_RUNS))
+                starts += islice(filter(None, runs), _MAX_INITIAL_STATES)
+    return [x.target for x in starts if not isinstance(x.target, StepError)]
 
 
 class _RandomChoices(ChoiceEnumerator):

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import combinations, permutations, product
+from itertools import combinations, pairwise, permutations, product
 from typing import Final
 
 from modelcheck.ir import expr as ex
@@ -36,13 +36,17 @@ _MAX_JOINS: Final = 150
 
 def subformulas(conditions: Iterable[Expr], kinds: tuple[type, ...]) -> Iterator[Template]:
     """Yield the nodes of these kinds that test the state, and whose free variables are elements."""
-    for node in dict.fromkeys(x for x in walk(*conditions) if isinstance(x, kinds)):
+    nodes = [x for x in walk(*conditions) if isinstance(x, kinds)]
+    # The operands of an inlined helper, such as `is_honest(p)`, are merged with their neighbours.
+    junctions = [x for x in nodes if isinstance(x, ex.And | ex.Or)]
+    nodes += (replace(x, operands=pair) for x in junctions for pair in pairwise(x.operands))
+    for node in dict.fromkeys(nodes):
         test = rewrite(node, _before_insertion)  # pyrefly: ignore
         free = {x.name: Parameter(x.name, x.type) for x in free_variables(test)}
         # The test that justifies a cast of anything but a bound variable may be outside the node.
         casts = ({y.name for y in free_variables(x)} for x in walk(test) if type(x) is ex.Narrow)
         if (
-            _fields(test)
+            fields_read(test)
             and all(isinstance(x.type, ty.SortType) for x in free.values())
             and not any(map(bound_names(test).isdisjoint, casts))
         ):
@@ -52,7 +56,7 @@ def subformulas(conditions: Iterable[Expr], kinds: tuple[type, ...]) -> Iterator
 def _before_insertion(expr: Expr) -> Expr:
     """Undo `votes.add(p)` in the test that follows it."""
     match expr:
-        case ex.SetBinary(ex.SetOp.UNION, left, ex.SetLiteral()) if _fields(left):
+        case ex.SetBinary(ex.SetOp.UNION, left, ex.SetLiteral()) if fields_read(left):
             return left
         case ex.Lookup(ex.Store(_, key, value), wanted) if key == wanted:
             return value
@@ -60,7 +64,8 @@ def _before_insertion(expr: Expr) -> Expr:
             return expr
 
 
-def _fields(expr: Expr) -> list[str]:
+def fields_read(expr: Expr) -> list[str]:
+    """Return the name of the field in each read of the state."""
     return [x.name for x in walk(expr) if isinstance(x, ex.FieldRead)]
 
 
@@ -68,7 +73,7 @@ def is_relation(template: Template) -> bool:
     """Return whether a predicate tests one part of the state, without quantifiers or sizes."""
     test = conjuncts(template.condition)[-1]
     has_size = any(isinstance(x, ex.Size) for x in walk(test))
-    return len(_fields(test)) == 1 and not template.generator_count and not has_size
+    return len(fields_read(test)) == 1 and not template.generator_count and not has_size
 
 
 # Bounds

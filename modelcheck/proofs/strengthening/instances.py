@@ -6,7 +6,7 @@ search: the lemmas are proved afterwards without them.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from itertools import product
@@ -15,6 +15,7 @@ from typing import Final
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
 from modelcheck.ir.module import NormalModule, Typed
+from modelcheck.ir.traversal import walk
 from modelcheck.ir.values import MapValue, Value, scalars_in
 from modelcheck.limits import Deadline
 from modelcheck.passes.normal_form import normalise
@@ -32,6 +33,7 @@ from modelcheck.proofs.values.bound_inference import infer_bounds
 from modelcheck.semantics.interpreter.domains import enumerate_type
 from modelcheck.semantics.trace import State
 
+_TESTS: Final = (ex.Quantified, ex.Compare, ex.Membership, ex.And, ex.Or)
 _HEADROOM: Final = 3
 """How far inferred bounds reach beyond the initial state."""
 
@@ -40,10 +42,18 @@ class Instance:
     """A model, with samples of its reachable states."""
 
     def __init__(
-        self, module: Typed, states: Sequence[State], deadline: Deadline, *, is_fixed: bool
+        self,
+        module: Typed,
+        states: Sequence[State],
+        deadline: Deadline,
+        *,
+        is_fixed: bool,
+        resample: Callable[[], Instance] | None = None,
     ) -> None:
         """Take samples, an initial one first.  If the size `is_fixed`, predicates name numbers."""
         self.module, self.deadline, self.is_fixed = module, deadline, is_fixed
+        self.resample = resample
+        """Returns the same model with many more samples, which takes seconds."""
         self.normal = normalise(module)
         self.samples = Samples(self.module, states)
         first = max(map(_magnitude, states[0] if states else ()), default=0)
@@ -58,9 +68,16 @@ class Instance:
 
     @cached_property
     def claimed(self) -> dict[str, Template]:
-        """The `any` and `all` within the claims."""
+        """The `any` and `all` within the claims, and their tests of one element."""
         claims = (x for x, _ in vocabulary.conditions_of(replace(self.normal, actions=())))
-        return vocabulary.by_text(existentials.subformulas(claims, (ex.Quantified,)))
+        searches = [x for x in walk(*claims) if isinstance(x, ex.Quantified)]
+        parts = existentials.subformulas(searches, _TESTS)
+        return vocabulary.by_text(
+            x
+            for x in parts
+            if isinstance(x.condition, ex.Quantified)
+            or (len(x.parameters) == 1 and not x.generator_count)
+        )
 
     @cached_property
     def bounds(self) -> dict[str, Template]:
@@ -90,8 +107,7 @@ class Instance:
 
     @cached_property
     def _tested(self) -> dict[str, Template]:
-        kinds = (ex.Quantified, ex.Compare, ex.Membership, ex.And, ex.Or)
-        return vocabulary.by_text(existentials.subformulas(self._conditions, kinds))
+        return vocabulary.by_text(existentials.subformulas(self._conditions, _TESTS))
 
     @cached_property
     def _conditions(self) -> list[ex.Expr]:

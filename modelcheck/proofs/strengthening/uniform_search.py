@@ -59,12 +59,17 @@ from modelcheck.proofs.strengthening.separation import (
     Separator,
     set_bits,
 )
+from modelcheck.semantics.packed_states import BitSlice
 from modelcheck.semantics.results.proof import InferredLemma
 
 _MAX_LITERALS: Final = 6
 _SHORT_CLAUSE: Final = 2
 """A longer clause from the lifted cube is compared with those from the whole state."""
 _MAX_COUNTEREXAMPLES: Final = 250
+_FEW_RETRACTIONS: Final = 4
+"""After this many wrong guesses in a round, its size is sampled again."""
+_MANY_RETRACTIONS: Final = 10
+"""After this many despite those samples, projections or joins are added."""
 _MAX_INSTANCES: Final = 700
 _RARITY_COST: Final = 0.5
 _STRENGTH_COSTS: Final = {ex.Relation.EQ: 0.02, ex.Relation.LT: 0.01}
@@ -119,6 +124,7 @@ class UniformSearch:
         """The sources of predicates.  Each is added only when those before it have failed."""
         if first.is_fixed:
             self._tiers[:-1] = [lambda x: x.plain]
+        self._resampled: set[Instance] = set()
         self._shared: list[dict[str, Template]] = []
         """The predicates that each tier in use has added."""
         self.tables: dict[Instance, SampleTable] = {}
@@ -183,10 +189,25 @@ class UniformSearch:
         Raises: as `Instance.encode` does; `KeyboardInterrupt`.
         """
         while True:
-            unproved = _Round(self, instance, self.tables[instance].templates).run(claims, kept)
-            if not unproved or len(self._shared) == len(self._tiers):
+            resample = None if instance in self._resampled else instance.resample
+            is_early = len(self._shared) < len(self._tiers) - 1 and not instance.is_fixed
+            patience = (
+                _FEW_RETRACTIONS
+                if resample
+                else _MANY_RETRACTIONS
+                if is_early
+                else _MAX_COUNTEREXAMPLES
+            )
+            round_ = _Round(self, instance, self.tables[instance].templates, patience)
+            if not (unproved := round_.run(claims, kept)):
                 return unproved
-            self._add_tier()
+            if resample and not round_.patience:
+                self._resampled.add(instance)
+                self.add_samples(resample())
+            elif len(self._shared) < len(self._tiers):
+                self._add_tier()
+            else:
+                return unproved
             # A long clause is most likely a poor substitute for a predicate that was missing.
             for cube in [*self.candidates]:
                 if len(cube.literals) > _SHORT_CLAUSE and not instance.is_fixed:
@@ -256,8 +277,14 @@ class _Round:
     """The search at one size.  A hypothesis is a claim, a lemma of the spec, or a cube."""
 
     def __init__(
-        self, search: UniformSearch, instance: Instance, templates: Sequence[Template]
+        self,
+        search: UniformSearch,
+        instance: Instance,
+        templates: Sequence[Template],
+        patience: int,
     ) -> None:
+        self.patience = patience
+        """The number of cubes that may still be given up."""
         self._search, self._instance, self._templates = search, instance, templates
         small = [x if x.instance_count <= _MAX_INSTANCES else None for x in templates]
         context, encoded = instance.encode([*filter(None, small)])
@@ -343,7 +370,7 @@ class _Round:
             while pending := [x for x in self._needed(roots) if x not in self._supports]:
                 # Only counterexamples count against the budget.
                 budget -= not self._prove(pending[0])
-                if not budget:
+                if not budget or not self.patience:
                     return {*claims}
             return {*claims} - self._goals.keys()
         finally:
@@ -388,23 +415,24 @@ class _Round:
         return True
 
     def _block(self, name: Cube | str, cti: CounterexampleToInduction) -> None:
-        cubes = self._atoms.separate(cti)
-        if not cubes:
+        cube = self._atoms.separate(cti)
+        if cube is None:
             # No clause was found that tells the pre-state from the samples, so treat it as
             # reachable.  Then its successor is too: an implication, in the terms of ICE learning.
             self._give_up(name, cti.model, 1)
             return
-        goal = self._to_goal(cubes[0])
+        goal = self._to_goal(cube)
         action = cti.violating_action(self._context.unrolling)
-        self._search.candidates[cubes[0]] = lemma = Lemma(goal, None, cti.goal.name, action)
+        self._search.candidates[cube] = lemma = Lemma(goal, None, cti.goal.name, action)
         self._search.causes.setdefault(goal.name, lemma)  # the first cause cannot form a cycle
-        self._assume(cubes[0], goal)
+        self._assume(cube, goal)
 
     def _give_up(self, name: Cube | str, model: Term, frame: int) -> None:
         """Retract a hypothesis; for a cube, the state that satisfies it becomes a sample."""
         if isinstance(name, str):
             self._retract(name)
             return
+        self.patience -= 1
         state = self._context.unrolling.decode_state(model, frame)
         table = self._search.tables[self._instance]
         extra = SampleTable(Samples(self._instance.module, [state]), table.templates, table.domains)
@@ -462,9 +490,13 @@ class _Atoms:
         self._strengths = [
             _STRENGTH_COSTS.get(x.op, 0) if isinstance(x, ex.Compare) else 0 for x in tests
         ]
-        self._frequencies = [
-            table.truth(key).bit_count() / max(1, everywhere.bit_count()) for key in keys
-        ]
+        self._slices, self._everywhere = [*map(table.truth, keys)], everywhere
+        self._frequencies = [x.bit_count() / max(1, everywhere.bit_count()) for x in self._slices]
+        self._unary_fields = {
+            at: {*existentials.fields_read(x.condition)}
+            for at, x in enumerate(templates[key[0]] for key in keys)
+            if len(x.parameters) == 1 and not x.generator_count and not instance.is_fixed
+        }
         ground = {GroundPredicate(key[0], (), formulas[key], 0): at for at, key in enumerate(keys)}
         self._indexes = {x: at for x, at in ground.items() if not isinstance(x.formula, bool)}
         self._rigid = sum(1 << at for x, at in ground.items() if isinstance(x.formula, bool))
@@ -481,8 +513,8 @@ class _Atoms:
             atoms, variables, [*tables.values()], context.deadline.check_cancelled
         )
 
-    def separate(self, cti: CounterexampleToInduction) -> list[Cube]:
-        """Return cubes that contain the pre-state and no sample, cheapest first."""
+    def separate(self, cti: CounterexampleToInduction) -> Cube | None:
+        """Return a cheap cube that contains the pre-state and no sample, if one is found."""
         truth = int_value_in(cti.model, self._truth)
         if found := self._cubes(truth, self._bounds, 1):
             return found
@@ -490,19 +522,18 @@ class _Atoms:
         allowed = self._rigid | sum(1 << self._indexes[atom] for atom, _ in lifted)
         everything = (1 << len(self._costs)) - 1
         found = self._cubes(truth, allowed, _MAX_LITERALS)
-        length = len(found[0].literals) if found else _MAX_LITERALS + 1
+        length = len(found.literals) if found else _MAX_LITERALS + 1
         if length > _SHORT_CLAUSE and allowed != everything:
             found = self._cubes(truth, everything, length - 1) or found
-        return [*map(self._generalise, found[:1])]
+        return found and self._generalise(found)
 
     def _generalise(self, cube: Cube) -> Cube:
         """Split variables while the samples allow: in a small model, elements coincide by chance."""
-        for split in cube.splits():
-            if not any(_is_seen(split, table) for table in self.separator.tables):
-                return self._generalise(split)
+        while split := next(filter(self._is_unseen, cube.splits()), None):
+            cube = split
         return cube
 
-    def _cubes(self, truth: int, allowed: int, max_length: int) -> list[Cube]:
+    def _cubes(self, truth: int, allowed: int, max_length: int) -> Cube | None:
         def cost(indexes: Sequence[int]) -> float:
             # A literal that is true more often blocks more states.
             rarity = (abs((truth >> at & 1) - self._frequencies[at]) for at in indexes)
@@ -511,8 +542,29 @@ class _Atoms:
             return size + _RARITY_COST * sum(rarity) + sum(strength)
 
         found = sorted(map(set_bits, self.separator.separate(truth, allowed, max_length)), key=cost)
-        cubes = (self._bind(indexes, truth) for indexes in found)
-        return [*filter(None, cubes)]
+        cubes = (self._bind(self._weaken(indexes, truth), truth) for indexes in found)
+        return next(filter(None, cubes), None)
+
+    def _weaken(self, indexes: Sequence[int], truth: int) -> Sequence[int]:
+        """Replace tests of one element by weaker tests of the same fields, if the samples allow."""
+        atoms = self.separator.atoms
+
+        def states(at: int) -> BitSlice:
+            return self._slices[at] if truth >> at & 1 else self._everywhere ^ self._slices[at]
+
+        for old, new in product(indexes, self._unary_fields):
+            if (
+                atoms[old].variables == atoms[new].variables
+                and self._unary_fields[new] <= self._unary_fields.get(old, set())
+                and states(old) | states(new) == states(new) != states(old)
+            ):
+                weaker = [new if at == old else at for at in indexes]
+                if (cube := self._bind(weaker, truth)) and self._is_unseen(cube):
+                    return self._weaken(weaker, truth)
+        return indexes
+
+    def _is_unseen(self, cube: Cube) -> bool:
+        return not any(_is_seen(cube, table) for table in self.separator.tables)
 
     def _bind(self, indexes: Sequence[int], truth: int) -> Cube | None:
         """Build a cube, with a membership test for each integer that lacks one, if there is any."""
