@@ -6,7 +6,7 @@ search: the lemmas are proved afterwards without them.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from itertools import product
@@ -15,6 +15,7 @@ from typing import Final
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
 from modelcheck.ir.module import NormalModule, Typed
+from modelcheck.ir.traversal import walk
 from modelcheck.ir.values import MapValue, Value, scalars_in
 from modelcheck.limits import Deadline
 from modelcheck.passes.normal_form import normalise
@@ -23,8 +24,8 @@ from modelcheck.proofs.encoding.transition_system import EncodedClaim
 from modelcheck.proofs.encoding.unrolling import Unrolling
 from modelcheck.proofs.induction.k_induction import ProofContext
 from modelcheck.proofs.smt.terms import conj, conj_all, neg
+from modelcheck.proofs.strengthening import existentials, vocabulary
 from modelcheck.proofs.strengthening import predicate_templates as mining
-from modelcheck.proofs.strengthening import vocabulary
 from modelcheck.proofs.strengthening.predicate_templates import Template
 from modelcheck.proofs.strengthening.samples import Samples
 from modelcheck.proofs.values.algebra import EncodingError
@@ -32,6 +33,7 @@ from modelcheck.proofs.values.bound_inference import infer_bounds
 from modelcheck.semantics.interpreter.domains import enumerate_type
 from modelcheck.semantics.trace import State
 
+_TESTS: Final = (ex.Quantified, ex.Compare, ex.Membership, ex.And, ex.Or)
 _HEADROOM: Final = 3
 """How far inferred bounds reach beyond the initial state."""
 
@@ -40,10 +42,18 @@ class Instance:
     """A model, with samples of its reachable states."""
 
     def __init__(
-        self, module: Typed, states: Sequence[State], deadline: Deadline, *, is_fixed: bool
+        self,
+        module: Typed,
+        states: Sequence[State],
+        deadline: Deadline,
+        *,
+        is_fixed: bool,
+        resample: Callable[[], Instance] | None = None,
     ) -> None:
         """Take samples, an initial one first.  If the size `is_fixed`, predicates name numbers."""
-        self.module, self.deadline = module, deadline
+        self.module, self.deadline, self.is_fixed = module, deadline, is_fixed
+        self.resample = resample
+        """Returns the same model with many more samples, which takes seconds."""
         self.normal = normalise(module)
         self.samples = Samples(self.module, states)
         first = max(map(_magnitude, states[0] if states else ()), default=0)
@@ -55,6 +65,53 @@ class Instance:
         types = {x.type: None for template in self.rich.values() for x in template.parameters}
         self.types = {vocabulary.variable_kind(type_): type_ for type_ in types}
         self.domains = {kind: enumerate_type(type_) for kind, type_ in self.types.items()}
+
+    @cached_property
+    def claimed(self) -> dict[str, Template]:
+        """The `any` and `all` within the claims, and their tests of one element."""
+        claims = (x for x, _ in vocabulary.conditions_of(replace(self.normal, actions=())))
+        searches = [x for x in walk(*claims) if isinstance(x, ex.Quantified)]
+        parts = existentials.subformulas(searches, _TESTS)
+        return vocabulary.by_text(
+            x
+            for x in parts
+            if isinstance(x.condition, ex.Quantified)
+            or (len(x.parameters) == 1 and not x.generator_count)
+        )
+
+    @cached_property
+    def bounds(self) -> dict[str, Template]:
+        """The limits on the sizes of sets that hold in every sample."""
+        candidates = existentials.bounds(self.normal, (self.plain | self._tested).values())
+        return vocabulary.by_text(
+            x
+            for x in candidates
+            if not x.parameters
+            and vocabulary.is_transparent(x.condition)
+            and self.truths(x) == [{True: self.samples.all_ones}]
+        )
+
+    @cached_property
+    def projections(self) -> dict[str, Template]:
+        """The projections of the relations, quorums of either, and the parts of the guards."""
+        relations = [*filter(existentials.is_relation, self.plain.values())]
+        projected = vocabulary.by_text(existentials.projections(relations))
+        counts = vocabulary.counts(self.quorums, [*relations, *projected.values()])
+        hull = mining.integer_parameter_hull(relations)
+        return projected | self._tested | vocabulary.by_text(counts, hull)
+
+    @cached_property
+    def quorums(self) -> vocabulary.Quorums:
+        """The tests of the sizes of sets in the guards and claims."""
+        return vocabulary.quorum_tests(self._conditions, is_rich=True)
+
+    @cached_property
+    def _tested(self) -> dict[str, Template]:
+        return vocabulary.by_text(existentials.subformulas(self._conditions, _TESTS))
+
+    @cached_property
+    def _conditions(self) -> list[ex.Expr]:
+        return [condition for condition, _ in vocabulary.conditions_of(self.normal)]
 
     def _with_bounds(self, normal: NormalModule, *, bounds_integers: bool) -> NormalModule:
         fields = []
