@@ -51,6 +51,7 @@ from modelcheck.proofs.prove.counterexamples import (
 )
 from modelcheck.proofs.prove.errors import InferenceUnsupported
 from modelcheck.proofs.prove.induction import InductionProver
+from modelcheck.proofs.prove.lists.search import has_lists, list_lemmas_at_size
 from modelcheck.proofs.prove.recheck import build_reachable_set_certificate
 from modelcheck.proofs.prove.smt_encoding import encode_spec
 from modelcheck.proofs.prove.state_sampling import sample_instance
@@ -92,6 +93,8 @@ _SEARCH_TIME_FRACTION: Final = 0.7
 """The share of the time for inference; the rest is for the final proof."""
 _SAMPLING_TIME_FRACTION: Final = 0.3
 """The share of the inference time for collecting reachable states."""
+_LISTS_TIME_FRACTION: Final = 0.4
+"""The share of the time for lemmas about lists."""
 _EXISTING_LEMMAS_TIME_FRACTION: Final = 0.2
 """The share of the time for first trying the spec's own lemmas."""
 _SHORT_BUDGET_S: Final = 15.0
@@ -253,7 +256,7 @@ def prove_with_inferred_lemmas(
     if deadline.expires_at is None:
         deadline = replace(deadline, expires_at=deadline.now() + _TIMEOUT_PER_CLAIM_S * len(names))
     proved = _prove_with_existing_lemmas(spec, names, deadline)
-    if proved:
+    if proved := proved or _prove_with_list_lemmas(spec, names, deadline):
         return proved
     # The search below needs bit-packed states, and its lemmas may name any field.
     if any(
@@ -369,6 +372,27 @@ def _prove_with_existing_lemmas(
         return None
     is_proved = proofs and all(isinstance(proof, Proved) for _, proof in proofs)
     return Attempt(proofs, formulas=[prover.context.system]) if is_proved else None
+
+
+def _prove_with_list_lemmas(
+    spec: PreparedSpec, names: Sequence[str], deadline: Deadline
+) -> Attempt | None:
+    """Prove the claims from lemmas about the spec's lists; return `None` unless all are proved."""
+    if not has_lists(spec):
+        return None
+    try:
+        lemmas = list_lemmas_at_size(spec, names, time_share(deadline, _LISTS_TIME_FRACTION))
+    except (CancelledError, ConfigError, InvalidLemmaError):
+        deadline.check_cancelled()
+        return None
+    if not lemmas:
+        return None
+    prover = InductionProver(add_lemmas(spec, [lemma.method for lemma in lemmas]), deadline)
+    proofs = prover.prove_claims(names)
+    if not all(isinstance(proof, Proved) for _, proof in proofs):
+        return None
+    invariants = dict.fromkeys(names, tuple(lemma.condition for lemma in lemmas))
+    return Attempt(proofs, lemmas=lemmas, invariants=invariants, formulas=[prover.context.system])
 
 
 def _with_claims(spec: PreparedSpec, claims: Sequence[Claim]) -> PreparedSpec:

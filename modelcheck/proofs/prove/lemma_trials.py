@@ -101,7 +101,7 @@ class LemmaTrials:
     def encode_valid(
         self, lemmas: Sequence[InferredLemma]
     ) -> tuple[Sequence[InferredLemma], VerificationConditions | None]:
-        """Return the `lemmas` that can be compiled and encoded, and the spec's queries with them."""
+        """Return the `lemmas` that can be compiled and encoded, and the queries with them."""
         if (conditions := self._encode(lemmas)) is None:
             lemmas = self._encodable(lemmas)
             conditions = self._encode(lemmas)

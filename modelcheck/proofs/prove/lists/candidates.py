@@ -78,9 +78,9 @@ class _Guess(NamedTuple):
 class ListLemmas:
     """The lemmas that hold in the samples of one model.  They may be false."""
 
-    def __init__(self, spec: PreparedSpec, deadline: Deadline) -> None:
-        """Sample `spec`.  Raises: `CancelledError`."""
-        outermost, self._domains = outermost_scope(spec, deadline)
+    def __init__(self, spec: PreparedSpec, steps: int, deadline: Deadline) -> None:
+        """Sample `spec` by walks of `steps` steps in all.  Raises: `CancelledError`."""
+        outermost, self._domains = outermost_scope(spec, steps, deadline)
         scopes = [*outermost.nested()]
         keys = [*dict.fromkeys(key for scope in scopes for key in scope.keys)]
         self._miners = [_Miner(scope, keys, deadline) for scope in scopes]
@@ -146,7 +146,7 @@ def _narrows_twice(clause: Clause) -> bool:
 
 def _keyword(term: Term) -> str:
     """Return the last field or attribute on the path to a term."""
-    path = re.sub(r"\[[^\]]*\]", "", term.text)
+    path = re.sub(r"\[[^\]]*\]|local\(\"(\w+ )?", "", term.text)
     return ["item", *re.findall(r"\._*([^\W\d]\w*)", path)][-1]
 
 
@@ -225,7 +225,7 @@ class _Miner:
                 known[substitute(fact, terms)].append((*(substitute(x, terms) for x in premises),))
 
     def _premises(self, names: frozenset[str], size: int) -> list[tuple[int, tuple[str, ...]]]:
-        """Return the conjunctions of `size` tests of these variables with their rows, most first."""
+        """Return the conjunctions of `size` tests of `names` with their rows, most first."""
         if (names, size) not in self._regions:
             tests = [x for x in self._tests if names.issuperset(variables(x))]
             # A clause about an equal element says the same as one with `==` as its premise.
@@ -266,6 +266,7 @@ class _Miner:
 
     def _is_new(self, *terms: Term) -> bool:
         """Return whether a clause about these terms belongs to this scope, and is no renaming."""
+        self._deadline.check_cancelled()
         return self._scope.variable in variables(*terms) and is_canonical(
             *self._scope.loops, *terms
         )
@@ -296,15 +297,30 @@ class _Miner:
                     yield _Guess("{}_is_sorted", (term,), tests, [f"{position} > 0"])
                     tests = [f"{term} == {position}{x}" for x in _OFFSETS]
                     yield _Guess("{}_is_position", (term,), tests, [f"{position} > 0"])
-        for low, high in permutations(stored, 2):
+        # Unless a premise can select positions, a bound on the length says the same.
+        has_tests = self._scope.variable in variables(*self._tests)
+        for low, high in permutations(numbers if has_tests else stored, 2):
             if self._is_new(low, high):
-                bounds = f"{low} < {high}", f"{low} <= {high}", f"{low} <= {high} + 1"
-                yield _Guess("{}_within_{}", (low, high), bounds, [f"{low} > 1"])
+                *bounds, loose = f"{low} < {high}", f"{low} <= {high}", f"{low} <= {high} + 1"
+                yield _Guess("{}_within_{}", (low, high), bounds, [f"{low} > 0"], [loose])
+                yield _Guess("{}_within_{}", (low, high), [loose], [f"{low} > 1"])
         for (one, other), total in product(combinations(numbers, 2), stored):
             if total not in {one, other} and self._is_related(one, other, total):
                 sums = [f"{one} + {other} == {total}{x}" for x in _OFFSETS]
                 witnesses = f"{one} > 0", f"{other} > 0"
                 yield _Guess("{}_plus_{}", (one, other, total), sums, witnesses)
+        lengths = [x for x in stored if x.text.startswith("len(")]
+        for stages in combinations(lengths, 3):
+            if len({variables(x) for x in stages}) == 1:
+                pairs = [f"{a} + {b}" for a, b in combinations(stages, 2)]
+                for total in (
+                    x for x in stored if x not in stages and self._is_related(*stages, x)
+                ):
+                    terms = Term(pairs[0], ty.INT, guards_of(stages)), stages[2], total
+                    witnesses = [f"{x} > 0" for x in pairs]
+                    shorter = [f"{x} == {total}" for x in pairs]
+                    sums = [f"{pairs[0]} + {stages[2]} == {total}"]
+                    yield _Guess("{}_plus_{}", terms, sums, witnesses, unless=shorter)
 
     def _about_lists(self) -> Iterator[_Guess]:
         for term in filter(self._is_new, self._lists):
@@ -333,7 +349,7 @@ class _Miner:
         for test in filter(self._is_new, self._tests):
             if not re.search(r"^\w [!=<>]|[=<>] \w$", test.text):
                 yield _Guess("{}_is_known", (test,), [test.text])
-        values = [x for x in scope.terms if x not in (*scope.parameters, *self._limits)]
+        values = [x for x in scope.terms if x not in self._limits]
         for table, key in product(scope.terms, self._numbers):
             is_numbered = isinstance(table.type, ty.MapType) and _is_comparable(
                 table.type.key, ty.INT
@@ -353,7 +369,10 @@ class _Miner:
                 continue
             if f"{items}[" in value.text or f"for {value} in {items}" in scope.loops:
                 continue
-            if items in self._lists:
+            if value in scope.parameters:
+                if items not in self._lists:
+                    continue  # that is among the tests
+            elif items in self._lists:
                 yield from self._about_positions(value, items)
             if value.type == element_type(items.type) and not isinstance(value.type, ty.IntType):
                 yield _Guess("{}_is_in_{}", pair, [f"{value} in {items}"])

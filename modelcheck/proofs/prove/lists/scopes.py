@@ -20,14 +20,15 @@ from typing import Any, Final, NamedTuple, TypeAlias
 from modelcheck.engines.python.spec_model import spec_model
 from modelcheck.ir import traversal
 from modelcheck.ir import types as ty
-from modelcheck.ir.expr import Constant
+from modelcheck.ir.expr import Constant, Local
 from modelcheck.ir.module import Bind
+from modelcheck.ir.type_relations import nested_types
 from modelcheck.ir.values import Atom, format_selector, is_tuple
 from modelcheck.limits import Deadline
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.prove.ranks.samples import snapshot
 from modelcheck.proofs.prove.state_sampling import walk
-from modelcheck.proofs.strengthening.process_queries import frames_by_label
+from modelcheck.proofs.strengthening.process_queries import frames_by_label, label_tests, query_text
 from modelcheck.runner.spec_loading import PreparedSpec
 
 Row: TypeAlias = dict[str, Any]
@@ -36,9 +37,8 @@ _PARAMETERS: Final = ("pq", "rs", "uv")
 """Two variables for each type of key."""
 _LOOP_VARIABLES: Final = ("xi", "yj")
 """For each depth, the variable for a member and that for a position."""
-_VARIABLE: Final = re.compile(r"""(?<![.\w"'])[a-z]\b""")
-_WALK_STEPS: Final = 4000
-_MAX_ROWS: Final = 6000
+_VARIABLE: Final = re.compile(r"""(?<![.\w"'])[a-z](?![\w"'])""")
+_ROWS_PER_STEP: Final = 1.5
 _KEPT_ROWS: Final = 200
 
 
@@ -73,7 +73,7 @@ def is_true(condition: CodeType, row: Row) -> bool:
     """Return whether a condition is true in a row, without raising."""
     try:
         return bool(eval(condition, row))  # noqa: S307  # built from the spec's own names
-    except (LookupError, TypeError, AttributeError):
+    except (LookupError, TypeError, AttributeError, NameError):
         return False
 
 
@@ -82,6 +82,7 @@ class Scope:
     """The inside of `loops`, which may include conditions; `bound` has their current items."""
 
     rows: Sequence[Row]
+    max_rows: int
     roots: Sequence[Term]
     """The parameters, constants and fields."""
     loops: tuple[str, ...] = ()
@@ -124,7 +125,9 @@ class Scope:
         inner: list[Term] = []
         match term.type:
             case _ if frames_by_label(term.type):
-                return
+                for is_at, locals_ in label_tests(Local(term.text, term.type)):
+                    inner.append(Term(test := query_text(is_at), ty.BOOL, term.guards))
+                    inner += (Term(query_text(x), x.type, (*term.guards, test)) for x in locals_)
             case ty.RecordType(fields=fields):
                 for name, type_ in fields:
                     path = f'["{name}"]' if ty.is_dict_record(term.type) else format_selector(name)
@@ -143,7 +146,8 @@ class Scope:
                     inner.append(Term(f"{term}[{key}]", value_type, guards))
             case _:
                 pass
-        yield term
+        if not any(map(frames_by_label, nested_types(term.type))):
+            yield term
         for part in inner:
             yield from self.parts(part, keys)
 
@@ -169,7 +173,12 @@ class Scope:
                         bound.append(Term(f"{term}[{name}]", term.type.value))
                 case _:
                     continue
-            rows = _bind(self.rows, name, f"{items} if {' and '.join(term.guards) or 1} else ()")
+            rows = _bind(
+                self.rows,
+                name,
+                f"{items} if {' and '.join(term.guards) or 1} else ()",
+                self.max_rows,
+            )
             loops = (*self.loops, *term.guards, f"for {name} in {items}")
             inner = replace(
                 self, rows=rows, loops=loops, bound=(*self.bound, *bound), variable=name
@@ -195,8 +204,10 @@ def guards_of(terms: Iterable[Term]) -> tuple[str, ...]:
     return (*dict.fromkeys(guard for term in terms for guard in term.guards),)
 
 
-def outermost_scope(spec: PreparedSpec, deadline: Deadline) -> tuple[Scope, Mapping[str, str]]:
-    """Sample `spec`; return the scope without loops, and what each parameter ranges over.
+def outermost_scope(
+    spec: PreparedSpec, steps: int, deadline: Deadline
+) -> tuple[Scope, Mapping[str, str]]:
+    """Walk `steps` steps; return the scope without loops, and what each parameter ranges over.
 
     Raises: `CancelledError`.
     """
@@ -214,7 +225,7 @@ def outermost_scope(spec: PreparedSpec, deadline: Deadline) -> tuple[Scope, Mapp
             names[node.name] = namespace[node.name]
             roots.append(Term(node.name, node.type))
     with model.activate():
-        states = walk(model.system, _WALK_STEPS, deadline.check_cancelled)
+        states = walk(model.system, steps, deadline.check_cancelled)
         rows = [{**names, "self": snapshot(model.view(x), [*fields], ())} for x in states]
     keys = dict.fromkeys(key for type_ in fields.values() for key in _key_types(type_))
     parameters = [Term(x, key) for key, pair in zip(keys, _PARAMETERS, strict=False) for x in pair]
@@ -222,9 +233,10 @@ def outermost_scope(spec: PreparedSpec, deadline: Deadline) -> tuple[Scope, Mapp
         name: repr([*type_.members]) if isinstance(type_, ty.StrType) else ty.show_type(type_)
         for name, type_, _ in parameters
     }
+    limit = int(_ROWS_PER_STEP * steps)
     for name, domain in domains.items():
-        rows = _bind(rows, name, domain)
-    return Scope(rows, [*parameters, *roots]), domains
+        rows = _bind(rows, name, domain, limit)
+    return Scope(rows, limit, [*parameters, *roots]), domains
 
 
 def _key_types(type_: ty.Type) -> Iterator[ty.Type]:
@@ -234,11 +246,11 @@ def _key_types(type_: ty.Type) -> Iterator[ty.Type]:
         yield from _key_types(type_.value)
 
 
-def _bind(rows: Sequence[Row], name: str, items: str) -> list[Row]:
+def _bind(rows: Sequence[Row], name: str, items: str, limit: int) -> list[Row]:
     """Return a seeded selection of the rows with each of `items` as the variable `name`."""
     code = compile(f"sorted({items}, key=repr)", "<lemma>", "eval")
     pairs = [(row, item) for row in rows for item in eval(code, row)]  # noqa: S307
     # The first rows have the initial state and its neighbours, which the walks seldom revisit.
     later = pairs[_KEPT_ROWS:]
     pairs[_KEPT_ROWS:] = Random(0).sample(later, len(later))  # noqa: S311
-    return [{**row, name: item} for row, item in pairs[:_MAX_ROWS]]
+    return [{**row, name: item} for row, item in pairs[:limit]]

@@ -15,10 +15,14 @@ from modelcheck.ir.graph_search import depth_first
 from modelcheck.ir.type_relations import nested_types
 from modelcheck.limits import CancelledError, Deadline
 from modelcheck.proofs.first_order.induction import InductionProver
+from modelcheck.proofs.induction.k_induction import EVALUATION, no_error_goal, proof_goals
 from modelcheck.proofs.parametric.symbolic_parameters import sorts_among
+from modelcheck.proofs.prove.added_lemmas import add_lemmas
 from modelcheck.proofs.prove.counterexamples import try_instantiate_spec
 from modelcheck.proofs.prove.lemma_trials import LemmaTrials
 from modelcheck.proofs.prove.lists.candidates import ListLemmas
+from modelcheck.proofs.prove.smt_encoding import encode_spec
+from modelcheck.proofs.smt.terms import Term, conj, implies, neg, z3
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.proof import InferredLemma
 from modelcheck.semantics.results.verdict import Reason
@@ -26,6 +30,8 @@ from modelcheck.semantics.results.verdict import Reason
 _Query = TypeVar("_Query", bound=Hashable)
 
 _SAMPLED_SIZE: Final = 3
+_WALK_STEPS: Final = 4000
+_FIXED_SIZE_WALK_STEPS: Final = 800
 _MAX_PREMISES: Final = 2
 _THOROUGH_ROUNDS: Final = 3
 
@@ -46,12 +52,15 @@ def try_list_lemmas(trials: LemmaTrials, deadline: Deadline) -> None:
     sampled, module = trials.spec, trials.spec.loaded.module
     sorts, sizes = sorts_among(module, trials.for_all), dict[str, int]()
     for name, value in module.parameters:
-        if name in sorts or (name in trials.for_all and value == _SAMPLED_SIZE - 1):
-            if resized := try_instantiate_spec(trials.spec, {**sizes, name: _SAMPLED_SIZE}):
-                sampled, sizes[name] = resized, _SAMPLED_SIZE
+        # In lists of at most two items, too many lemmas hold by accident.
+        is_free = name in sorts or (name in trials.for_all and value == _SAMPLED_SIZE - 1)
+        if is_free and (
+            resized := try_instantiate_spec(trials.spec, {**sizes, name: _SAMPLED_SIZE})
+        ):
+            sampled, sizes[name] = resized, _SAMPLED_SIZE
     failed: set[str] = set()
     try:
-        for candidates, is_thorough in _rounds(ListLemmas(sampled, deadline), failed):
+        for candidates, is_thorough in _rounds(ListLemmas(sampled, _WALK_STEPS, deadline), failed):
             lemmas, conditions = replace(trials, deadline=deadline).encode_valid(candidates)
             if conditions is None:
                 return
@@ -73,6 +82,43 @@ def try_list_lemmas(trials: LemmaTrials, deadline: Deadline) -> None:
     except CancelledError as error:
         if error.reason is not Reason.TIME:
             raise
+
+
+def list_lemmas_at_size(
+    spec: PreparedSpec, claims: Sequence[str], deadline: Deadline
+) -> tuple[InferredLemma, ...]:
+    """Return list lemmas that make all `claims` inductive at the spec's size, or else none.
+
+    Raises: as `encode_spec` and `add_lemmas` do.
+    """
+    lemmas = ListLemmas(spec, _FIXED_SIZE_WALK_STEPS, deadline).mine(1, ())
+    context = encode_spec(add_lemmas(spec, [x.method for x in lemmas]), (), deadline)
+    system, at, names = context.system, context.unrolling.at_frame, {x.name for x in lemmas}
+    goals = {goal.name: goal for goal in proof_goals(system)}
+    own = tuple(x for x in system.claims if x.claim.name not in names)
+    goals[EVALUATION] = no_error_goal(replace(system, claims=own))
+    switches = {x: z3.FreshBool() for x in goals if x != EVALUATION and not goals[x].over_steps}
+    solver, step = context.make_solver(), at(system.step, 0)
+    solver.add(at(system.domain, 0), at(system.domain, 1))
+    solver.add(*(implies(on, at(goals[x].formula, 0)) for x, on in switches.items()))
+    queries = {name: [z3.FreshBool()] for name in goals}
+    for name, (query,) in queries.items():
+        failure = neg(at(goals[name].formula, int(name in switches)))
+        solver.add(implies(query, conj(name == EVALUATION or step, failure)))
+
+    def find_core(query: Term, assumed: Sequence[str], is_thorough: bool) -> frozenset[str] | None:
+        answer = solver.unsat_core(query, [switches[x] for x in assumed])
+        if not isinstance(answer, tuple):
+            deadline.check_cancelled()
+            return None
+        core = frozenset(assumed[index] for index in answer)
+        for name in reversed(assumed) if is_thorough else ():
+            if name in core & names:
+                core = find_core(query, [x for x in assumed if x in core - {name}], False) or core
+        return core
+
+    needed = _select(claims, [*switches], queries, find_core, set())
+    return tuple(x for x in lemmas if x.name in needed and needed.issuperset(claims))
 
 
 def _rounds(source: ListLemmas, failed: set[str]) -> Iterator[tuple[list[InferredLemma], bool]]:
