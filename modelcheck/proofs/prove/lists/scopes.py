@@ -22,6 +22,7 @@ from modelcheck.ir import traversal
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Constant, Local
 from modelcheck.ir.module import Bind
+from modelcheck.ir.processes import local_class_name
 from modelcheck.ir.type_relations import nested_types
 from modelcheck.ir.values import Atom, format_selector, is_tuple
 from modelcheck.limits import Deadline
@@ -55,7 +56,8 @@ class Term(NamedTuple):
 
 def variables(*texts: object) -> str:
     """Return the distinct variables, which are letters, in order of appearance."""
-    return "".join(dict.fromkeys(_VARIABLE.findall(" ".join(map(str, texts)))))
+    found: list[str] = _VARIABLE.findall(" ".join(map(str, texts)))
+    return "".join(dict.fromkeys(found))
 
 
 def substitute(text: str, terms: Mapping[str, str]) -> str:
@@ -135,7 +137,7 @@ class Scope:
             case ty.UnionType(options):
                 present = [option for option in options if option != ty.NONE]
                 for option in present:
-                    name = ty.show_type(option)
+                    name = local_class_name(option)
                     test = f"isinstance({term}, {name})" if present[1:] else f"{term} is not None"
                     inner.append(Term(term.text, option, (*term.guards, test)))
             case ty.MapType(key_type, value_type):
@@ -219,9 +221,8 @@ def outermost_scope(
     normal, namespace = normalise(module), spec.loaded.file.namespace
     code = [x.value if isinstance(x, Bind) else x.test for it in normal.actions for x in it.clauses]
     code += (value for action in normal.actions for _, value in action.updates)
-    for node in traversal.walk(*code):
-        is_scalar = isinstance(node, Constant) and isinstance(node.value, Atom | int)
-        if is_scalar and node.name in namespace.keys() - names.keys():
+    for node in (x for x in traversal.walk(*code) if isinstance(x, Constant)):
+        if isinstance(node.value, Atom | int) and node.name in namespace.keys() - names.keys():
             names[node.name] = namespace[node.name]
             roots.append(Term(node.name, node.type))
     with model.activate():

@@ -1,0 +1,78 @@
+"""Inferred lemmas about lists, the locals of helpers, and the positions of loops."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Final
+
+import pytest
+
+from modelcheck.cli.main import run
+from modelcheck.limits import Deadline
+from modelcheck.proofs.induction.k_induction import Proved
+from modelcheck.proofs.prove.added_lemmas import add_lemmas
+from modelcheck.proofs.prove.induction import InductionProver
+from modelcheck.proofs.prove.inference import prove_with_inferred_lemmas
+from modelcheck.proofs.prove.lemma_trials import LemmaTrials, Trial
+from modelcheck.proofs.prove.lists.search import try_list_lemmas
+from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
+from modelcheck.runner.spec_loading import prepare_single_spec
+from modelcheck.semantics.results.verdict import Limits
+
+pytestmark = pytest.mark.thorough
+
+SPECS: Final = Path(__file__).parent / "list_specs"
+SORTS: Final = ("Node", "Op")
+
+
+def best_trial(name: str) -> Trial:
+    spec, deadline = (
+        prepare_single_spec(f"{SPECS}/replication.py::{name}", ()),
+        Deadline.after(3600),
+    )
+    plain = ParameterizedProver(spec, SORTS, deadline, for_certificate=False)
+    start = Trial(("durable", "evaluation"), (), plain.results)
+    assert start.open_claims
+    trials = LemmaTrials(spec, SORTS, start.claims, deadline, lambda _: None, best=start)
+    try_list_lemmas(trials, deadline)
+    return trials.best
+
+
+@pytest.mark.parametrize("name", ["Records", "Fifo", "Failover", "Follower"])
+def test_replication_is_proved_for_every_size(name: str) -> None:
+    assert best_trial(name).open_claims == ()
+
+
+def test_a_bug_beyond_the_samples_is_not_proved() -> None:
+    assert best_trial("LateBug").open_claims == ("durable",)
+
+
+def test_a_prefix_lemma_is_printed_and_certified(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    target, certificate = f"{SPECS}/replication.py::Journal", str(tmp_path / "proof.json")
+    options = ["--for-all", "Node,Op", "--find", "--time", "3600", "--certificate", certificate]
+    assert run(["prove", target, *options]) == 0
+    assert "self.seen[p] == self.journal[: len(self.seen[p])]" in capsys.readouterr().out
+    assert run(["prove", target, "--recheck", certificate]) == 0
+
+
+@pytest.mark.parametrize(
+    ("target", "claim", "text"),
+    [
+        ("replication.py::Journal", "same_story", "self.journal[: len(self.seen[p])]"),
+        ("loops.py::Switch", "served", 'self.deploy.local("for lb", int)'),
+        ("loops.py::Copier", "follows", 'self.copier.local("helper seen", bool)'),
+    ],
+)
+def test_the_lemmas_for_one_size_can_be_pasted(target: str, claim: str, text: str) -> None:
+    spec, deadline = prepare_single_spec(f"{SPECS}/{target}", ()), Deadline.after(3600)
+    lemmas = prove_with_inferred_lemmas(spec, [claim], Limits(), deadline).lemmas
+    assert any(text in lemma.method for lemma in lemmas)
+    pasted = add_lemmas(spec, [lemma.method for lemma in lemmas])
+    ((_, proof),) = InductionProver(pasted, deadline).prove_claims([claim])
+    assert isinstance(proof, Proved)
+
+
+def test_local_names_the_innermost_helper_and_loop() -> None:
+    assert run(["check", f"{SPECS}/loops.py::Nested", "--cross-check", "all"]) == 0
