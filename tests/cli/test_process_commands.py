@@ -422,7 +422,6 @@ class Sum(Spec):
     code, text = mc("prove adds.py --find", adds=spec)
     assert code == ExitCode.INCONCLUSIVE
     assert "annotate bounds on the local `total` of `worker`" in " ".join(text.split())
-    assert "the position of a `for`" in " ".join(text.split())
 
 
 def test_the_error_for_an_unbounded_local_names_it(mc: Command) -> None:

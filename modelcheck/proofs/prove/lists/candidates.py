@@ -147,7 +147,7 @@ def _narrows_twice(clause: Clause) -> bool:
 def _keyword(term: Term) -> str:
     """Return the last field or attribute on the path to a term."""
     path = re.sub(r"\[[^\]]*\]|local\(\"(\w+ )?", "", term.text)
-    return ["item", *re.findall(r"\._*([^\W\d]\w*)", path)][-1]
+    return ["item", *re.findall(r"\._*([^\W\d_]\w*)", path)][-1]
 
 
 def _is_comparable(one: ty.Type, other: ty.Type) -> bool:
