@@ -144,6 +144,19 @@ def _narrows_twice(clause: Clause) -> bool:
     return len({*subjects}) < len(subjects)
 
 
+def _sliceable(lists: Sequence[Term]) -> list[str]:
+    """Return the lists in a form in which their slices can be compared."""
+    kinds = {x.type.kind for x in lists if isinstance(x.type, ty.ListType)}
+    is_alike = len(kinds) == 1 and ty.ListKind.DEQUE not in kinds
+    return [x.text if is_alike else f"list({x})" for x in lists]
+
+
+def _no_conflict(pair: Sequence[Term]) -> list[str]:
+    """Return both ways to say that one of two lists is a prefix of the other."""
+    sides = (f"{x}[: len({y})]" for x, y in zip(_sliceable(pair), reversed(pair), strict=True))
+    return [*map(" == ".join, permutations(sides))]
+
+
 def _keyword(term: Term) -> str:
     """Return the last field or attribute on the path to a term."""
     path = re.sub(r"\[[^\]]*\]|local\(\"(\w+ )?", "", term.text)
@@ -326,28 +339,36 @@ class _Miner:
         for term in filter(self._is_new, self._lists):
             test = f"len(set({term})) == len({term})"
             yield _Guess("{}_is_distinct", (term,), [test], [f"len({term}) > 1"])
-        weaker: list[_Guess] = []
-        for pair in permutations(self._lists, 2):
-            if self._is_new(*pair) and _is_comparable(*(element_type(x.type) for x in pair)):
-                kinds = {x.type.kind for x in pair if isinstance(x.type, ty.ListType)}
-                is_alike = len(kinds) == 1 and ty.ListKind.DEQUE not in kinds
-                one, other = (x if is_alike else f"list({x})" for x in pair)
-                tests = [f"{one} == {other}[: len({pair[0]})]"]
-                witnesses = [f"len({pair[0]}) > 0"]
-                member = [f"{pair[0]}[i] {x} {pair[1]}" for x in ("in", "at")]
-                common = [
-                    f"{a}[: len({pair[b is other]})] == {b}[: len({pair[a is other]})]"
-                    for a, b in permutations((one, other))
-                ]
-                yield _Guess("{}_is_prefix_of_{}", pair, tests, witnesses, [*member, *common])
-                both = [f"len({x}) > 0" for x in pair]
-                weaker.append(_Guess("{}_agrees_with_{}", pair, common, both))
-        yield from weaker
+        pairs = [
+            (one, other)
+            for one, other in permutations(self._lists, 2)
+            if self._is_new(one, other)
+            and _is_comparable(element_type(one.type), element_type(other.type))
+        ]
+        for pair in pairs:
+            one, other = _sliceable(pair)
+            implied = [*(f"{pair[0]}[i] {x} {pair[1]}" for x in ("in", "at")), *_no_conflict(pair)]
+            tests = [f"{one} == {other}[: len({pair[0]})]"]
+            yield _Guess("{}_is_prefix_of_{}", pair, tests, [pair[0].text], implied)
+        for pair in pairs:
+            yield _Guess("{}_agrees_with_{}", pair, _no_conflict(pair), [*map(str, pair)])
+        ends = [
+            x for x in self._numbers if x.text not in {"i", "j"} and not x.text.startswith("len(")
+        ]
+        for pair, end in product(pairs, ends):
+            if variables(*pair, end) == variables(*pair):
+                orders = product((f"{end} + 1", end), permutations(_sliceable(pair)))
+                tests = [f"{one}[: {x}] == {other}[: {x}]" for x, (one, other) in orders]
+                witnesses = f"{end} > 0", pair[0].text
+                yield _Guess(
+                    "{}_agrees_with_{}", (*pair, end), tests, witnesses, unless=_no_conflict(pair)
+                )
 
     def _about_items(self) -> Iterator[_Guess]:
         scope = self._scope
         for test in filter(self._is_new, self._tests):
-            if not re.search(r"^\w [!=<>]|[=<>] \w$", test.text):
+            # Other comparisons of a parameter would mostly yield tautologies.
+            if not re.match(r"\w (!=|<|>=) |.* (!=|<|>=) \w$", test.text):
                 yield _Guess("{}_is_known", (test,), [test.text])
         values = [x for x in scope.terms if x not in self._limits]
         for table, key in product(scope.terms, self._numbers):
