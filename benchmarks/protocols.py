@@ -208,6 +208,8 @@ def time_proof(name: str) -> str:
     result = outcome.result
     if not all(isinstance(each.verdict, Holds) for each in result.properties):
         return "no"
+    if any(proof.reachable_set for proof in result.proofs):
+        return f"reachable set, {time.process_time() - start:.1f} s"
     lemmas = "1 lemma" if len(result.lemmas) == 1 else f"{len(result.lemmas)} lemmas"
     return f"{lemmas} found, {time.process_time() - start:.1f} s"
 

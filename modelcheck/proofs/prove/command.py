@@ -140,6 +140,8 @@ def _check_symbolic_parameters(spec: PreparedSpec, request: ProveRequest) -> Non
 def _with_evaluation(task: ProofTask) -> ProofTask:
     """Select `evaluation` too, if the proofs of the selected claims are void without it."""
     selected = task.request.properties
+    if task.request.find and not (selected or task.request.for_all or task.deadline.expires_at):
+        return task  # the question can take long, and the reachable set does not need its answer
     # `limits` caches its answers.  Ask in any case now: the proofs may use up the time.
     if task.limits.needing_evaluation(selected) and EVALUATION not in selected:
         return replace(task, request=replace(task.request, properties=(*selected, EVALUATION)))

@@ -95,9 +95,10 @@ _SAMPLING_TIME_FRACTION: Final = 0.3
 _EXISTING_LEMMAS_TIME_FRACTION: Final = 0.2
 """The share of the time for first trying the spec's own lemmas."""
 _SHORT_BUDGET_S: Final = 15.0
-"""With the reachable set to fall back on: Spacer's time, and the processor time for lemmas."""
+_LONG_BUDGET_S: Final = 60.0
+"""The time for a readable proof, with and without the reachable set to fall back on."""
 _SHORT_TIME_FRACTION: Final = 0.5
-"""With an overall limit, they get this share of it instead."""
+"""With an overall limit, the short budget is this share of it."""
 
 
 def prove_with_inference(task: ProofTask) -> Attempt:
@@ -111,9 +112,9 @@ def prove_with_inference(task: ProofTask) -> Attempt:
     space = reachable_set.enumerate_states(task.spec, task.proof_deadline)
     if space is None:
         why = f"it has more than {reachable_set.MAX_STATES:,} states, or a value keeps growing"
-        return _with_advice(task, _prove_readably(task), why)
+        return _with_advice(task, _prove_readably(task, _LONG_BUDGET_S), why)
     if not space.expanded:
-        return _prove_readably(task)
+        return _prove_readably(task, _LONG_BUDGET_S)
     readable = _try_briefly(task)
     if readable and _is_settled(task, readable):
         return readable
@@ -125,7 +126,7 @@ def prove_with_inference(task: ProofTask) -> Attempt:
         return replace(readable or fallback, stopped=fallback.stopped)
     if readable is None or (readable.stopped is Reason.TIME and not fallback.violations):
         try:
-            readable = _prove_readably(task)
+            readable = _prove_readably(task, _LONG_BUDGET_S)
         except ConfigError:
             if not fallback.violations:
                 raise
@@ -139,7 +140,7 @@ def _try_briefly(task: ProofTask) -> Attempt | None:
     if task.proof_deadline.expires_at is not None:
         task = replace(task, proof_deadline=time_share(task.proof_deadline, _SHORT_TIME_FRACTION))
     with suppress(ConfigError, CancelledError):  # the next stage notices an overall limit
-        return _prove_readably(task, is_brief=task.proof_deadline.expires_at is None)
+        return _prove_readably(task, _SHORT_BUDGET_S)
     return None
 
 
@@ -156,7 +157,7 @@ def _with_advice(task: ProofTask, attempt: Attempt, why: str) -> Attempt:
     """If claims are left open, say why the reachable set was not used, and what to do."""
     if _is_settled(task, attempt):
         return attempt
-    advice = "try smaller parameters, write lemmas, or use `mc check`"
+    advice = "try smaller parameters or a longer `--time`, write lemmas, or use `mc check`"
     if not all(x.within for x in task.spec.loaded.module.claims_of_kind(ClaimKind.CONSTRAINT)):
         advice = "for a proof within the constraints, declare them `@constraint(within=True)`"
     notes = (attempt.note, f"no proof from the reachable set, since {why}: {advice}")
@@ -195,12 +196,16 @@ def _prove_from_reachable_set(task: ProofTask, prover: reachable_set.ReachableSe
     return attempt
 
 
-def _prove_readably(task: ProofTask, *, is_brief: bool = False) -> Attempt:
-    """Prove the selected claims from Spacer's invariants, or else from inferred lemmas."""
+def _prove_readably(task: ProofTask, budget_s: float) -> Attempt:
+    """Prove the selected claims from Spacer's invariants, or else from inferred lemmas.
+
+    Without an overall limit, each method has `budget_s`.
+    """
     selected = task.selected_names
     if not is_counter_system(task.spec.loaded.module):
-        return _prove_by_strengthening(task, selected, is_brief=is_brief)
-    share_s = _SHORT_BUDGET_S if is_brief else task.proof_deadline.remaining_s / TIME_SHARE_DIVISOR
+        return _prove_by_strengthening(task, selected, budget_s)
+    share_s = task.proof_deadline.remaining_s / TIME_SHARE_DIVISOR
+    share_s = budget_s if share_s == math.inf else share_s
     seconds = min(share_s, _INFERENCE_TIMEOUT_PER_CLAIM_S * len(selected))
     first = _prove_with_spacer(task, task.deadline_after(seconds))
     decided = {goal.name: (goal, proof) for goal, proof in first.proofs if is_decided(proof)}
@@ -208,7 +213,7 @@ def _prove_readably(task: ProofTask, *, is_brief: bool = False) -> Attempt:
     # Spacer has used up only its share of the time, but any other limit ends the second try too.
     if not undecided or first.stopped not in {None, Reason.TIME}:
         return first
-    second = _prove_by_strengthening(task, undecided, is_brief=is_brief)
+    second = _prove_by_strengthening(task, undecided, budget_s)
     # In narrowed bounds, the second try has its own result for `evaluation`, on which it rests.
     results = decided | {goal.name: (goal, proof) for goal, proof in second.proofs}
     return replace(
@@ -219,19 +224,19 @@ def _prove_readably(task: ProofTask, *, is_brief: bool = False) -> Attempt:
     )
 
 
-def _prove_by_strengthening(task: ProofTask, names: Sequence[str], *, is_brief: bool) -> Attempt:
+def _prove_by_strengthening(task: ProofTask, names: Sequence[str], budget_s: float) -> Attempt:
     """Refute the claims that have a short counterexample, and infer lemmas for the others."""
     violations = find_counterexamples(task.spec, names, task.proof_deadline).violations
     keep_violations(task, Attempt(violations=violations))
     names = [name for name in names if name not in violations]
     limits = Limits(memory_bytes=task.request.limits.memory_bytes)
     deadline = task.proof_deadline
-    if is_brief:  # in processor time, so that the machine's load does not choose the proof
+    if deadline.expires_at is None:  # processor time, so that the load does not choose the proof
         now, offset = deadline.now(), deadline.now() - time.process_time()
         deadline = replace(
-            deadline, expires_at=now + _SHORT_BUDGET_S, now=lambda: offset + time.process_time()
+            deadline, expires_at=now + budget_s, now=lambda: offset + time.process_time()
         )
-        limits = replace(limits, seconds=_TIMEOUT_PER_CLAIM_S)
+        limits = replace(limits, seconds=_SAMPLING_TIME_FRACTION * _LONG_BUDGET_S)
     try:
         with translate_z3_errors(task.deadline.is_out_of_memory):
             attempt = prove_with_inferred_lemmas(task.spec, names, limits, deadline)

@@ -77,7 +77,7 @@ each_form = pytest.mark.parametrize(
 @pytest.fixture(autouse=True)
 def _without_time_for_lemmas(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setattr(inference, "_SHORT_BUDGET_S", 0.0)
-    monkeypatch.setattr(inference, "_TIMEOUT_PER_CLAIM_S", 0.0)
+    monkeypatch.setattr(inference, "_LONG_BUDGET_S", 0.0)
     monkeypatch.chdir(tmp_path)
 
 
@@ -122,7 +122,9 @@ def test_the_clauses_accept_just_the_members_or_just_the_others(
         solver.add(diagram.encode(unrolling, 0, is_member=is_member))
         while isinstance(answer := solver.check(), Sat):
             found.add(unrolling.decode_state(answer.model, 0))
-            solver.add(disj_all(x != answer.model.eval(x, model_completion=True) for x in variables))
+            solver.add(
+                disj_all(x != answer.model.eval(x, model_completion=True) for x in variables)
+            )
         assert found == {state for state in universe if (state in members) == is_member}
 
 
@@ -147,11 +149,15 @@ def test_any_lost_state_is_noticed(source: str) -> None:
         ("self.n += 1", "self.n += 1 + 0 // (3 - self.n)"),
     ],
 )
-def test_z3_rejects_a_broken_variant_that_no_search_reported(source: str, old: str, new: str) -> None:
+def test_z3_rejects_a_broken_variant_that_no_search_reported(
+    source: str, old: str, new: str
+) -> None:
     assert isinstance(make_prover(source.replace(old, new)).prove({"skips", "slow"}), Unknown)
 
 
-def test_a_violation_beyond_the_short_search_gets_its_trace(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_violation_beyond_the_short_search_gets_its_trace(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     def find_nothing(*_: object) -> CounterexampleSearch:
         return CounterexampleSearch({}, is_complete=False)
 
