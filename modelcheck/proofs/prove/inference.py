@@ -96,7 +96,9 @@ _EXISTING_LEMMAS_TIME_FRACTION: Final = 0.2
 """The share of the time for first trying the spec's own lemmas."""
 _SHORT_BUDGET_S: Final = 15.0
 _LONG_BUDGET_S: Final = 60.0
-"""The time for a readable proof, with and without the reachable set to fall back on."""
+"""The processor time for lemmas, with and without the reachable set to fall back on."""
+_SHORT_SPACER_CLAIMS: Final = 3
+"""On the short budget, Spacer gets the time of at most this many claims."""
 _SHORT_TIME_FRACTION: Final = 0.5
 """With an overall limit, the short budget is this share of it."""
 
@@ -199,14 +201,14 @@ def _prove_from_reachable_set(task: ProofTask, prover: reachable_set.ReachableSe
 def _prove_readably(task: ProofTask, budget_s: float) -> Attempt:
     """Prove the selected claims from Spacer's invariants, or else from inferred lemmas.
 
-    Without an overall limit, each method has `budget_s`.
+    Without an overall limit, the lemmas get `budget_s`.
     """
     selected = task.selected_names
     if not is_counter_system(task.spec.loaded.module):
         return _prove_by_strengthening(task, selected, budget_s)
     share_s = task.proof_deadline.remaining_s / TIME_SHARE_DIVISOR
-    share_s = budget_s if share_s == math.inf else share_s
-    seconds = min(share_s, _INFERENCE_TIMEOUT_PER_CLAIM_S * len(selected))
+    claims = min(len(selected), _SHORT_SPACER_CLAIMS if budget_s < _LONG_BUDGET_S else math.inf)
+    seconds = min(share_s, _INFERENCE_TIMEOUT_PER_CLAIM_S * claims)
     first = _prove_with_spacer(task, task.deadline_after(seconds))
     decided = {goal.name: (goal, proof) for goal, proof in first.proofs if is_decided(proof)}
     undecided = [name for name in selected if name not in decided]

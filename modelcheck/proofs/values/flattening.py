@@ -304,6 +304,7 @@ def fits_undeclared_counts(type_: Type, value: Symbolic, algebra: Algebra) -> Fo
     return _Flattener(algebra, NO_ORIGINS, checks_declared_counts=False).flatten(type_, value).fits
 
 
+@cache
 def padding(type_: Type) -> tuple[LeafTerm, ...]:
     """Return the canonical leaves of an absent value."""
     return tuple(
