@@ -125,7 +125,7 @@ def _run_recheck(
 )
 @options.sampled_cross_check_option
 @options.report_options(*options.CHECK_FORMATS)
-@options.full_option
+@click.option("--full", is_flag=True, help="Print every step, field and inferred lemma.")
 @options.color_option
 @click.pass_context
 def command(

@@ -45,7 +45,7 @@ from modelcheck.proofs.parametric.symbolic_bounds import field_annotations, fiel
 from modelcheck.proofs.parametric.user_locations import user_location
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
 from modelcheck.source.quoting import did_you_mean
-from modelcheck.source.span import SourceFile
+from modelcheck.source.span import NO_SPAN, SourceFile
 
 _OTHER_FILE_HINT: Final = (
     "prove the spec in the file that declares it, or declare the constant in this one"
@@ -192,7 +192,21 @@ def _check_parameter_names(loaded: LoadedFile, names: tuple[str, ...]) -> Iterat
     declared = find_parameters(loaded.tree, loaded.source)
     computed = declared.computed
     for name in names:
-        if name in computed:
+        if isinstance(enum := loaded.namespace.get(name), type) and issubclass(enum, Enum):
+            base = "Ordered" if issubclass(enum, int) else "Symmetric"
+            advice = (
+                f"declare it as a sort: `class {name}({base}, size={len(enum)}): ...`, with "
+                f"`from modelcheck import {base}`; its elements have no names"
+            )
+            if base == "Symmetric":
+                advice += f", but `one({name})` singles one out; for `<`, use `Ordered`"
+            classes = (x for x in loaded.tree.body if isinstance(x, ast.ClassDef))
+            spans = (loaded.source.line_span(x.lineno) for x in classes if x.name == name)
+            span = computed[name].span if name in computed else next(spans, NO_SPAN)
+            yield parametric.NonIntegerSymbolicParameter(
+                name, "an enum has fixed members", advice, "number of elements", span=span
+            )
+        elif name in computed:
             constant = computed[name]
             size = ast.unparse(constant.expression)
             if isinstance(loaded.namespace.get(name), type):

@@ -26,6 +26,7 @@ from modelcheck.proofs.prove.all_sizes import prove_for_all_sizes
 from modelcheck.proofs.prove.attempt import Attempt, ProofTask
 from modelcheck.proofs.prove.counterexamples import assumptions_hold
 from modelcheck.proofs.prove.cross_check import cross_check_result
+from modelcheck.proofs.prove.failed_inference import explain_failure
 from modelcheck.proofs.prove.fixed_size import prove_at_fixed_size
 from modelcheck.proofs.prove.inference import (
     prove_with_inference,
@@ -110,6 +111,8 @@ def _prove_spec(
                 result = build_result(task, attempt)
         except CancelledError as error:  # usually during encoding
             result = build_result(task, attempt.abandon(error.reason))
+        if request.find:
+            result = explain_failure(task, result)
     # The watchdog must have ended: once it has fired, it interrupts every call of z3.
     proved_spec = (attempt.limits or task.limits).spec
     return cross_check_result(

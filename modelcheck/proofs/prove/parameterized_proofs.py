@@ -13,7 +13,7 @@ from modelcheck.engines.python.claims import check_assumptions
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import NormalModule
 from modelcheck.ir.printer.expressions import show_expr
-from modelcheck.limits import Deadline
+from modelcheck.limits import CancelledError, Deadline
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.encoding.type_invariants import erase_int_bounds
 from modelcheck.proofs.first_order.induction import InductionProver as FirstOrderProver
@@ -165,8 +165,15 @@ class ParameterizedProver:
         match result:
             case ProvedForAllSizes(lemmas):
                 return Proved(1, tuple(sorted(lemmas)))
-            case NotInductive(sizes):
-                return self._explain_induction_failure(goal, sizes)
+            case NotInductive(sizes, constants):
+                proof = self._explain_induction_failure(goal, sizes)
+                values = {name: constants[name] for name in self.names if name in constants}
+                is_small = max(map(abs, values.values()), default=0) <= _MAX_COUNTEREXAMPLE_SIZE
+                if isinstance(proof, Unknown) and values and is_small:
+                    # The declared values of the constants may not have this failure.
+                    other = self._explain_induction_failure(goal, {**sizes, **values})
+                    return proof if isinstance(other, Unknown) else other
+                return proof
             case Unknown():
                 return result
 
@@ -184,6 +191,10 @@ class ParameterizedProver:
             ((_, proof),) = InductionProver(short, self.deadline).prove_claims([goal.name])
         except ConfigError:  # sets of unbounded integers have no encoding at a fixed size
             return unexplained
+        except CancelledError as error:
+            if error.reason is not Reason.TIME:
+                raise
+            return replace(unexplained, reason=Reason.TIME)  # the other claims stay proved
         match proof:
             case InductionFailure(trace=steps) | Refuted(steps) if (
                 short is not spec and only_overflows(steps, spec)

@@ -106,9 +106,30 @@ def _inferred_lemma_blocks(outcome: Outcome, options: RenderOptions) -> list[str
         return []
     rows = LabeledRows(options)
     them = "1 lemma; paste it" if len(lemmas) == 1 else f"{len(lemmas)} lemmas; paste them"
-    rows.add_wrapped("found", f"{them} into `{outcome.module.name}`")
+    text = f"{them} into `{outcome.module.name}`"
+    ctis = _focused_ctis(outcome, options).values()
+    related = tuple(x for x in lemmas if any(x.name in cti.related_lemmas for cti in ctis))
+    if ctis and related != lemmas:
+        text = (
+            f"{len(lemmas)} lemma{'s' * (len(lemmas) > 1)}; shown: {len(related)}, closest to the "
+            "failing step; `--full` or `--json` prints all, to paste into "
+            f"`{outcome.module.name}` and continue from"
+        )
+        lemmas = related
+    rows.add_wrapped("found", text)
     rows.add_lines("  imports", sorted({line for lemma in lemmas for line in lemma.imports}))
     return [rows.text(), *(indent(lemma.method, "    ") for lemma in lemmas)]
+
+
+def _focused_ctis(outcome: Outcome, options: RenderOptions) -> dict[str, CounterexampleToInduction]:
+    """Return the CTIs to which the report of a failed `--find` is limited, by claim."""
+    ctis = {
+        proof.name: cti
+        for proof in outcome.result.proofs
+        if (cti := proof.counterexample_to_induction) and cti.fields is not None
+    }
+    unresolved = {name: cti for name, cti in ctis.items() if cti.excluded_by is None}
+    return {} if options.is_full else unresolved or ctis
 
 
 def _counterexample_blocks(
@@ -125,7 +146,9 @@ def _counterexample_blocks(
         return [rows.text(), step_table(module, trace, options)]
     if proof is None or proof.counterexample_to_induction is None:
         return []
-    cti = proof.counterexample_to_induction
+    cti, focused = proof.counterexample_to_induction, _focused_ctis(outcome, options)
+    if focused and proof.name not in focused:
+        return []
     rows, location = LabeledRows(options), phrases.claim_location(outcome, claim_result)
     rows.headline("not inductive", claim_result.name, location, Style.OPEN)
     rows.add_wrapped("because", cti_text(outcome, claim_result, cti))
@@ -136,10 +159,23 @@ def _counterexample_blocks(
     if cti.values:
         rows.add_wrapped("model", format_binding(cti.values))
     fields = zip(outcome.module.fields, cti.trace.steps[0].state or (), strict=False)
-    for index, (field, value) in enumerate(fields):
-        rows.add_wrapped("" if index else "from", f"{field.name} = {format_value(value)}")
+    values = {field.name: value for field, value in fields}
+    omitted = [name for name in values if focused and name not in (cti.fields or ())]
+    for index, name in enumerate(name for name in values if name not in omitted):
+        rows.add_wrapped(
+            "" if index else "from", f"{_lemma_term(name)} = {format_value(values[name])}"
+        )
+    if omitted:
+        names = ", ".join(map(_lemma_term, omitted))
+        rows.add_wrapped("omitted", f"{names}: not used by this step or claim (see `--full`)")
     table = step_table(outcome.module, cti.trace, options, first=1)
     return [rows.text(), table]
+
+
+def _lemma_term(field: str) -> str:
+    """Return the name by which a lemma reads a field."""
+    history, _, name = field.rpartition(".")
+    return f"{history}.delivered_before" if history and name == "delivery_pairs" else field
 
 
 def cti_text(
@@ -159,6 +195,8 @@ def cti_text(
             text = (
                 "counterexample to induction: the claim is true before this step and false after it"
             )
+    if cti.excluded_by is not None:
+        return f"{text}; `{cti.excluded_by}` excludes the pre-state, but the proof is incomplete"
     match cti.is_reachable:
         case True if any(claim.kind is ClaimKind.CONSTRAINT for claim in outcome.module.claims):
             return f"{text}; the pre-state is reachable, but the constraint may exclude it"

@@ -28,6 +28,12 @@ class CounterexampleToInduction:
     is_reachable: bool | None = None
     lemma: str | None = None
     """The supporting lemma that the step violates, if it is not the claim itself."""
+    fields: frozenset[str] | None = None
+    """After `--find`, the fields that bear on the step."""
+    related_lemmas: tuple[str, ...] = ()
+    """The inferred lemmas that bear on it."""
+    excluded_by: str | None = None
+    """An inferred lemma that is false in the first state."""
 
 
 @dataclass(frozen=True, slots=True)

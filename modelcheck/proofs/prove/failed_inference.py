@@ -1,0 +1,223 @@
+"""Explain a failure of `--find` by a counterexample to induction (CTI), and what bears on it.
+
+If the attempt left no CTI that satisfies its lemmas, z3 looks for one in a small instance with
+sampled bounds.  If that has no encoding, or is too slow, sampled states are recombined at random.
+No verdict depends on any of this.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from itertools import product
+from random import Random
+from typing import Final
+
+from modelcheck.ir.module import Claim, Module
+from modelcheck.ir.stmt import Function
+from modelcheck.ir.values import MapValue, Value, sorted_canonically
+from modelcheck.limits import CancelledError, Deadline, TimeLimitExceeded
+from modelcheck.passes.effects import block_effects, read_set
+from modelcheck.passes.temporal_analysis import uses_action_predicates
+from modelcheck.proofs.induction import k_induction
+from modelcheck.proofs.induction.k_induction import EVALUATION, InductionFailure
+from modelcheck.proofs.parametric.symbolic_parameters import sorts_among
+from modelcheck.proofs.prove.added_lemmas import InvalidLemmaError, add_lemmas
+from modelcheck.proofs.prove.attempt import ProofTask
+from modelcheck.proofs.prove.counterexamples import instantiate_if_valid, try_instantiate_spec
+from modelcheck.proofs.prove.inference import time_share
+from modelcheck.proofs.prove.state_sampling import walk_states
+from modelcheck.proofs.smt.cancellation import catch_cancellation
+from modelcheck.proofs.smt.integers import TooWideError
+from modelcheck.proofs.strengthening.instances import Instance
+from modelcheck.proofs.values.algebra import EncodingError
+from modelcheck.runner.spec_loading import PreparedSpec
+from modelcheck.semantics.interpreter import transition_system as reference
+from modelcheck.semantics.interpreter.environment import EvaluationError, Misspeculation
+from modelcheck.semantics.results.proof import CounterexampleToInduction, InferredLemma
+from modelcheck.semantics.results.verdict import Inconclusive, Reason, Result
+from modelcheck.semantics.trace import State, Step, Trace
+
+_GAVE_UP: Final = tuple(map(Inconclusive, (Reason.TIME, Reason.UNKNOWN, Reason.INDUCTION)))
+_OVERTIME_S: Final = 5.0
+"""How long the search may go on after `--time`, unless that itself is shorter."""
+_TIMEOUT_S: Final = 20.0
+_WALK_STEPS: Final = 150
+_RECOMBINATIONS: Final = 3000
+_MAX_LEMMAS: Final = 4
+
+
+def explain_failure(task: ProofTask, result: Result) -> Result:
+    """Return `result` with a CTI for its open claims, if one is found, and each CTI's focus."""
+    names = [claim.name for claim in result.properties if claim.verdict in _GAVE_UP]
+    if not names or result.stopped in {Reason.INTERRUPTED, Reason.MEMORY}:
+        return result
+    overtime_s = min(_OVERTIME_S, task.request.limits.seconds or _OVERTIME_S)
+    deadline = task.deadline_after(task.deadline.after_limit(overtime_s, _TIMEOUT_S).remaining_s)
+    ctis = {x.name: x.counterexample_to_induction for x in result.proofs}
+    with catch_cancellation(deadline), suppress(InvalidLemmaError, Misspeculation):
+        spec = add_lemmas(task.spec, [lemma.method for lemma in result.lemmas])
+        ctis = {name: _focus(spec, result.lemmas, name, x) for name, x in ctis.items() if x}
+        if all(cti.excluded_by for cti in ctis.values() if cti):
+            task.report("looking for a counterexample to induction")
+            if found := _find_cti(spec, result, names, deadline):
+                ctis[found[0]] = _focus(spec, result.lemmas, *found)
+    proofs = (replace(x, counterexample_to_induction=ctis.get(x.name)) for x in result.proofs)
+    stopped = deadline.stopped if deadline.stopped is Reason.INTERRUPTED else result.stopped
+    return replace(result, proofs=(*proofs,), stopped=stopped)
+
+
+def _find_cti(
+    spec: PreparedSpec, result: Result, names: Sequence[str], deadline: Deadline
+) -> tuple[str, CounterexampleToInduction] | None:
+    """Return one of the open claims `names`, and a CTI of it or of a lemma inferred for it."""
+    module, causes = spec.loaded.module, {lemma.name: lemma.claim for lemma in result.lemmas}
+    owners = {name: name for name in names}
+    for lemma, cause in causes.items():  # a lemma follows the one that needed it
+        if cause in owners:
+            owners[lemma] = owners[cause]
+    false = {claim.name for claim, _ in result.violations}
+    declared = {x: n for x, n in module.parameters if x in result.unknowns and isinstance(n, int)}
+    sorts = sorts_among(module, result.unknowns)
+    changes = (dict.fromkeys(sorts, 2), {x: sorts[x].size for x in sorts}, dict.fromkeys(sorts, 3))
+    searches = {
+        sizes: _Search(instance, [*owners])
+        for sizes in dict.fromkeys((*(declared | change).items(),) for change in changes)
+        if (instance := try_instantiate_spec(spec, dict(sizes)) if sizes else spec)
+    }
+    # The last resort ignores the inferred lemmas: a CTI that they exclude shows what they are for.
+    for ignored in dict.fromkeys((frozenset(false), frozenset({*false, *causes}))):
+        for method, sizes in product((_Search.solve, _Search.recombine), searches):
+            deadline.check_cancelled()
+            with suppress(CancelledError, TimeLimitExceeded, EncodingError, TooWideError):
+                if found := method(searches[sizes], ignored, time_share(deadline, 0.5)):
+                    name, trace = found
+                    lemma = None if name in names else name
+                    return owners[name], CounterexampleToInduction(trace, sizes, lemma=lemma)
+    return None
+
+
+@dataclass(eq=False)
+class _Search:
+    """Looks for a step that violates a goal, from a state that satisfies all invariants."""
+
+    spec: PreparedSpec
+    goals: Sequence[str]
+    samples: Sequence[State] = ()
+
+    def solve(self, ignored: frozenset[str], deadline: Deadline) -> tuple[str, Trace] | None:
+        module = self.spec.loaded.module
+        context, _ = Instance(module, self._sample(deadline), deadline, is_fixed=False).encode(())
+        goals = {x.name: x for x in k_induction.proof_goals(context.system)}
+        totality = [goals[name] for name, _ in context.system.totality_invariants]
+        context = replace(context, invariants=k_induction.houdini(context, totality)[0])
+        assumed = [goals[claim.name] for claim in self._invariants(ignored)]
+        for goal in (goals[name] for name in self.goals if name not in ignored):
+            if goal in assumed:
+                failure = k_induction.find_cti(context, goal, assumed)
+            else:
+                known = replace(context, invariants=(*context.invariants, *assumed))
+                failure = k_induction.prove_by_induction(known, goal, 1)
+            if isinstance(failure, InductionFailure):
+                before, step = failure.trace.steps
+                # An error may be due only to the sampled bounds.
+                if goal.name != EVALUATION and step.error is None:
+                    return goal.name, failure.trace
+                if found := self._failing_step(before.state or (), ignored):
+                    return found
+        return None
+
+    def recombine(self, ignored: frozenset[str], deadline: Deadline) -> tuple[str, Trace] | None:
+        samples, random = self._sample(deadline), Random(0)  # noqa: S311  # reproducible
+        samples = sorted(samples, key=lambda state: len(repr(state)))
+
+        def search() -> tuple[str, Trace] | None:
+            for count in range(_RECOMBINATIONS if samples else 0):
+                deadline.check_cancelled()
+                one, other = random.choices(samples[: count + 2], k=2)  # small states first
+                state = tuple(_cross(*pair, random) for pair in zip(one, other, strict=True))
+                if found := self._failing_step(state, ignored):
+                    return found
+            return None
+
+        return deadline.run_with_time_limit(search)
+
+    def _sample(self, deadline: Deadline) -> Sequence[State]:
+        if not self.samples:
+            self.samples = walk_states(self.spec.program, _WALK_STEPS, deadline.check_cancelled)
+        return self.samples
+
+    def _invariants(self, ignored: frozenset[str]) -> list[Claim]:
+        claims = self.spec.loaded.module.claims
+        return [x for x in claims if x.kind.is_state_invariant and x.name not in ignored]
+
+    def _failing_step(self, state: State, ignored: frozenset[str]) -> tuple[str, Trace] | None:
+        module = self.spec.loaded.module
+        goals = [x for x in module.claims if x.name in self.goals and x.name not in ignored]
+        with suppress(Misspeculation):  # the state may be unreachable
+            if any(_violated(module, self._invariants(ignored), state)):
+                return None
+            for step in reference.successors(module, state):
+                names: Iterable[str] = {EVALUATION} & {*self.goals}
+                if step.error is None:
+                    names = _violated(module, goals, step.state or (), state)
+                for name in names:
+                    return name, Trace((Step(None, (), (), state), step))
+        return None
+
+
+def _cross(one: Value, other: Value, random: Random) -> Value:
+    """Return a uniform crossover of two values of the same type."""
+    match one, other:
+        case frozenset(), frozenset():
+            return one ^ {x for x in sorted_canonically(one ^ other) if random.getrandbits(1)}
+        case MapValue(items), MapValue() if [*one] == [*other]:
+            return MapValue((key, _cross(item, other[key], random)) for key, item in items)
+        case _:
+            return random.choice((one, other))
+
+
+def _violated(
+    module: Module, claims: Iterable[Claim], state: State, old: State | None = None
+) -> Iterator[str]:
+    """Yield the names of the claims that are false or raise."""
+    env = reference.claim_env(module, (), state, old)
+    for claim in claims:
+        with suppress(EvaluationError):
+            if all(
+                isinstance(x, tuple) and reference.claim_holds(module, claim, x, state, old)
+                for x in reference.enumerate_bindings(claim.function.parameters, env)
+            ):
+                continue
+        yield claim.name
+
+
+def _focus(
+    spec: PreparedSpec, lemmas: Sequence[InferredLemma], name: str, cti: CounterexampleToInduction
+) -> CounterexampleToInduction:
+    """Add the fields and the inferred lemmas that bear on a CTI of the claim `name`."""
+    sizes = {x: size for x, size in cti.values if isinstance(size, int)}
+    module = (instantiate_if_valid(spec, sizes) or spec).loaded.module
+    before, step = cti.trace.steps
+    claims, broken = {claim.name: claim for claim in module.claims}, cti.lemma or name
+    reads = {x: _fields_of(module, claim.function) for x, claim in claims.items()}
+    # Without an error in this step, `evaluation` fails in the next one, whose action is not known.
+    fields = reads.get(broken, set() if step.error else {x.name for x in module.fields}).union(
+        *(_fields_of(module, x.function) for x in module.actions if x.function.name == step.action)
+    )
+    excluding = next(_violated(module, (claims[x.name] for x in lemmas), before.state or ()), None)
+    related = sorted(
+        (x for x in lemmas if x.claim == broken or reads[x.name] <= fields),
+        key=lambda x: (x.claim != broken, x.action != step.action, -len(reads[x.name])),
+    )
+    named = (x for x in lemmas if x.name in {broken, excluding})
+    shown = [*dict.fromkeys(x.name for x in (*named, *related))][:_MAX_LEMMAS]
+    fields = fields.union(*(reads[x] for x in shown))
+    return replace(cti, fields=frozenset(fields), related_lemmas=(*shown,), excluded_by=excluding)
+
+
+def _fields_of(module: Module, function: Function) -> set[str]:
+    if uses_action_predicates(function) or function.name in module.timeouts():
+        return {field.name for field in module.fields}
+    return {*read_set(function), *block_effects(function.body).fields}
