@@ -22,7 +22,7 @@ from modelcheck.proofs.induction.k_induction import (
     is_decided,
 )
 from modelcheck.proofs.parametric.symbolic_parameters import sorts_among
-from modelcheck.proofs.prove.added_lemmas import add_lemmas
+from modelcheck.proofs.prove.added_lemmas import InvalidLemmaError, add_lemmas
 from modelcheck.proofs.prove.attempt import TIME_SHARE_DIVISOR, Attempt, ProofTask
 from modelcheck.proofs.prove.counterexamples import (
     assumptions_hold,
@@ -82,10 +82,11 @@ def prove_for_all_sizes(task: ProofTask) -> Attempt:
         task.spec, request.for_all, task.proof_deadline, request.wants_certificate
     )
     omitted: set[str] = set()
+    candidates: tuple[InferredLemma, ...] = ()
     try:
         with translate_z3_errors(task.deadline.is_out_of_memory):
             if request.find:
-                attempt, trial = _find_best_trial(task, prover, attempt)
+                attempt, trial, candidates = _find_best_trial(task, prover, attempt)
                 if attempt.is_abandoned:
                     return attempt
                 attempt, prover = _adopt_lemmas(prover, trial, attempt)
@@ -93,7 +94,7 @@ def prove_for_all_sizes(task: ProofTask) -> Attempt:
                 omitted |= {goal.name for goal, _ in attempt.proofs}
             proofs, needs = prover.prove_claims(omitted)
     except CancelledError as error:
-        return attempt.abandon(error.reason)
+        return _with_candidates(task, attempt, candidates).abandon(error.reason)
     attempt = replace(
         attempt,
         proofs=(*attempt.proofs, *proofs),
@@ -108,7 +109,21 @@ def prove_for_all_sizes(task: ProofTask) -> Attempt:
         certificate = with_inferred_lemmas(attempt.certificate, task.spec, methods)
         attempt = replace(attempt, certificate=certificate)
     if request.find and attempt.stopped is None:
-        return _without_unneeded_lemmas(task, attempt)
+        attempt = _without_unneeded_lemmas(task, attempt)
+    return _with_candidates(task, attempt, candidates)
+
+
+def _with_candidates(
+    task: ProofTask, attempt: Attempt, candidates: tuple[InferredLemma, ...]
+) -> Attempt:
+    """Report the candidates that there was no time to try too, as a start for the user."""
+    taken = {text for lemma in attempt.lemmas for text in (lemma.name, lemma.condition)}
+    if new := [x for x in candidates if taken.isdisjoint((x.name, x.condition))]:
+        with suppress(InvalidLemmaError):
+            lemmas = (*attempt.lemmas, *new)
+            add_lemmas(task.spec, [lemma.method for lemma in lemmas])
+            note = f"{_OUT_OF_TIME_NOTE}; unproved lemmas: the last {len(new)} of {len(lemmas)}"
+            return replace(attempt, lemmas=lemmas, note=note)
     return attempt
 
 
@@ -124,8 +139,8 @@ def _without_unneeded_lemmas(task: ProofTask, attempt: Attempt) -> Attempt:
 
 def _find_best_trial(
     task: ProofTask, plain: ParameterizedProver, attempt: Attempt
-) -> tuple[Attempt, Trial]:
-    """Search for the lemmas that the claims lack; the attempt gains what is refuted on the way."""
+) -> tuple[Attempt, Trial, tuple[InferredLemma, ...]]:
+    """Return the attempt with what is refuted, the best trial, and any untried candidates."""
     task.report("trying the spec's own lemmas")
     trial = Trial((*task.selected_names,), (), plain.results)
     if trial.open_claims and assumptions_hold(task.spec):
@@ -133,7 +148,7 @@ def _find_best_trial(
         attempt = replace(attempt, violations={**attempt.violations, **search.violations})
     trial = replace(trial, claims=tuple(x for x in trial.claims if x not in attempt.violations))
     if not trial.open_claims:
-        return attempt, trial
+        return attempt, trial, ()
     # The rest of the time is for the final proof.
     seconds = task.proof_deadline.remaining_s * (1 - 1 / TIME_SHARE_DIVISOR)
     if task.proof_deadline.expires_at is None:
@@ -146,13 +161,15 @@ def _find_best_trial(
         is_late = deadline.has_expired
     except CancelledError as error:
         if error.reason is not Reason.TIME:
-            return replace(attempt, lemmas=trials.best.inductive).abandon(error.reason), trials.best
+            attempt = replace(attempt, lemmas=trials.best.inductive)
+            return attempt.abandon(error.reason), trials.best, ()
         is_late = True  # the search may stop before its deadline, to try what it has found
     task.report("checking the final proof")
     proofs = [(Goal(name, formula=True), proof) for name, proof in refuted.items()]
     note = _OUT_OF_TIME_NOTE if trials.best.open_claims and is_late else None
     # These lemmas are reported if the final proof is cancelled.
-    return replace(attempt, proofs=proofs, lemmas=trials.best.inductive, note=note), trials.best
+    attempt = replace(attempt, proofs=proofs, lemmas=trials.best.inductive, note=note)
+    return attempt, trials.best, trials.unfinished if note else ()
 
 
 def _adopt_lemmas(

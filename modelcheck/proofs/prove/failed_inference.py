@@ -56,7 +56,7 @@ def explain_failure(task: ProofTask, result: Result) -> Result:
     overtime_s = min(_OVERTIME_S, task.request.limits.seconds or _OVERTIME_S)
     deadline = task.deadline_after(task.deadline.after_limit(overtime_s, _TIMEOUT_S).remaining_s)
     ctis = {x.name: x.counterexample_to_induction for x in result.proofs}
-    with catch_cancellation(deadline), suppress(InvalidLemmaError, Misspeculation):
+    with catch_cancellation(deadline), suppress(InvalidLemmaError, Misspeculation, MemoryError):
         spec = add_lemmas(task.spec, [lemma.method for lemma in result.lemmas])
         ctis = {name: _focus(spec, result.lemmas, name, x) for name, x in ctis.items() if x}
         if all(cti.excluded_by for cti in ctis.values() if cti):

@@ -77,6 +77,8 @@ class LemmaTrials:
     """Shows the user what the search is doing."""
     best: Trial = field(kw_only=True)
     """The trial with the fewest open claims, and then with the most inductive lemmas."""
+    unfinished: tuple[InferredLemma, ...] = ()
+    """The candidates of a trial that was cut short."""
 
     def try_lemmas(self, lemmas: Sequence[InferredLemma]) -> Trial:
         """Run Houdini on `lemmas`, without those that cannot be compiled or encoded.
@@ -85,11 +87,13 @@ class LemmaTrials:
         Raises: `CancelledError`; `KeyboardInterrupt`.
         """
         self.report(f"trying {len(lemmas)} lemmas for every size")
+        self.unfinished = (*lemmas,)
         conditions = self._encode(lemmas)
         if conditions is None:
             lemmas = self._encodable(lemmas)
             conditions = self._encode(lemmas)
         if conditions is None:
+            self.unfinished = ()
             return self.best
         # Only inductive candidates are kept, and those do not raise.
         names = {lemma.name for lemma in lemmas}
@@ -97,6 +101,8 @@ class LemmaTrials:
         conditions = replace(conditions, queries={**conditions.queries, EVALUATION: errors})
         longest_first = [x.name for x in sorted(lemmas, key=lambda x: -len(x.condition))]
         results = InductionProver(conditions, self.deadline).prove_all(longest_first)
+        if not self.deadline.has_expired:
+            self.unfinished = ()
         trial = Trial(self.claims, (*lemmas,), results)
         self.best = min(self.best, trial, key=lambda x: (len(x.open_claims), -len(x.inductive)))
         return trial

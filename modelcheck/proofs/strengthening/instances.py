@@ -14,6 +14,7 @@ from typing import Final
 
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
+from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.module import NormalModule, Typed
 from modelcheck.ir.values import MapValue, Value, scalars_in
 from modelcheck.limits import Deadline
@@ -29,6 +30,7 @@ from modelcheck.proofs.strengthening.predicate_templates import Template
 from modelcheck.proofs.strengthening.samples import Samples
 from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.proofs.values.bound_inference import infer_bounds
+from modelcheck.proofs.values.flattening import MAX_KEYS
 from modelcheck.semantics.interpreter.domains import enumerate_type
 from modelcheck.semantics.trace import State
 
@@ -50,8 +52,8 @@ class Instance:
         self._limit = first + _HEADROOM * (1 + is_fixed)
         bounded = self._with_bounds(self.normal, bounds_integers=False)
         numbers = range(_HEADROOM + 1) if is_fixed else ()
-        self.plain = vocabulary.mine_vocabulary(bounded, is_rich=False)
-        self.rich = vocabulary.mine_vocabulary(bounded, is_rich=True, numbers=numbers)
+        self.plain = _enumerable(vocabulary.mine_vocabulary(bounded, is_rich=False))
+        self.rich = _enumerable(vocabulary.mine_vocabulary(bounded, is_rich=True, numbers=numbers))
         types = {x.type: None for template in self.rich.values() for x in template.parameters}
         self.types = {vocabulary.variable_kind(type_): type_ for type_ in types}
         self.domains = {kind: enumerate_type(type_) for kind, type_ in self.types.items()}
@@ -154,6 +156,14 @@ class Instance:
             transitions.append(replace(step, raises=conj(step.raises, neg(is_fine))))
         plain = replace(system, claims=system.claims[:count], transitions=tuple(transitions))
         return ProofContext(Unrolling(plain), True, self.deadline), system.claims[count:]
+
+
+def _enumerable(templates: Mapping[str, Template]) -> dict[str, Template]:
+    return {
+        key: template
+        for key, template in templates.items()
+        if all(cardinality(x.type) <= MAX_KEYS for x in template.parameters)
+    }
 
 
 def _magnitude(value: Value) -> int:

@@ -49,7 +49,7 @@ class Relay(Spec):
         return self.done <= self.asked
 
 class Wide(Relay):
-    stamps: set[tuple[Node, Annotated[int, Interval(ge=0, le=10**9)]]] = set()
+    stamps: set[tuple[Node, Annotated[int, Interval(ge=0, le=10**6)]]] = set()
 
 class Other(Relay):
     @action
@@ -123,6 +123,18 @@ def test_only_related_lemmas_are_printed_unless_all_are_requested(prove, monkeyp
 def test_a_counterexample_names_the_lemma_that_excludes_it(prove, monkeypatch):
     give_up(monkeypatch, GOT, SENT)
     assert "`got_asked` excludes the pre-state" in prove("s.py::Relay")
+
+
+def test_the_candidates_of_an_unfinished_trial_are_reported_as_unproved(prove, monkeypatch):
+    def search(trials, _):
+        trials.deadline.expires_at = 0
+        trials.try_lemmas([GOT, SENT])
+
+    monkeypatch.setattr(all_sizes, "search_lemmas", search)
+    text = prove("s.py::Relay --for-all Node --certificate proof.json")
+    assert "unproved lemmas: the last 2 of 2" in text
+    assert "inconclusive wanted" in text
+    assert "got_asked" not in Path("proof.json").read_text()
 
 
 def test_no_search_follows_an_interrupt(prove, monkeypatch):
