@@ -60,6 +60,7 @@ _Sizes: TypeAlias = Mapping[str, int]
 
 _SEARCH_TIMEOUT_PER_CLAIM_S: Final = 60.0
 """The time per claim to search for lemmas for every size, when there is no overall limit."""
+_EXPLANATION_TIMEOUT_S: Final = 30.0
 _FIRST_SIZE: Final = 2
 _NEIGHBOURS: Final = (1, 2, -1)
 """The differences from the first size at which the spec is sampled too."""
@@ -79,7 +80,11 @@ def prove_for_all_sizes(task: ProofTask) -> Attempt:
     """
     request, attempt = task.request, Attempt(violations=task.find_violated_lemmas())
     prover = ParameterizedProver(
-        task.spec, request.for_all, task.proof_deadline, request.wants_certificate
+        task.spec,
+        request.for_all,
+        task.proof_deadline,
+        request.wants_certificate,
+        explanation_timeout_s=_EXPLANATION_TIMEOUT_S if request.find else None,
     )
     omitted: set[str] = set()
     candidates: tuple[InferredLemma, ...] = ()

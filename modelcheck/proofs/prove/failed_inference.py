@@ -10,7 +10,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from itertools import product
 from random import Random
 from typing import Final
 
@@ -55,14 +54,27 @@ def explain_failure(task: ProofTask, result: Result) -> Result:
         return result
     overtime_s = min(_OVERTIME_S, task.request.limits.seconds or _OVERTIME_S)
     deadline = task.deadline_after(task.deadline.after_limit(overtime_s, _TIMEOUT_S).remaining_s)
-    ctis = {x.name: x.counterexample_to_induction for x in result.proofs}
-    with catch_cancellation(deadline), suppress(InvalidLemmaError, Misspeculation, MemoryError):
+    ctis = {x.name: cti for x in result.proofs if (cti := x.counterexample_to_induction)}
+    ignorable = (InvalidLemmaError, Misspeculation, MemoryError, TimeLimitExceeded)
+    with catch_cancellation(deadline), suppress(*ignorable):
+        task.report("looking for a counterexample to induction")
         spec = add_lemmas(task.spec, [lemma.method for lemma in result.lemmas])
-        ctis = {name: _focus(spec, result.lemmas, name, x) for name, x in ctis.items() if x}
-        if all(cti.excluded_by for cti in ctis.values() if cti):
-            task.report("looking for a counterexample to induction")
-            if found := _find_cti(spec, result, names, deadline):
-                ctis[found[0]] = _focus(spec, result.lemmas, *found)
+
+        def record(name: str, cti: CounterexampleToInduction) -> None:
+            ctis[name] = deadline.run_with_time_limit(
+                lambda: _focus(spec, result.lemmas, name, cti)
+            )
+
+        for name, cti in ctis.items():
+            record(name, cti)
+        # A CTI that ignores the inferred lemmas is cheaper, and remains if there is no better one.
+        if not ctis and (
+            found := _find_cti(task.spec, replace(result, lemmas=()), names, deadline)
+        ):
+            record(*found)
+        is_obsolete = result.lemmas and all(cti.excluded_by for cti in ctis.values())
+        if is_obsolete and (found := _find_cti(spec, result, names, deadline)):
+            record(*found)
     proofs = (replace(x, counterexample_to_induction=ctis.get(x.name)) for x in result.proofs)
     stopped = deadline.stopped if deadline.stopped is Reason.INTERRUPTED else result.stopped
     return replace(result, proofs=(*proofs,), stopped=stopped)
@@ -82,19 +94,20 @@ def _find_cti(
     sorts = sorts_among(module, result.unknowns)
     changes = (dict.fromkeys(sorts, 2), {x: sorts[x].size for x in sorts}, dict.fromkeys(sorts, 3))
     searches = {
-        sizes: _Search(instance, [*owners])
+        sizes: _Search(instance, [*owners], false)
         for sizes in dict.fromkeys((*(declared | change).items(),) for change in changes)
         if (instance := try_instantiate_spec(spec, dict(sizes)) if sizes else spec)
     }
-    # The last resort ignores the inferred lemmas: a CTI that they exclude shows what they are for.
-    for ignored in dict.fromkeys((frozenset(false), frozenset({*false, *causes}))):
-        for method, sizes in product((_Search.solve, _Search.recombine), searches):
+    for method in (_Search.solve, _Search.recombine):
+        for sizes, search in [*searches.items()]:
             deadline.check_cancelled()
             with suppress(CancelledError, TimeLimitExceeded, EncodingError, TooWideError):
-                if found := method(searches[sizes], ignored, time_share(deadline, 0.5)):
+                if found := method(search, share := time_share(deadline, 0.5)):
                     name, trace = found
                     lemma = None if name in names else name
                     return owners[name], CounterexampleToInduction(trace, sizes, lemma=lemma)
+                if not share.has_expired and names != [EVALUATION]:
+                    del searches[sizes]  # z3 has found that there is none
     return None
 
 
@@ -104,16 +117,17 @@ class _Search:
 
     spec: PreparedSpec
     goals: Sequence[str]
+    false_claims: set[str]
     samples: Sequence[State] = ()
 
-    def solve(self, ignored: frozenset[str], deadline: Deadline) -> tuple[str, Trace] | None:
+    def solve(self, deadline: Deadline) -> tuple[str, Trace] | None:
         module = self.spec.loaded.module
         context, _ = Instance(module, self._sample(deadline), deadline, is_fixed=False).encode(())
         goals = {x.name: x for x in k_induction.proof_goals(context.system)}
         totality = [goals[name] for name, _ in context.system.totality_invariants]
         context = replace(context, invariants=k_induction.houdini(context, totality)[0])
-        assumed = [goals[claim.name] for claim in self._invariants(ignored)]
-        for goal in (goals[name] for name in self.goals if name not in ignored):
+        assumed = [goals[claim.name] for claim in self._invariants()]
+        for goal in (goals[name] for name in self.goals):
             if goal in assumed:
                 failure = k_induction.find_cti(context, goal, assumed)
             else:
@@ -124,11 +138,11 @@ class _Search:
                 # An error may be due only to the sampled bounds.
                 if goal.name != EVALUATION and step.error is None:
                     return goal.name, failure.trace
-                if found := self._failing_step(before.state or (), ignored):
+                if found := self._failing_step(before.state or ()):
                     return found
         return None
 
-    def recombine(self, ignored: frozenset[str], deadline: Deadline) -> tuple[str, Trace] | None:
+    def recombine(self, deadline: Deadline) -> tuple[str, Trace] | None:
         samples, random = self._sample(deadline), Random(0)  # noqa: S311  # reproducible
         samples = sorted(samples, key=lambda state: len(repr(state)))
 
@@ -137,7 +151,7 @@ class _Search:
                 deadline.check_cancelled()
                 one, other = random.choices(samples[: count + 2], k=2)  # small states first
                 state = tuple(_cross(*pair, random) for pair in zip(one, other, strict=True))
-                if found := self._failing_step(state, ignored):
+                if found := self._failing_step(state):
                     return found
             return None
 
@@ -148,15 +162,15 @@ class _Search:
             self.samples = walk_states(self.spec.program, _WALK_STEPS, deadline.check_cancelled)
         return self.samples
 
-    def _invariants(self, ignored: frozenset[str]) -> list[Claim]:
+    def _invariants(self) -> list[Claim]:
         claims = self.spec.loaded.module.claims
-        return [x for x in claims if x.kind.is_state_invariant and x.name not in ignored]
+        return [x for x in claims if x.kind.is_state_invariant and x.name not in self.false_claims]
 
-    def _failing_step(self, state: State, ignored: frozenset[str]) -> tuple[str, Trace] | None:
+    def _failing_step(self, state: State) -> tuple[str, Trace] | None:
         module = self.spec.loaded.module
-        goals = [x for x in module.claims if x.name in self.goals and x.name not in ignored]
+        goals = [x for x in module.claims if x.name in self.goals]
         with suppress(Misspeculation):  # the state may be unreachable
-            if any(_violated(module, self._invariants(ignored), state)):
+            if any(_violated(module, self._invariants(), state)):
                 return None
             for step in reference.successors(module, state):
                 names: Iterable[str] = {EVALUATION} & {*self.goals}

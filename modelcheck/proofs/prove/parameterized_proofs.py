@@ -65,6 +65,8 @@ class ParameterizedProver:
     """Whether `conditions` must be exactly those that a recheck regenerates."""
     is_trial: bool = False
     """Whether the result only guides a search, so that the spec is not loaded at other sizes."""
+    explanation_timeout_s: float | None = None
+    """The time for z3 to find each counterexample to induction, whose sizes may be large."""
 
     @cached_property
     def normal(self) -> NormalModule:
@@ -187,8 +189,11 @@ class ParameterizedProver:
         short = with_short_lists(spec)
         model = counterexamples.format_sizes(sizes) or "the declared sizes"
         unexplained = Unknown(Reason.UNKNOWN, f"not inductive with {model}")
+        deadline, seconds = self.deadline, self.explanation_timeout_s
+        if seconds is not None and seconds < deadline.remaining_s:
+            deadline = replace(deadline, expires_at=deadline.now() + seconds)
         try:
-            ((_, proof),) = InductionProver(short, self.deadline).prove_claims([goal.name])
+            ((_, proof),) = InductionProver(short, deadline).prove_claims([goal.name])
         except ConfigError:  # sets of unbounded integers have no encoding at a fixed size
             return unexplained
         except CancelledError as error:

@@ -57,8 +57,8 @@ class Other(Relay):
         assert n in self.sent or n not in self.got
 
     @step_invariant
-    def in_order(self, old):
-        return self.got - old.got <= old.asked
+    def in_order(self):
+        return self.got - old(self).got <= self.asked
 """
 
 
