@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
+from itertools import islice
 from typing import Final, TypeAlias
 
 from modelcheck.limits import CancelledError
@@ -21,7 +22,7 @@ from modelcheck.proofs.induction.k_induction import (
     is_decided,
 )
 from modelcheck.proofs.parametric.symbolic_parameters import sorts_among
-from modelcheck.proofs.prove.added_lemmas import add_lemmas
+from modelcheck.proofs.prove.added_lemmas import InvalidLemmaError, add_lemmas
 from modelcheck.proofs.prove.attempt import TIME_SHARE_DIVISOR, Attempt, ProofTask
 from modelcheck.proofs.prove.counterexamples import (
     assumptions_hold,
@@ -46,7 +47,7 @@ from modelcheck.proofs.smt.cancellation import (
 )
 from modelcheck.proofs.smt.integers import TooWideError
 from modelcheck.proofs.strengthening.instances import Instance
-from modelcheck.proofs.strengthening.uniform_search import UniformSearch
+from modelcheck.proofs.strengthening.uniform_search import Cube, UniformSearch
 from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.proof import (
@@ -59,6 +60,7 @@ _Sizes: TypeAlias = Mapping[str, int]
 
 _SEARCH_TIMEOUT_PER_CLAIM_S: Final = 60.0
 """The time per claim to search for lemmas for every size, when there is no overall limit."""
+_EXPLANATION_TIMEOUT_S: Final = 30.0
 _FIRST_SIZE: Final = 2
 _NEIGHBOURS: Final = (1, 2, -1)
 """The differences from the first size at which the spec is sampled too."""
@@ -78,13 +80,18 @@ def prove_for_all_sizes(task: ProofTask) -> Attempt:
     """
     request, attempt = task.request, Attempt(violations=task.find_violated_lemmas())
     prover = ParameterizedProver(
-        task.spec, request.for_all, task.proof_deadline, request.wants_certificate
+        task.spec,
+        request.for_all,
+        task.proof_deadline,
+        request.wants_certificate,
+        explanation_timeout_s=_EXPLANATION_TIMEOUT_S if request.find else None,
     )
     omitted: set[str] = set()
+    candidates: tuple[InferredLemma, ...] = ()
     try:
         with translate_z3_errors(task.deadline.is_out_of_memory):
             if request.find:
-                attempt, trial = _find_best_trial(task, prover, attempt)
+                attempt, trial, candidates = _find_best_trial(task, prover, attempt)
                 if attempt.is_abandoned:
                     return attempt
                 attempt, prover = _adopt_lemmas(prover, trial, attempt)
@@ -92,7 +99,7 @@ def prove_for_all_sizes(task: ProofTask) -> Attempt:
                 omitted |= {goal.name for goal, _ in attempt.proofs}
             proofs, needs = prover.prove_claims(omitted)
     except CancelledError as error:
-        return attempt.abandon(error.reason)
+        return _with_candidates(task, attempt, candidates).abandon(error.reason)
     attempt = replace(
         attempt,
         proofs=(*attempt.proofs, *proofs),
@@ -107,7 +114,21 @@ def prove_for_all_sizes(task: ProofTask) -> Attempt:
         certificate = with_inferred_lemmas(attempt.certificate, task.spec, methods)
         attempt = replace(attempt, certificate=certificate)
     if request.find and attempt.stopped is None:
-        return _without_unneeded_lemmas(task, attempt)
+        attempt = _without_unneeded_lemmas(task, attempt)
+    return _with_candidates(task, attempt, candidates)
+
+
+def _with_candidates(
+    task: ProofTask, attempt: Attempt, candidates: tuple[InferredLemma, ...]
+) -> Attempt:
+    """Report the candidates that there was no time to try too, as a start for the user."""
+    taken = {text for lemma in attempt.lemmas for text in (lemma.name, lemma.condition)}
+    if new := [x for x in candidates if taken.isdisjoint((x.name, x.condition))]:
+        with suppress(InvalidLemmaError):
+            lemmas = (*attempt.lemmas, *new)
+            add_lemmas(task.spec, [lemma.method for lemma in lemmas])
+            note = f"{_OUT_OF_TIME_NOTE}; unproved lemmas: the last {len(new)} of {len(lemmas)}"
+            return replace(attempt, lemmas=lemmas, note=note)
     return attempt
 
 
@@ -123,8 +144,8 @@ def _without_unneeded_lemmas(task: ProofTask, attempt: Attempt) -> Attempt:
 
 def _find_best_trial(
     task: ProofTask, plain: ParameterizedProver, attempt: Attempt
-) -> tuple[Attempt, Trial]:
-    """Search for the lemmas that the claims lack; the attempt gains what is refuted on the way."""
+) -> tuple[Attempt, Trial, tuple[InferredLemma, ...]]:
+    """Return the attempt with what is refuted, the best trial, and any untried candidates."""
     task.report("trying the spec's own lemmas")
     trial = Trial((*task.selected_names,), (), plain.results)
     if trial.open_claims and assumptions_hold(task.spec):
@@ -132,7 +153,7 @@ def _find_best_trial(
         attempt = replace(attempt, violations={**attempt.violations, **search.violations})
     trial = replace(trial, claims=tuple(x for x in trial.claims if x not in attempt.violations))
     if not trial.open_claims:
-        return attempt, trial
+        return attempt, trial, ()
     # The rest of the time is for the final proof.
     seconds = task.proof_deadline.remaining_s * (1 - 1 / TIME_SHARE_DIVISOR)
     if task.proof_deadline.expires_at is None:
@@ -145,13 +166,15 @@ def _find_best_trial(
         is_late = deadline.has_expired
     except CancelledError as error:
         if error.reason is not Reason.TIME:
-            return replace(attempt, lemmas=trials.best.inductive).abandon(error.reason), trials.best
+            attempt = replace(attempt, lemmas=trials.best.inductive)
+            return attempt.abandon(error.reason), trials.best, ()
         is_late = True  # the search may stop before its deadline, to try what it has found
     task.report("checking the final proof")
     proofs = [(Goal(name, formula=True), proof) for name, proof in refuted.items()]
     note = _OUT_OF_TIME_NOTE if trials.best.open_claims and is_late else None
     # These lemmas are reported if the final proof is cancelled.
-    return replace(attempt, proofs=proofs, lemmas=trials.best.inductive, note=note), trials.best
+    attempt = replace(attempt, proofs=proofs, lemmas=trials.best.inductive, note=note)
+    return attempt, trials.best, trials.unfinished if note else ()
 
 
 def _adopt_lemmas(
@@ -206,6 +229,8 @@ class _Growth:
         self._specs: dict[str, PreparedSpec | None] = {}
         self._instances: dict[str, Instance] = {}
         self._hopeless: set[str] = set()
+        self._variations: list[_Sizes] = []
+        """Sizes with other values of the integers, at which each round searches too."""
 
     @property
     def _claims(self) -> list[str]:
@@ -219,7 +244,8 @@ class _Growth:
     def search(self) -> None:
         trials, declared = self._trials, {**self._sorts, **self._integers}
         sizes = self._nearest(declared, dict.fromkeys(self._sorts, _FIRST_SIZE))
-        for other in (sizes, *self._neighbours(sizes)):
+        self._variations += self._corners(sizes)
+        for other in (sizes, *self._neighbours(sizes), *self._variations):
             if not self._is_finished and self._load(other):
                 self._sample(other)
         if self._is_finished or not self._load(sizes):
@@ -236,7 +262,7 @@ class _Growth:
                 return
             trials.report(f"inferring lemmas with {format_sizes(sizes)}")
             try:
-                self._hopeless |= search.strengthen(self._sample(sizes), self._claims)
+                self._strengthen(search, sizes)
             except CancelledError as error:
                 if error.reason not in {Reason.TIME, Reason.UNKNOWN}:
                     raise
@@ -245,18 +271,49 @@ class _Growth:
                 if error.reason is Reason.TIME:
                     raise
                 return
-            # Lemmas from the first size are often too weak, and a round is cheaper than a trial.
-            if is_later or self._is_finished or self._grow(sizes, {}) == sizes:
+            # Lemmas from the first size are often too weak, and a round is cheaper than a trial
+            # as long as there are few predicates.
+            is_plain = all(map(search.is_plain, search.lemmas)) and not self._variations
+            if is_later or not is_plain or self._is_finished or self._grow(sizes, {}) == sizes:
                 failures = self._try(search.print_lemmas())
             if self._is_finished:
                 return
+            known = len(self._variations)
             for failure in [*failures.values()][:_MAX_FAILURES_SAMPLED]:
-                if max(failure.values(), default=0) <= _MAX_SAMPLED_SIZE:
-                    self._add_samples(search, self._nearest(sizes, failure))
-            if search.candidates.keys() >= {*search.lemmas}:  # no lemma was false: some are missing
+                wanted = {name: failure[name] for name in sizes if name in failure}
+                if max(wanted.values(), default=0) <= _MAX_SAMPLED_SIZE:
+                    self._add_samples(search, other := self._nearest(sizes, wanted))
+                    if other not in self._variations and any(
+                        other[x] != sizes[x] for x in self._integers
+                    ):
+                        self._variations.append(other)
+            # No lemma was false, so some are missing.
+            if search.candidates.keys() >= {*search.lemmas} and known == len(self._variations):
                 sizes, smaller = self._grow(sizes, failures), sizes
                 if sizes == smaller:
                     return
+
+    def _strengthen(self, search: UniformSearch, sizes: _Sizes) -> None:
+        """Find lemmas that are inductive at `sizes` and at all variations."""
+        instances = [*dict.fromkeys(map(self._sample, (sizes, *self._variations)))]
+        kept, agreeing = list[Cube](), 0
+        for instance in instances * _MAX_ROUNDS:
+            self._hopeless |= search.strengthen(instance, self._claims, kept)
+            agreeing = agreeing + 1 if {*kept} == {*search.lemmas} else 1
+            kept = search.lemmas
+            if agreeing == len(instances) or self._is_finished:
+                return
+
+    def _corners(self, sizes: _Sizes) -> Iterator[_Sizes]:
+        """Yield for each integer the least sizes at which only it is positive.
+
+        Such an integer often limits a kind of fault, whose actions are disabled while it is 0.
+        """
+        lowest = self._nearest(sizes, dict.fromkeys(self._integers, 0))
+        for name in (x for x in self._integers if not lowest[x] and not sizes[x]):
+            counts = range(_FIRST_SIZE, _MAX_SAMPLED_SIZE)
+            grown = ({**lowest, name: 1, sort: n} for n in counts for sort in self._sorts)
+            yield from islice(filter(self._load, grown), 1)
 
     def _add_samples(self, search: UniformSearch, sizes: _Sizes) -> None:
         if (instance := self._sample(sizes)) not in search.tables:

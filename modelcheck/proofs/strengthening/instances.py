@@ -14,6 +14,7 @@ from typing import Final
 
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
+from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.module import NormalModule, Typed
 from modelcheck.ir.values import MapValue, Value, scalars_in
 from modelcheck.limits import Deadline
@@ -23,12 +24,13 @@ from modelcheck.proofs.encoding.transition_system import EncodedClaim
 from modelcheck.proofs.encoding.unrolling import Unrolling
 from modelcheck.proofs.induction.k_induction import ProofContext
 from modelcheck.proofs.smt.terms import conj, conj_all, neg
+from modelcheck.proofs.strengthening import existentials, vocabulary
 from modelcheck.proofs.strengthening import predicate_templates as mining
-from modelcheck.proofs.strengthening import vocabulary
 from modelcheck.proofs.strengthening.predicate_templates import Template
 from modelcheck.proofs.strengthening.samples import Samples
 from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.proofs.values.bound_inference import infer_bounds
+from modelcheck.proofs.values.flattening import MAX_KEYS
 from modelcheck.semantics.interpreter.domains import enumerate_type
 from modelcheck.semantics.trace import State
 
@@ -43,18 +45,59 @@ class Instance:
         self, module: Typed, states: Sequence[State], deadline: Deadline, *, is_fixed: bool
     ) -> None:
         """Take samples, an initial one first.  If the size `is_fixed`, predicates name numbers."""
-        self.module, self.deadline = module, deadline
+        self.module, self.deadline, self.is_fixed = module, deadline, is_fixed
         self.normal = normalise(module)
         self.samples = Samples(self.module, states)
         first = max(map(_magnitude, states[0] if states else ()), default=0)
         self._limit = first + _HEADROOM * (1 + is_fixed)
         bounded = self._with_bounds(self.normal, bounds_integers=False)
         numbers = range(_HEADROOM + 1) if is_fixed else ()
-        self.plain = vocabulary.mine_vocabulary(bounded, is_rich=False)
-        self.rich = vocabulary.mine_vocabulary(bounded, is_rich=True, numbers=numbers)
+        self.plain = _enumerable(vocabulary.mine_vocabulary(bounded, is_rich=False))
+        self.rich = _enumerable(vocabulary.mine_vocabulary(bounded, is_rich=True, numbers=numbers))
         types = {x.type: None for template in self.rich.values() for x in template.parameters}
         self.types = {vocabulary.variable_kind(type_): type_ for type_ in types}
         self.domains = {kind: enumerate_type(type_) for kind, type_ in self.types.items()}
+
+    @cached_property
+    def claimed(self) -> dict[str, Template]:
+        """The `any` and `all` within the claims."""
+        claims = (x for x, _ in vocabulary.conditions_of(replace(self.normal, actions=())))
+        return vocabulary.by_text(existentials.subformulas(claims, (ex.Quantified,)))
+
+    @cached_property
+    def bounds(self) -> dict[str, Template]:
+        """The limits on the sizes of sets that hold in every sample."""
+        candidates = existentials.bounds(self.normal, (self.plain | self._tested).values())
+        return vocabulary.by_text(
+            x
+            for x in candidates
+            if not x.parameters
+            and vocabulary.is_transparent(x.condition)
+            and self.truths(x) == [{True: self.samples.all_ones}]
+        )
+
+    @cached_property
+    def projections(self) -> dict[str, Template]:
+        """The projections of the relations, quorums of either, and the parts of the guards."""
+        relations = [*filter(existentials.is_relation, self.plain.values())]
+        projected = vocabulary.by_text(existentials.projections(relations))
+        counts = vocabulary.counts(self.quorums, [*relations, *projected.values()])
+        hull = mining.integer_parameter_hull(relations)
+        return projected | self._tested | vocabulary.by_text(counts, hull)
+
+    @cached_property
+    def quorums(self) -> vocabulary.Quorums:
+        """The tests of the sizes of sets in the guards and claims."""
+        return vocabulary.quorum_tests(self._conditions, is_rich=True)
+
+    @cached_property
+    def _tested(self) -> dict[str, Template]:
+        kinds = (ex.Quantified, ex.Compare, ex.Membership, ex.And, ex.Or)
+        return vocabulary.by_text(existentials.subformulas(self._conditions, kinds))
+
+    @cached_property
+    def _conditions(self) -> list[ex.Expr]:
+        return [condition for condition, _ in vocabulary.conditions_of(self.normal)]
 
     def _with_bounds(self, normal: NormalModule, *, bounds_integers: bool) -> NormalModule:
         fields = []
@@ -113,6 +156,14 @@ class Instance:
             transitions.append(replace(step, raises=conj(step.raises, neg(is_fine))))
         plain = replace(system, claims=system.claims[:count], transitions=tuple(transitions))
         return ProofContext(Unrolling(plain), True, self.deadline), system.claims[count:]
+
+
+def _enumerable(templates: Mapping[str, Template]) -> dict[str, Template]:
+    return {
+        key: template
+        for key, template in templates.items()
+        if all(cardinality(x.type) <= MAX_KEYS for x in template.parameters)
+    }
 
 
 def _magnitude(value: Value) -> int:
