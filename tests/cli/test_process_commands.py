@@ -408,7 +408,10 @@ def test_inference_over_integer_parameters_refuses_a_process_at_its_line(mc: Com
 
 
 @pytest.mark.thorough
-def test_failed_inference_names_the_local_to_annotate(mc: Command) -> None:
+def test_failed_inference_names_the_local_to_annotate(
+    mc: Command, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("modelcheck.proofs.prove.reachable_set.MAX_STATES", 0)
     spec = f"""{HEADER}
 class Sum(Spec):
     @process

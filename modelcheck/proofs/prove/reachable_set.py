@@ -116,7 +116,9 @@ class ReachableSetProver:
         inside = self.diagram.encode(unrolling, 0, is_member=True)
         outside = [self.diagram.encode(unrolling, frame, is_member=False) for frame in (0, 1)]
         is_allowed = [unrolling.constraints_at(frame) if is_cut else True for frame in (0, 1)]
-        goals = k_induction.named_goals(system, {*names} - {k_induction.EVALUATION})
+        goals = [*k_induction.candidate_lemmas(system), *k_induction.claim_goals(system)]
+        by_name = {goal.name: goal for goal in goals}
+        goals = [by_name[name] for name in names if name != k_induction.EVALUATION]
         violation = neg(conj_all(goal.formula for goal in goals if not goal.over_steps))
         bad_step = neg(conj_all(goal.formula for goal in goals if goal.over_steps))
 
@@ -132,7 +134,10 @@ class ReachableSetProver:
         if is_cut:
             yield "excluded starts", conj(init, at(violation, 0))
             yield "excluded steps", conj(inside, step, neg(is_allowed[1]), at(violation, 1))
-        yield "consecution", conj(inside, step, is_allowed[1], outside[1])
+        # With one action, a solver can substitute the next state.  cvc5 depends on that.
+        for transition in system.transitions:
+            step = at(system.action_relation(transition), 0)
+            yield f"consecution: {transition.action}", conj(inside, step, is_allowed[1], outside[1])
 
     def _evaluation_orders(self) -> Iterator[tuple[str, SymbolicSystem]]:
         """Yield the system, and one over the same variables in which no search stops early."""
