@@ -26,6 +26,7 @@ from modelcheck.proofs.prove.all_sizes import prove_for_all_sizes
 from modelcheck.proofs.prove.attempt import Attempt, ProofTask
 from modelcheck.proofs.prove.counterexamples import assumptions_hold
 from modelcheck.proofs.prove.cross_check import cross_check_result
+from modelcheck.proofs.prove.failed_inference import explain_failure
 from modelcheck.proofs.prove.fixed_size import prove_at_fixed_size
 from modelcheck.proofs.prove.inference import (
     prove_with_inference,
@@ -112,6 +113,8 @@ def _prove_spec(
                 result = build_result(task, attempt)
         except CancelledError as error:  # usually during encoding
             result = build_result(task, attempt.abandon(error.reason))
+        if request.find:
+            result = explain_failure(task, result)
     # The watchdog must have ended: once it has fired, it interrupts every call of z3.
     proved_spec = (attempt.limits or task.limits).spec
     return cross_check_result(
@@ -140,6 +143,8 @@ def _check_symbolic_parameters(spec: PreparedSpec, request: ProveRequest) -> Non
 def _with_evaluation(task: ProofTask) -> ProofTask:
     """Select `evaluation` too, if the proofs of the selected claims are void without it."""
     selected = task.request.properties
+    if task.request.find and not (selected or task.request.for_all or task.deadline.expires_at):
+        return task  # the question can take long, and the reachable set does not need its answer
     # `limits` caches its answers.  Ask in any case now: the proofs may use up the time.
     if task.limits.needing_evaluation(selected) and EVALUATION not in selected:
         return replace(task, request=replace(task.request, properties=(*selected, EVALUATION)))
