@@ -40,6 +40,8 @@ _UNSPLIT_SCHEDULE: Final = (45, 45, 45, 45)
 """The restart schedule for a whole query, before it is split into cases."""
 _FEW_INVARIANTS: Final = 8
 """Up to this many, the model finder is fast, and its proofs cite fewer lemmas than z3's."""
+_FEW_VARIABLES: Final = 5
+"""The model finder instantiates a lemma on every tuple of elements."""
 _NATIVE_ATTEMPTS: Final = 3
 _CONSISTENCY_ITERATIONS: Final = 10
 _MAX_CASES: Final = 16
@@ -90,6 +92,8 @@ class InductionProver:
     attempt: int = 0
     """The attempt number of the last search, which the next one starts from."""
     failures: dict[str, NotInductive | Unknown] = field(default_factory=dict)
+    is_quick: bool = False
+    """Whether to give up on a query instead of splitting it into cases."""
 
     def prove_all(self, candidates: Sequence[str] = ()) -> Mapping[str, InductionResult]:
         """Return the result of every invariant and step invariant, and of `evaluation`.
@@ -159,6 +163,8 @@ class InductionProver:
         # The claims about an order of deliveries bind four variables, in many cases.
         fields = conditions.spec.normal.module.fields
         is_better |= any(field.name.endswith(".delivery_pairs") for field in fields)
+        lemmas = (self._hypotheses[name] for name in conditions.lemmas)
+        is_better |= any(len([*model_finding.bound_variables(x)]) > _FEW_VARIABLES for x in lemmas)
         if conditions.cardinalities or not is_better:
             return None
         # The assumptions are left out, since a core that is not minimal would call them needed.
@@ -212,7 +218,7 @@ class InductionProver:
     def _solve_claim(self, query: Query) -> _Core | NotInductive | Unknown:
         """Solve a query directly, falling back to case splitting."""
         unsplit = self._solve(query, query.failure, _UNSPLIT_SCHEDULE)
-        if not isinstance(unsplit, Unknown):
+        if self.is_quick or not isinstance(unsplit, Unknown):
             return unsplit
         union = _Core(frozenset())
         for case in _split_cases(query.failure):

@@ -46,6 +46,7 @@ from modelcheck.proofs.smt.cancellation import (
     translate_z3_errors,
 )
 from modelcheck.proofs.smt.integers import TooWideError
+from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.strengthening.instances import Instance
 from modelcheck.proofs.strengthening.uniform_search import Cube, UniformSearch
 from modelcheck.proofs.values.algebra import EncodingError
@@ -196,6 +197,7 @@ class _Growth:
         self._known = trials.best.inductive
         self._spec = add_lemmas(trials.spec, [lemma.method for lemma in self._known])
         self._tried = {frozenset[str]()}
+        self._tried_quickly: set[frozenset[str]] = set()
         self._deadline = time_share(trials.deadline, _ROUNDS_TIME_FRACTION)
         module = trials.spec.loaded.module
         # In the order of declaration, so that the order in `--for-all` does not matter.
@@ -236,7 +238,7 @@ class _Growth:
         # false at a larger size: samples of the size of its counterexample may show that, and
         # retract it.  Or the lemmas are true but too weak, and only a larger instance has the
         # counterexamples to induction that lead to the missing ones.
-        for is_later in (False, *[True] * _MAX_ROUNDS):
+        for number in range(_MAX_ROUNDS + 1):
             self._add_samples(search, sizes)
             if self._is_finished:
                 return
@@ -251,11 +253,10 @@ class _Growth:
                 if error.reason is Reason.TIME:
                     raise
                 return
-            # Lemmas from the first size are often too weak, and a round is cheaper than a trial
-            # as long as there are few predicates.
-            is_plain = all(map(search.is_plain, search.lemmas)) and not self._variations
-            if is_later or not is_plain or self._is_finished or self._grow(sizes, {}) == sizes:
-                failures = self._try(search.print_lemmas())
+            # Lemmas from the first size are often too weak, and a round is cheaper than a trial.
+            is_last = self._is_finished or number == _MAX_ROUNDS or self._grow(sizes, {}) == sizes
+            if number or is_last or self._variations:
+                failures = self._try(search.print_lemmas(), is_quick=not is_last)
             if self._is_finished:
                 return
             known = len(self._variations)
@@ -304,12 +305,19 @@ class _Growth:
         larger = [x for x in self._sorts if any(y.get(x, 0) > sizes[x] for y in failures.values())]
         return self._nearest(sizes, {name: sizes[name] + 1 for name in larger or self._sorts})
 
-    def _try(self, lemmas: tuple[InferredLemma, ...]) -> Mapping[str, _Sizes]:
+    def _try(
+        self, lemmas: tuple[InferredLemma, ...], *, is_quick: bool = False
+    ) -> Mapping[str, _Sizes]:
         """Try new lemmas for all sizes; return the sizes of the counterexamples to induction."""
         if (conditions := frozenset(lemma.condition for lemma in lemmas)) in self._tried:
             return {}
-        self._tried.add(conditions)
-        return self._trials.try_lemmas((*self._known, *lemmas)).counterexample_sizes
+        # The prover can diverge on a poor lemma, so it gets its full effort only for lemmas that
+        # another round has left as they were.
+        is_quick = is_quick and conditions not in self._tried_quickly
+        trial = self._trials.try_lemmas((*self._known, *lemmas), is_quick=is_quick)
+        gave_up = is_quick and any(isinstance(x, Unknown) for x in trial.results.values())
+        (self._tried_quickly if gave_up else self._tried).add(conditions)
+        return trial.counterexample_sizes
 
     def _load(self, sizes: _Sizes) -> PreparedSpec | None:
         if (key := format_sizes(sizes)) not in self._specs:

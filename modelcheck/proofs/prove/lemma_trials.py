@@ -78,7 +78,7 @@ class LemmaTrials:
     best: Trial = field(kw_only=True)
     """The trial with the fewest open claims, and then with the most inductive lemmas."""
 
-    def try_lemmas(self, lemmas: Sequence[InferredLemma]) -> Trial:
+    def try_lemmas(self, lemmas: Sequence[InferredLemma], *, is_quick: bool = False) -> Trial:
         """Run Houdini on `lemmas`, without those that cannot be compiled or encoded.
 
         Requires: their names are distinct.
@@ -96,7 +96,9 @@ class LemmaTrials:
         errors = tuple(x for x in conditions.queries[EVALUATION] if x.raiser not in names)
         conditions = replace(conditions, queries={**conditions.queries, EVALUATION: errors})
         longest_first = [x.name for x in sorted(lemmas, key=lambda x: -len(x.condition))]
-        results = InductionProver(conditions, self.deadline).prove_all(longest_first)
+        results = InductionProver(conditions, self.deadline, is_quick=is_quick).prove_all(
+            longest_first
+        )
         trial = Trial(self.claims, (*lemmas,), results)
         self.best = min(self.best, trial, key=lambda x: (len(x.open_claims), -len(x.inductive)))
         return trial

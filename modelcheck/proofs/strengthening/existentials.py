@@ -12,7 +12,7 @@ Source: the bottom-up refinement of J. Yao et al., "DuoAI", OSDI 2022.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import combinations, pairwise, permutations, product
 from typing import Final
@@ -53,8 +53,21 @@ def subformulas(conditions: Iterable[Expr], kinds: tuple[type, ...]) -> Iterator
             yield Template(test, (*free.values(),))
 
 
+def before_insertions(predicates: Mapping[str, Template]) -> dict[str, Template]:
+    """Return `predicates` with `len(votes) > F` in place of `len(votes | {p}) > F`."""
+    result: dict[str, Template] = {}
+    for key, template in predicates.items():
+        test = rewrite(template.condition, _before_insertion)
+        if test is template.condition or any(
+            type(x.type) is ty.IntType for x in template.parameters
+        ):
+            result[key] = template
+        else:
+            result |= vocabulary.by_text([replace(template, condition=test)])
+    return result
+
+
 def _before_insertion(expr: Expr) -> Expr:
-    """Undo `votes.add(p)` in the test that follows it."""
     match expr:
         case ex.SetBinary(ex.SetOp.UNION, left, ex.SetLiteral()) if fields_read(left):
             return left

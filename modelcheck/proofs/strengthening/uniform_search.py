@@ -116,7 +116,7 @@ class UniformSearch:
         self.first = first = instances[0]
         self._partial = {shape for instance in instances for shape in instance.partial_dicts()}
         self._tiers: list[Callable[[Instance], Mapping[str, Template]]] = [
-            lambda x: x.plain | x.claimed | x.bounds,
+            lambda x: existentials.before_insertions(x.plain) | x.claimed | x.bounds,
             lambda x: x.projections,
             self._instantiate_joins,
             lambda x: x.rich,
