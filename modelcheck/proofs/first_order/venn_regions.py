@@ -1,7 +1,7 @@
 """Choose the Bonferroni inequalities of the Venn regions that a query leaves empty.
 
 A model violates many cardinality axioms, and with several sets most of them only ask for one more
-element.  Those about a region that is empty in every model, such as `heard - byzantine - symmetric`,
+element.  Those about a region that is empty in every model, such as `heard - byzantine - crashed`,
 constrain the sizes for good.  The emptiness test only selects among axioms, which are all valid.
 """
 
@@ -40,7 +40,7 @@ class EmptyRegions:
         self._empty: list[_Region] = []
 
     def violated_axioms(self, sets: Sequence[CountedSet], model: Term) -> list[AxiomInstance]:
-        """Return at most one new axiom, about an empty region that the sizes in `model` give a member.
+        """Return at most one new axiom: that of an empty region whose size `model` overstates.
 
         Requires: `sets` extends those of the last call.
         """

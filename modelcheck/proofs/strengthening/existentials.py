@@ -5,7 +5,8 @@
     any(k in asked[p] and db[k] == v for k in Key)  a join of two relations
     len(faulty) <= F                                a bound, which gives a quorum an honest member
 
-They are tried only after the universal ones, the simplest kind first.
+Bounds and the parts of claims are tried first.  Projections, and last of all joins, are added only
+when the search fails without them.
 
 Source: the bottom-up refinement of J. Yao et al., "DuoAI", OSDI 2022.
 """
@@ -175,6 +176,7 @@ def _exists(body: Template, free: Sequence[str]) -> Iterator[Template]:
         if isinstance(test, ex.Membership) and isinstance(test.element, ex.MakeRecord):
             keys = {x.name for x in free_variables(test.container)}
             drawn |= {x.name for x in free_variables(test.element)} - keys - {*free}
+            # `bind_integers` searches the collection of the first membership test.
             tests = (
                 *(x for x in tests[: tests.index(test)] if type(x) is not ex.Membership),
                 test,

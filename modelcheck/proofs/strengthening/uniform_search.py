@@ -69,7 +69,7 @@ _MAX_COUNTEREXAMPLES: Final = 250
 _FEW_RETRACTIONS: Final = 4
 """After this many wrong guesses in a round, its size is sampled again."""
 _MANY_RETRACTIONS: Final = 10
-"""After this many despite those samples, projections or joins are added."""
+"""After this many despite those samples, the first two tiers of predicates are extended."""
 _MAX_INSTANCES: Final = 700
 _RARITY_COST: Final = 0.5
 _STRENGTH_COSTS: Final = {ex.Relation.EQ: 0.02, ex.Relation.LT: 0.01}
@@ -118,12 +118,12 @@ class UniformSearch:
         self._tiers: list[Callable[[Instance], Mapping[str, Template]]] = [
             lambda x: existentials.before_insertions(x.plain) | x.claimed | x.bounds,
             lambda x: x.projections,
-            self._instantiate_joins,
             lambda x: x.rich,
+            self._instantiate_joins,
         ]
         """The sources of predicates.  Each is added only when those before it have failed."""
         if first.is_fixed:
-            self._tiers[:-1] = [lambda x: x.plain]
+            self._tiers = [lambda x: x.plain, lambda x: x.rich]
         self._resampled: set[Instance] = set()
         self._shared: list[dict[str, Template]] = []
         """The predicates that each tier in use has added."""
@@ -190,14 +190,11 @@ class UniformSearch:
         """
         while True:
             resample = None if instance in self._resampled else instance.resample
-            is_early = len(self._shared) < len(self._tiers) - 1 and not instance.is_fixed
-            patience = (
-                _FEW_RETRACTIONS
-                if resample
-                else _MANY_RETRACTIONS
-                if is_early
-                else _MAX_COUNTEREXAMPLES
-            )
+            patience = _MAX_COUNTEREXAMPLES
+            if resample:
+                patience = _FEW_RETRACTIONS
+            elif len(self._shared) < len(self._tiers) - 1 and not instance.is_fixed:
+                patience = _MANY_RETRACTIONS
             round_ = _Round(self, instance, self.tables[instance].templates, patience)
             if not (unproved := round_.run(claims, kept)):
                 return unproved
@@ -209,7 +206,8 @@ class UniformSearch:
             else:
                 return unproved
             # A long clause is most likely a poor substitute for a predicate that was missing.
-            for cube in [*self.candidates]:
+            proved = {x for name in claims if name not in unproved for x in self.needed_by[name]}
+            for cube in self.candidates.keys() - proved:
                 if len(cube.literals) > _SHORT_CLAUSE and not instance.is_fixed:
                     del self.candidates[cube]
 
@@ -528,7 +526,7 @@ class _Atoms:
         return found and self._generalise(found)
 
     def _generalise(self, cube: Cube) -> Cube:
-        """Split variables while the samples allow: in a small model, elements coincide by chance."""
+        """Split variables while the samples allow: elements often coincide by chance."""
         while split := next(filter(self._is_unseen, cube.splits()), None):
             cube = split
         return cube

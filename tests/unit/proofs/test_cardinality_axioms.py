@@ -9,7 +9,7 @@ from hypothesis import given, seed, settings
 from hypothesis import strategies as st
 from support.oracles.first_order_comparison import expand_quantifiers
 
-from modelcheck.proofs.first_order.cardinality import CountedSet, violated_axioms
+from modelcheck.proofs.first_order.cardinality import CountedSet, bonferroni_axiom, violated_axioms
 from modelcheck.proofs.first_order.signature import sort_size_constant
 from modelcheck.proofs.smt.terms import Term, as_term, z3
 
@@ -46,6 +46,12 @@ def test_axioms_violated_by_a_model_hold_for_all_small_finite_sets(
     for axiom in violated_axioms(SETS, {"Thing": terms}, solver.model(), first):
         for universe_size in range(2, MAX_SIZE + 1):
             assert not has_countermodel(as_term(axiom.formula), universe_size, terms)
+
+
+@pytest.mark.parametrize("inside", range(len(SETS) + 1))
+def test_the_axiom_of_a_venn_region_holds_for_all_small_finite_sets(inside: int) -> None:
+    axiom = as_term(bonferroni_axiom(SETS[:inside], SETS[inside:]).formula)
+    assert not any(has_countermodel(axiom, size, ()) for size in range(1, MAX_SIZE + 1))
 
 
 def has_countermodel(axiom: Term, size: int, terms: tuple[Term, ...]) -> bool:
