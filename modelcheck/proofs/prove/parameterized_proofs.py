@@ -49,6 +49,8 @@ from modelcheck.source.quoting import quote_names
 
 _MAX_COUNTEREXAMPLE_SIZE: Final = 4
 """The largest size searched for a counterexample that shows an assumption to be necessary."""
+_MAX_SIZES: Final = 128
+"""The spec is compiled for each, and their number is exponential in that of the parameters."""
 _TIMEOUT_PER_SIZE_S: Final = 1.0
 _REFUTATION_TIMEOUT_S: Final = 5.0
 """The time for a counterexample search at the sizes where induction fails."""
@@ -242,5 +244,5 @@ def _small_instances(unbounded: UnboundedSorts) -> Iterator[Mapping[str, int]]:
     names = (*unbounded.sorts, *unbounded.integers)
     ranges = [range(1, _MAX_COUNTEREXAMPLE_SIZE + 1) for _ in unbounded.sorts]
     ranges += [range(_MAX_COUNTEREXAMPLE_SIZE) for _ in unbounded.integers]
-    for values in sorted(product(*ranges), key=lambda sizes: (sum(sizes), sizes)):
+    for values in sorted(product(*ranges), key=lambda sizes: (sum(sizes), sizes))[:_MAX_SIZES]:
         yield dict(zip(names, values, strict=True))

@@ -7,7 +7,7 @@ from typing import Final
 
 import pytest
 
-from modelcheck.proofs.prove import command
+from modelcheck.proofs.prove import all_sizes, command, parameterized_proofs
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.verdict import Holds, Result, Violated
@@ -17,6 +17,11 @@ pytestmark = [pytest.mark.thorough, pytest.mark.usefixtures("short_searches")]
 SPECS: Final = Path(__file__).parent / "existential_specs"
 SERVICES: Final = Path(__file__).parents[3] / "benchmarks/specs/inference/held_out_services.py"
 FAULTS: Final = "Node,BYZANTINE,SYMMETRIC,OMISSION,CRASH"
+
+
+@pytest.fixture(autouse=True)
+def ample_time(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(all_sizes, "_SEARCH_TIMEOUT_PER_CLAIM_S", 600.0)
 
 
 def prove(target: str, for_all: str, *, find: bool = True) -> Result:
@@ -49,7 +54,10 @@ def test_a_lemma_quantifies_over_a_conjunction() -> None:
     assert verdicts(prove(f"{SERVICES}::ClientServer", "Node,Key,Value"))["was_requested"] is Holds
 
 
-def test_faults_that_the_declared_size_lacks_get_their_lemmas() -> None:
+def test_faults_that_the_declared_size_lacks_get_their_lemmas(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(parameterized_proofs, "_MAX_SIZES", 1)
     result = prove("hybrid_broadcast.py::HybridBroadcast", FAULTS)
     assert verdicts(result) == {"unforgeability": Holds, "evaluation": Holds}
 

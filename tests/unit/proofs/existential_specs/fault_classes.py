@@ -1,4 +1,5 @@
 """A union of four sets is no larger than their sizes together."""
+# ruff: noqa: RUF012  # a spec copies the defaults of its fields
 
 from modelcheck import Spec, Symmetric, action, invariant
 

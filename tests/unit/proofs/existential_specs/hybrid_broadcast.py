@@ -1,4 +1,5 @@
 """Reliable broadcast with Byzantine, symmetric, omission and crash faults (Widder and Schmid)."""
+# ruff: noqa: RUF012  # a spec copies the defaults of its fields
 
 from typing import Final
 
