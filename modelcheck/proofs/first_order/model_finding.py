@@ -392,7 +392,7 @@ class ModelFinder:
             if not self._is_true(formula, model, ())
         ]
         if not violated:
-            instances = []
+            instances: list[cardinality.AxiomInstance] = []
             if len(self.counted_sets) > _FEW_SETS:
                 instances = self._regions.violated_axioms(self.counted_sets, model)
             instances = instances or cardinality.violated_axioms(

@@ -35,14 +35,14 @@ _MAX_JOIN_VARIABLES: Final = 5
 _MAX_JOINS: Final = 150
 
 
-def subformulas(conditions: Iterable[Expr], kinds: tuple[type, ...]) -> Iterator[Template]:
+def subformulas(conditions: Iterable[Expr], kinds: tuple[type[Expr], ...]) -> Iterator[Template]:
     """Yield the nodes of these kinds that test the state, and whose free variables are elements."""
     nodes = [x for x in walk(*conditions) if isinstance(x, kinds)]
     # The operands of an inlined helper, such as `is_honest(p)`, are merged with their neighbours.
     junctions = [x for x in nodes if isinstance(x, ex.And | ex.Or)]
     nodes += (replace(x, operands=pair) for x in junctions for pair in pairwise(x.operands))
     for node in dict.fromkeys(nodes):
-        test = rewrite(node, _before_insertion)  # pyrefly: ignore
+        test = rewrite(node, _before_insertion)
         free = {x.name: Parameter(x.name, x.type) for x in free_variables(test)}
         # The test that justifies a cast of anything but a bound variable may be outside the node.
         casts = ({y.name for y in free_variables(x)} for x in walk(test) if type(x) is ex.Narrow)
@@ -110,7 +110,9 @@ def bounds(normal: NormalModule, predicates: Iterable[Template]) -> Iterator[Tem
         match test:
             case ex.Compare(_, left, right) if any(map(vocabulary.counted_sort, walk(test))):
                 if isinstance(left.type, ty.IntType):
-                    tests = [ex.Compare(ex.Relation.LE, *x) for x in permutations((left, right))]
+                    tests = [
+                        ex.Compare(ex.Relation.LE, x, y) for x, y in permutations((left, right))
+                    ]
                     yield from subformulas([test, *tests], (ex.Compare,))
                     limits += (x for x in (left, right) if isinstance(x, ex.Constant))
             case _:
