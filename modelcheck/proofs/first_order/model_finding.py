@@ -389,7 +389,7 @@ class ModelFinder:
         hypotheses = self.lazy_hypotheses.items()
         violated = [*islice((x for x, nnf in hypotheses if not self._is_true(nnf, model, ())), 1)]
         if not violated:
-            instances = []
+            instances: list[cardinality.AxiomInstance] = []
             if len(self.counted_sets) > _FEW_SETS:
                 instances = self._regions.violated_axioms(self.counted_sets, model)
             instances = instances or cardinality.violated_axioms(

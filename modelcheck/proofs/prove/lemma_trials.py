@@ -80,7 +80,7 @@ class LemmaTrials:
     unfinished: tuple[InferredLemma, ...] = ()
     """The candidates of a trial that was cut short."""
 
-    def try_lemmas(self, lemmas: Sequence[InferredLemma]) -> Trial:
+    def try_lemmas(self, lemmas: Sequence[InferredLemma], *, is_quick: bool = False) -> Trial:
         """Run Houdini on `lemmas`, without those that cannot be compiled or encoded.
 
         Requires: their names are distinct.
@@ -97,7 +97,8 @@ class LemmaTrials:
         errors = tuple(x for x in conditions.queries[EVALUATION] if x.raiser not in names)
         conditions = replace(conditions, queries={**conditions.queries, EVALUATION: errors})
         longest_first = [x.name for x in sorted(lemmas, key=lambda x: -len(x.condition))]
-        results = InductionProver(conditions, self.deadline).prove_all(longest_first)
+        prover = InductionProver(conditions, self.deadline, is_quick=is_quick)
+        results = prover.prove_all(longest_first)
         if not self.deadline.has_expired:
             self.unfinished = ()
         trial = Trial(self.claims, (*lemmas,), results)

@@ -5,14 +5,15 @@
     any(k in asked[p] and db[k] == v for k in Key)  a join of two relations
     len(faulty) <= F                                a bound, which gives a quorum an honest member
 
-They are tried only after the universal ones, the simplest kind first.
+Bounds and the parts of claims are tried first.  Projections, and last of all joins, are added only
+when the search fails without them.
 
 Source: the bottom-up refinement of J. Yao et al., "DuoAI", OSDI 2022.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import combinations, pairwise, permutations, product
 from typing import Final
@@ -34,14 +35,14 @@ _MAX_JOIN_VARIABLES: Final = 5
 _MAX_JOINS: Final = 150
 
 
-def subformulas(conditions: Iterable[Expr], kinds: tuple[type, ...]) -> Iterator[Template]:
+def subformulas(conditions: Iterable[Expr], kinds: tuple[type[Expr], ...]) -> Iterator[Template]:
     """Yield the nodes of these kinds that test the state, and whose free variables are elements."""
     nodes = [x for x in walk(*conditions) if isinstance(x, kinds)]
     # The operands of an inlined helper, such as `is_honest(p)`, are merged with their neighbours.
     junctions = [x for x in nodes if isinstance(x, ex.And | ex.Or)]
     nodes += (replace(x, operands=pair) for x in junctions for pair in pairwise(x.operands))
     for node in dict.fromkeys(nodes):
-        test = rewrite(node, _before_insertion)  # pyrefly: ignore
+        test = rewrite(node, _before_insertion)
         free = {x.name: Parameter(x.name, x.type) for x in free_variables(test)}
         # The test that justifies a cast of anything but a bound variable may be outside the node.
         casts = ({y.name for y in free_variables(x)} for x in walk(test) if type(x) is ex.Narrow)
@@ -53,8 +54,21 @@ def subformulas(conditions: Iterable[Expr], kinds: tuple[type, ...]) -> Iterator
             yield Template(test, (*free.values(),))
 
 
+def before_insertions(predicates: Mapping[str, Template]) -> dict[str, Template]:
+    """Return `predicates` with `len(votes) > F` in place of `len(votes | {p}) > F`."""
+    result: dict[str, Template] = {}
+    for key, template in predicates.items():
+        test = rewrite(template.condition, _before_insertion)
+        if test is template.condition or any(
+            type(x.type) is ty.IntType for x in template.parameters
+        ):
+            result[key] = template
+        else:
+            result |= vocabulary.by_text([replace(template, condition=test)])
+    return result
+
+
 def _before_insertion(expr: Expr) -> Expr:
-    """Undo `votes.add(p)` in the test that follows it."""
     match expr:
         case ex.SetBinary(ex.SetOp.UNION, left, ex.SetLiteral()) if fields_read(left):
             return left
@@ -96,7 +110,9 @@ def bounds(normal: NormalModule, predicates: Iterable[Template]) -> Iterator[Tem
         match test:
             case ex.Compare(_, left, right) if any(map(vocabulary.counted_sort, walk(test))):
                 if isinstance(left.type, ty.IntType):
-                    tests = [ex.Compare(ex.Relation.LE, *x) for x in permutations((left, right))]
+                    tests = [
+                        ex.Compare(ex.Relation.LE, x, y) for x, y in permutations((left, right))
+                    ]
                     yield from subformulas([test, *tests], (ex.Compare,))
                     limits += (x for x in (left, right) if isinstance(x, ex.Constant))
             case _:
@@ -162,6 +178,7 @@ def _exists(body: Template, free: Sequence[str]) -> Iterator[Template]:
         if isinstance(test, ex.Membership) and isinstance(test.element, ex.MakeRecord):
             keys = {x.name for x in free_variables(test.container)}
             drawn |= {x.name for x in free_variables(test.element)} - keys - {*free}
+            # `bind_integers` searches the collection of the first membership test.
             tests = (
                 *(x for x in tests[: tests.index(test)] if type(x) is not ex.Membership),
                 test,
