@@ -419,8 +419,8 @@ class Sum(Spec):
         total = 0
         for _ in range(5):
             yield "add"
-            assert total < 5
-            total += 1
+            assert total < 35
+            total += 7
 """
     code, text = mc("prove adds.py --find", adds=spec)
     assert code == ExitCode.INCONCLUSIVE
