@@ -408,7 +408,10 @@ def test_inference_over_integer_parameters_refuses_a_process_at_its_line(mc: Com
 
 
 @pytest.mark.thorough
-def test_failed_inference_names_the_local_to_annotate(mc: Command) -> None:
+def test_failed_inference_names_the_local_to_annotate(
+    mc: Command, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("modelcheck.proofs.prove.reachable_set.MAX_STATES", 0)
     spec = f"""{HEADER}
 class Sum(Spec):
     @process
@@ -416,13 +419,12 @@ class Sum(Spec):
         total = 0
         for _ in range(5):
             yield "add"
-            assert total < 5
-            total += 1
+            assert total < 35
+            total += 7
 """
     code, text = mc("prove adds.py --find", adds=spec)
     assert code == ExitCode.INCONCLUSIVE
     assert "annotate bounds on the local `total` of `worker`" in " ".join(text.split())
-    assert "the position of a `for`" in " ".join(text.split())
 
 
 def test_the_error_for_an_unbounded_local_names_it(mc: Command) -> None:

@@ -109,7 +109,7 @@ def _run_recheck(
 @click.option(
     "--find",
     is_flag=True,
-    help="Infer the lemmas that a proof needs (limit: 60 s per claim, or --time in total).",
+    help="Infer the lemmas that a proof needs, or else use a small model's reachable states.",
 )
 @click.option(
     "--certificate",
@@ -125,7 +125,7 @@ def _run_recheck(
 )
 @options.sampled_cross_check_option
 @options.report_options(*options.CHECK_FORMATS)
-@options.full_option
+@click.option("--full", is_flag=True, help="Print every step, field and inferred lemma.")
 @options.color_option
 @click.pass_context
 def command(

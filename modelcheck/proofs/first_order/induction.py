@@ -18,6 +18,7 @@ from modelcheck.limits import Deadline
 from modelcheck.proofs.first_order import model_finding
 from modelcheck.proofs.first_order.index_instantiation import IndexModelFinder
 from modelcheck.proofs.first_order.native_instantiation import NativeRefuter
+from modelcheck.proofs.first_order.values import SymbolicInt
 from modelcheck.proofs.first_order.verification_conditions import (
     MANY_INVARIANTS,
     Query,
@@ -26,7 +27,7 @@ from modelcheck.proofs.first_order.verification_conditions import (
 )
 from modelcheck.proofs.induction.k_induction import EVALUATION
 from modelcheck.proofs.smt.solver import SolverAnswer, Unknown, Unsat
-from modelcheck.proofs.smt.terms import Formula, conj_all, neg, z3
+from modelcheck.proofs.smt.terms import Formula, conj_all, int_value_in, neg, z3
 from modelcheck.semantics.results.proof import CardinalityAxiom, Hints
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import InternalError
@@ -39,6 +40,8 @@ _UNSPLIT_SCHEDULE: Final = (45, 45, 45, 45)
 """The restart schedule for a whole query, before it is split into cases."""
 _FEW_INVARIANTS: Final = 8
 """Up to this many, the model finder is fast, and its proofs cite fewer lemmas than z3's."""
+_FEW_VARIABLES: Final = 5
+"""The model finder instantiates a lemma on every tuple of elements."""
 _NATIVE_ATTEMPTS: Final = 3
 _CONSISTENCY_ITERATIONS: Final = 10
 _MAX_CASES: Final = 16
@@ -62,6 +65,8 @@ class NotInductive:
     """There is a counterexample to induction at these sort sizes; it may be unreachable."""
 
     sizes: Mapping[str, int]
+    constants: Mapping[str, int] = field(default_factory=dict, compare=False)
+    """Its values of the symbolic integer constants, including derived ones."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,6 +92,8 @@ class InductionProver:
     attempt: int = 0
     """The attempt number of the last search, which the next one starts from."""
     failures: dict[str, NotInductive | Unknown] = field(default_factory=dict)
+    is_quick: bool = False
+    """Whether to give up on a query instead of splitting it into cases."""
 
     def prove_all(self, candidates: Sequence[str] = ()) -> Mapping[str, InductionResult]:
         """Return the result of every invariant and step invariant, and of `evaluation`.
@@ -108,6 +115,19 @@ class InductionProver:
             name: self.failures.get(name) or self._summarise_proof(name)
             for name in conditions.queries
         }
+
+    def find_core(
+        self, query: Query, lemmas: Sequence[str], is_thorough: bool
+    ) -> frozenset[str] | None:
+        """Return hypotheses that discharge `query`, if a short search finds some in `lemmas`."""
+        names = (*self._assumptions, *((_DOMAIN, *lemmas) if query.has_pre_state else ()))
+        formulas = (*query.premise, query.failure)
+        if self._refuter is not None and not is_thorough:
+            given = (*self.conditions.sort_axioms, *self.conditions.assumptions.values(), *formulas)
+            return self._refuter.unsat_core(given, names, _NATIVE_ATTEMPTS - 1)
+        hypotheses = {name: self._hypotheses[name] for name in names}
+        result = self._search(formulas, hypotheses, _UNSPLIT_SCHEDULE[:2])
+        return result.names if isinstance(result, _Core) else None
 
     def check_assumptions(self) -> SolverAnswer:
         """Return whether some sizes satisfy all assumptions."""
@@ -156,7 +176,9 @@ class InductionProver:
         # The claims about an order of deliveries bind four variables, in many cases.
         fields = conditions.spec.normal.module.fields
         is_better |= any(field.name.endswith(".delivery_pairs") for field in fields)
-        if conditions.cardinalities or not is_better:
+        lemmas = (self._hypotheses[name] for name in conditions.lemmas)
+        is_better |= any(len([*model_finding.bound_variables(x)]) > _FEW_VARIABLES for x in lemmas)
+        if (conditions.cardinalities and not conditions.spec.signature.has_lists) or not is_better:
             return None
         # The assumptions are left out, since a core that is not minimal would call them needed.
         return NativeRefuter({_DOMAIN: conditions.domain, **conditions.lemmas}, self.deadline)
@@ -209,7 +231,7 @@ class InductionProver:
     def _solve_claim(self, query: Query) -> _Core | NotInductive | Unknown:
         """Solve a query directly, falling back to case splitting."""
         unsplit = self._solve(query, query.failure, _UNSPLIT_SCHEDULE)
-        if not isinstance(unsplit, Unknown):
+        if self.is_quick or not isinstance(unsplit, Unknown):
             return unsplit
         union = _Core(frozenset())
         for case in _split_cases(query.failure):
@@ -262,7 +284,12 @@ class InductionProver:
         if isinstance(answer, Unknown):
             return answer
         sorts = [name for name in finder.elements if name != str(z3.IntSort())]
-        return NotInductive({sort: finder.sort_size(sort, answer.model) for sort in sorts})
+        constants = {
+            name: int_value_in(answer.model, value.value)
+            for name, value in self.conditions.spec.constants.items()
+            if isinstance(value, SymbolicInt) and not isinstance(value.value, int)
+        }
+        return NotInductive({x: finder.sort_size(x, answer.model) for x in sorts}, constants)
 
     def _make_finder(
         self,
@@ -273,7 +300,7 @@ class InductionProver:
         conditions = self.conditions
         formulas = (*conditions.sort_axioms, *formulas)
         counted, has_lists = conditions.cardinalities, conditions.spec.signature.has_lists
-        # With cardinalities there is no `_refuter` to instantiate the integers.
+        # With cardinalities, `_refuter` cannot be relied on to instantiate the integers.
         has_indexes = has_lists or (counted and self._quantifies_integers)
         kind = IndexModelFinder if has_indexes else model_finding.ModelFinder
         return model_finding.make_model_finder(

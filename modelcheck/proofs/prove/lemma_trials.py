@@ -48,8 +48,12 @@ class Trial:
 
     @property
     def counterexample_sizes(self) -> Mapping[str, Mapping[str, int]]:
-        """For each claim or candidate with a counterexample to induction, its sizes by sort."""
-        return {name: x.sizes for name, x in self.results.items() if isinstance(x, NotInductive)}
+        """For each claim or candidate with a counterexample to induction, its parameters."""
+        return {
+            name: {**x.sizes, **x.constants}
+            for name, x in self.results.items()
+            if isinstance(x, NotInductive)
+        }
 
     def needed_by(self, *claims: str) -> tuple[InferredLemma, ...]:
         """Return the candidates that the proofs of these claims use, transitively."""
@@ -73,29 +77,42 @@ class LemmaTrials:
     """Shows the user what the search is doing."""
     best: Trial = field(kw_only=True)
     """The trial with the fewest open claims, and then with the most inductive lemmas."""
+    unfinished: tuple[InferredLemma, ...] = ()
+    """The candidates of a trial that was cut short."""
 
-    def try_lemmas(self, lemmas: Sequence[InferredLemma]) -> Trial:
+    def try_lemmas(self, lemmas: Sequence[InferredLemma], *, is_quick: bool = False) -> Trial:
         """Run Houdini on `lemmas`, without those that cannot be compiled or encoded.
 
         Requires: their names are distinct.
         Raises: `CancelledError`; `KeyboardInterrupt`.
         """
         self.report(f"trying {len(lemmas)} lemmas for every size")
-        conditions = self._encode(lemmas)
+        self.unfinished = (*lemmas,)
+        lemmas, conditions = self.encode_valid(lemmas)
         if conditions is None:
-            lemmas = self._encodable(lemmas)
-            conditions = self._encode(lemmas)
-        if conditions is None:
+            self.unfinished = ()
             return self.best
         # Only inductive candidates are kept, and those do not raise.
         names = {lemma.name for lemma in lemmas}
         errors = tuple(x for x in conditions.queries[EVALUATION] if x.raiser not in names)
         conditions = replace(conditions, queries={**conditions.queries, EVALUATION: errors})
         longest_first = [x.name for x in sorted(lemmas, key=lambda x: -len(x.condition))]
-        results = InductionProver(conditions, self.deadline).prove_all(longest_first)
+        prover = InductionProver(conditions, self.deadline, is_quick=is_quick)
+        results = prover.prove_all(longest_first)
+        if not self.deadline.has_expired:
+            self.unfinished = ()
         trial = Trial(self.claims, (*lemmas,), results)
         self.best = min(self.best, trial, key=lambda x: (len(x.open_claims), -len(x.inductive)))
         return trial
+
+    def encode_valid(
+        self, lemmas: Sequence[InferredLemma]
+    ) -> tuple[Sequence[InferredLemma], VerificationConditions | None]:
+        """Return the `lemmas` that can be compiled and encoded, and the queries with them."""
+        if (conditions := self._encode(lemmas)) is None:
+            lemmas = self._encodable(lemmas)
+            conditions = self._encode(lemmas)
+        return lemmas, conditions
 
     def _encode(self, lemmas: Sequence[InferredLemma]) -> VerificationConditions | None:
         self.deadline.check_cancelled()
