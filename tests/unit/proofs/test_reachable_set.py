@@ -10,6 +10,7 @@ from random import Random
 from typing import Final
 
 import pytest
+from support.oracles.cvc5_solver import solve_with_cvc5
 
 from modelcheck.cli.main import run
 from modelcheck.limits import Deadline
@@ -33,7 +34,6 @@ from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.results.proof import ReachableSet
 from modelcheck.semantics.results.verdict import Holds, Result
 from modelcheck.source.diagnostic import ConfigError
-from support.oracles.cvc5_solver import solve_with_cvc5
 
 pytestmark = pytest.mark.thorough
 
@@ -109,7 +109,7 @@ def test_the_clauses_accept_just_the_members_or_just_the_others(
 ) -> None:
     monkeypatch.setattr(decision_diagram, "_MAX_LABELS", max_labels)
     universe = [*product(range(-2, 2), range(4), [(), (0,), (1,)])]
-    members = Random(max_labels).sample(universe, 20)
+    members = Random(max_labels).sample(universe, 20)  # noqa: S311  # reproducible
     system = encode_within(prepare_single_spec(write(SQUARES), ()), universe, Deadline(None)).system
     diagram = decision_diagram.build_diagram(system, members, never_cancel)
     backwards = decision_diagram.build_diagram(system, members[::-1], never_cancel)
