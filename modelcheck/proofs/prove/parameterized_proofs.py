@@ -193,7 +193,7 @@ class ParameterizedProver:
         if seconds is not None and seconds < deadline.remaining_s:
             deadline = replace(deadline, expires_at=deadline.now() + seconds)
         try:
-            ((_, proof),) = InductionProver(short, deadline).prove_claims([goal.name])
+            (_, proof), *_ = InductionProver(short, deadline).prove_claims([goal.name])
         except ConfigError:  # sets of unbounded integers have no encoding at a fixed size
             return unexplained
         except CancelledError as error:
