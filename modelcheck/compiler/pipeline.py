@@ -18,7 +18,12 @@ from modelcheck.compiler.lowering.core.context import (
     LoweringError,
     Visitors,
 )
-from modelcheck.compiler.lowering.core.inference import DictShapes, Inference, find_dict_shapes
+from modelcheck.compiler.lowering.core.inference import (
+    DictShapes,
+    Extensions,
+    Inference,
+    find_dict_shapes,
+)
 from modelcheck.compiler.lowering.declarations import spec_class as spec_classes
 from modelcheck.compiler.lowering.declarations import unused
 from modelcheck.compiler.lowering.expression_visitor import lower_expression
@@ -79,10 +84,10 @@ def lower(
     attempts: list[tuple[SpecError, SpecError]] = []
     plain_attempts = attempts
     shapes: DictShapes | None = find_dict_shapes(loaded)
-    compiles_undeclared, uses_extensions, wants_extensions = True, False, False
+    compiles_undeclared, extensions, wanted = True, Extensions.NONE, set[Extensions]()
     while shapes is not None:
         inference = Inference(shapes=shapes, compiles_undeclared_components=compiles_undeclared)
-        inference.uses_extensions = uses_extensions
+        inference.extensions = extensions
         try:
             return _lower_to_fixpoint(loaded, name, inference, field_types, is_refined=is_refined)
         except SpecError as error:
@@ -92,9 +97,9 @@ def lower(
                 continue
             attempts.append((_as_notes(error) if shapes.classes else error, error))
         shapes = shapes.next_attempt(inference.record_fields)
-        wants_extensions |= inference.wants_extensions
-        if shapes is None and wants_extensions and not uses_extensions:
-            shapes, uses_extensions = find_dict_shapes(loaded), True
+        wanted = {level for level in wanted | inference.wanted_extensions if level > extensions}
+        if shapes is None and wanted:
+            shapes, extensions = find_dict_shapes(loaded), min(wanted)
             attempts = []
     if _mistakes(attempts) - _mistakes(plain_attempts):
         attempts = plain_attempts  # the extensions must not reject a spec that CPython can run

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, ItemsView, Iterable, KeysView, Mapping, Sequence, ValuesView
+from dataclasses import fields
 from enum import Enum
 from functools import lru_cache
 from operator import attrgetter
@@ -20,10 +21,10 @@ class_of: Callable[[_Any], type[_Any]] = type
 is_a: Callable[[_Any, _Any], bool] = isinstance
 
 
+@lru_cache
 def field_names(cls: type[_Any]) -> tuple[str, ...] | None:
-    """Return the field names of a dataclass, or `None` for any other class."""
-    fields = vars(cls).get("__dataclass_fields__")
-    return None if fields is None else tuple(fields)
+    """Return the field names of a dataclass, without `ClassVar`s; `None` for any other class."""
+    return tuple(x.name for x in fields(cls)) if "__dataclass_fields__" in vars(cls) else None
 
 
 def member_index(member: _Any) -> int:

@@ -9,7 +9,7 @@ from modelcheck.compiler.lowering.calls.call_expressions import lower_call
 from modelcheck.compiler.lowering.calls.method_calls import lower_record_property
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.builders import integer, none
-from modelcheck.compiler.lowering.core.coercions import coerce_tuple
+from modelcheck.compiler.lowering.core.coercions import coerce_tuple, unify_tuples
 from modelcheck.compiler.lowering.core.context import LoweringError
 from modelcheck.compiler.lowering.core.effects import NeedsStatement
 from modelcheck.compiler.lowering.core.narrowing import narrowing_maps
@@ -22,6 +22,7 @@ from modelcheck.compiler.lowering.expressions.real_numbers import with_real_arit
 from modelcheck.compiler.lowering.expressions.records import RecordDisplay, lower_record_display
 from modelcheck.compiler.lowering.primitives.key_functions import tuples_as_records
 from modelcheck.compiler.lowering.resolution.name_resolution import lower_name
+from modelcheck.compiler.lowering.statements.messages import is_fail_call, lower_failure_as
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Conditional, Expr, Items, Literal, Not
 from modelcheck.ir.type_relations import assignable_join
@@ -89,8 +90,12 @@ def _lower_node(node: ast.expr, scope: Scope, expected: Type | None) -> Expr:
             return lower_record_display(node, scope)
         case ast.Dict() if (record := lower_dict_display(node, scope, expected)) is not None:
             return record
+        case ast.Call() if expected and is_fail_call(node, scope):
+            return lower_failure_as(node, scope, expected)
         case ast.Call():
             return lower_call(node, scope, expected)
+        case ast.Tuple() if expanded := collection_literals.expand_fixed_tuples(node, scope):
+            return lower_expression(expanded, scope, expected)
         case ast.Set() | ast.List() | ast.Dict() | ast.Tuple():
             if desugared := collection_literals.desugar_star_unpacking(node):
                 return lower_expression(desugared, scope, expected)
@@ -117,9 +122,19 @@ def _lower_node(node: ast.expr, scope: Scope, expected: Type | None) -> Expr:
 def _lower_conditional(node: ast.IfExp, scope: Scope, expected: Type | None) -> Expr:
     condition = dispatch.lower_condition(node.test, scope)
     when_true, when_false = narrowing_maps(condition)
-    with scope.nested_bindings({}, when_true):
-        then = dispatch.lower_expr(node.body, scope, expected)
-    with scope.nested_bindings({}, when_false):
-        otherwise = dispatch.lower_expr(node.orelse, scope, expected or then.type)
+
+    def lower_branch(branch: ast.expr, hint: Type | None) -> Expr:
+        with scope.nested_bindings({}, when_true if branch is node.body else when_false):
+            return dispatch.lower_expr(branch, scope, hint)
+
+    # `fail` takes the type of the other branch.
+    if is_fail_call(node.body, scope):
+        otherwise = lower_branch(node.orelse, expected)
+        then = lower_branch(node.body, otherwise.type)
+    else:
+        then = lower_branch(node.body, expected)
+        hint = None if is_fail_call(node.orelse, scope) else expected
+        otherwise = lower_branch(node.orelse, hint or then.type)
+    then, otherwise = unify_tuples((then, otherwise), scope)
     type_ = assignable_join(then.type, otherwise.type)
     return Conditional(condition, then, otherwise, type_, span=scope.span(node))

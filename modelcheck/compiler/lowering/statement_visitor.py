@@ -22,6 +22,7 @@ from modelcheck.compiler.lowering.expressions import lvalues
 from modelcheck.compiler.lowering.expressions.operators import operator_assignment
 from modelcheck.compiler.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.compiler.lowering.statements import assignments, control_flow, messages
+from modelcheck.compiler.lowering.statements.computed_stores import lower_computed_store
 from modelcheck.compiler.lowering.statements.mutating_calls import (
     desugar_record_update,
     is_mutating_call,
@@ -34,9 +35,9 @@ from modelcheck.compiler.lowering.statements.side_effect_hoisting import assignm
 from modelcheck.compiler.lowering.statements.try_statements import lower_try, skip_omitted_handler
 from modelcheck.compiler.lowering.statements.while_loops import lower_while
 from modelcheck.compiler.lowering.variable_inference import observe_skipped_blocks, observe_stores
-from modelcheck.ir.expr import Call, Expr
+from modelcheck.ir.expr import Call, Expr, Literal, Not
 from modelcheck.ir.stmt import Break, CallStmt, Continue, If, Require, Return, Stmt
-from modelcheck.ir.types import NEVER, IterableType
+from modelcheck.ir.types import BOOL, NEVER, IterableType
 from modelcheck.lang import fail, require
 from modelcheck.lang.processes import expect_method
 from modelcheck.loader.errors import expressions
@@ -118,6 +119,8 @@ def _lower_without_hoisting(node: ast.stmt, scope: Scope) -> Block:
         return (), True
     if (bound := messages.lower_exception_binding(node, scope)) is not None:
         return bound, True
+    if (cases := lower_computed_store(node, scope)) is not None:
+        return cases
     observe_stores(node, scope)
     match node:
         case ast.Assign():
@@ -154,6 +157,8 @@ def _lower_without_hoisting(node: ast.stmt, scope: Scope) -> Block:
             return _lower_assert(node, scope)
         case ast.Raise():
             return messages.lower_raise(node, scope), False
+        case ast.Return(ast.Call() as call) if messages.is_fail_call(call, scope):
+            return _lower_expression_statement(call, scope)
         case ast.Return(value=value):
             return _lower_return(node, value, scope), False
         case ast.Delete(targets=targets):
@@ -205,6 +210,9 @@ def _lower_expression_statement(value: ast.expr, scope: Scope) -> Block:
         return (), True
     if isinstance(value, ast.NamedExpr):
         return lower_statement(assignment(value.target.id, value.value), scope)
+    if _ends_in_failure(value, scope):
+        test = dispatch.lower_condition(value, scope)
+        return (lvalues.store_temporary("tested", test, scope)[0],), True
     if not isinstance(value, ast.Call):
         dispatch.lower_expr(value, scope)
         raise _unused_value_error(value, scope)
@@ -213,6 +221,9 @@ def _lower_expression_statement(value: ast.expr, scope: Scope) -> Block:
         (condition,), _ = match_arguments(value, scope, "require(condition)", min_args=1)
         test = dispatch.lower_condition(condition, scope)
         scope.narrow(narrowing_maps(test)[0])
+        if scope.vacuous_result is not None:
+            skip = Return(Literal(scope.vacuous_result, BOOL, span=span), span=span)
+            return (If(Not(test, span=test.span), (skip,), (), span=span),), True
         is_always_disabled = isinstance(condition, ast.Constant) and condition.value is False
         return (Require(test, span=span),), not is_always_disabled
     if callee is expect_method:
@@ -237,6 +248,12 @@ def _lower_expression_statement(value: ast.expr, scope: Scope) -> Block:
     elif call.function.result is not None and not is_generated(value):  # as for `__enter__`
         raise _unused_value_error(value, scope)
     return (CallStmt(call, None, span=span),), True
+
+
+def _ends_in_failure(value: ast.AST, scope: Scope) -> bool:
+    """Return whether `value` has a branch that calls `fail`, as in `is_valid or fail(...)`."""
+    parts = ast.iter_child_nodes(value) if isinstance(value, ast.BoolOp | ast.IfExp) else ()
+    return any(messages.is_fail_call(x, scope) or _ends_in_failure(x, scope) for x in parts)
 
 
 def _lower_discarded_call(value: ast.Call, scope: Scope) -> Expr:

@@ -8,11 +8,14 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import wraps
 from operator import attrgetter
+from types import FunctionType
 from typing import TYPE_CHECKING, Any, Protocol
 
+from modelcheck.ir.claims import ROLES
 from modelcheck.ir.module import Typed
-from modelcheck.lang import Spec
+from modelcheck.lang import Disabled, Spec, all_of
 from modelcheck.lang.components import Wiring
+from modelcheck.lang.marks import MARK, Role
 from modelcheck.lang.sorts import Sort
 
 if TYPE_CHECKING:
@@ -126,7 +129,7 @@ class Program:
         path, _, last = name.rpartition(".")
         if not path:
             function: Callable[..., object] = getattr(self.spec_class, last)
-            return function
+            return _with_vacuous_result(function, function)
         component = attrgetter(path)
 
         # Attribute its exceptions to the spec's own file.
@@ -134,4 +137,24 @@ class Program:
         def call_on_component(instance: object, *arguments: object) -> object:
             return getattr(component(instance), last)(*arguments)
 
-        return call_on_component
+        cls = next((part.cls for part in self.components if part.path == path), None)
+        return _with_vacuous_result(call_on_component, getattr(cls, last, None))
+
+
+def _with_vacuous_result(call: Callable[..., object], method: object) -> Callable[..., object]:
+    """Make `call` of a claim's `method` vacuous for the arguments that a `require` excludes."""
+    mark = getattr(method, MARK, None)
+    result = mark and ROLES[mark.role.value].vacuous_result
+    if mark and mark.role is Role.TEMPORAL:
+        result = all_of()
+    if result is None or not isinstance(method, FunctionType) or method.__code__.co_argcount == 1:
+        return call
+
+    @wraps(call)
+    def guarded(*arguments: object) -> object:
+        try:
+            return call(*arguments)
+        except Disabled:
+            return result
+
+    return guarded

@@ -67,12 +67,11 @@ def lower_method_call(node: ast.Call, function: ast.Attribute, scope: Scope) -> 
     type_ = operand.type
     if dict_shapes(type_):
         return lower_dict_method(operand, node, function, scope)
-    if (
-        name == "_replace"
-        and isinstance(type_, ty.RecordType)
-        and not (type_.by_class or is_tuple(type_.name))
-    ):
-        return lower_record_update(operand, type_, node, scope)
+    if name == "_replace":
+        members = union_members(type_)
+        records = [x for x in members if isinstance(x, ty.RecordType) and not is_tuple(x.name)]
+        if len(records) == len(members) > 0 and not any(record.by_class for record in records):
+            return lower_record_update(operand, records, node, scope)
     if (call := lower_record_method(operand, name, node, scope)) is not None:
         return call
     receiver = as_variadic(operand)

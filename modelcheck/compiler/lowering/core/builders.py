@@ -5,7 +5,7 @@ Generated variables have a space in their names, so they cannot capture a user's
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 from modelcheck.compiler.lowering.core.context import LoweringError
 from modelcheck.compiler.lowering.core.type_errors import format_type
@@ -152,6 +152,19 @@ def checked(value: Expr, condition: Expr) -> Expr:
     zero, one = integer(0, span), integer(1, span)
     index = ex.Conditional(condition, zero, one, ty.IntType(0, 1), span=span)
     return item_at(singleton(value), index)  # the index 1 is out of range
+
+
+def failure(type_: Type, span: Span) -> Expr:
+    """Build an expression that always raises.  The IR has none, so `[][0]` stands for it."""
+    return item_at(ex.ListLiteral((), ty.ListType(type_), span=span), integer(0, span))
+
+
+def with_value(value: Expr, name: str, build: Callable[[Expr], Expr]) -> Expr:
+    """Return `build(value)`; the errors and choices of `value` come first, even if it is unused."""
+    if is_total(value):
+        return build(value)
+    body = build(ex.Local(name, value.type, span=value.span))
+    return ex.Let(name, value, body, body.type, span=value.span)
 
 
 def presumed(condition: Expr) -> ex.Lookup:

@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
-from functools import reduce
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial, reduce
 
 from modelcheck.compiler.lowering.core import unions
+from modelcheck.compiler.lowering.core.builders import bind, iterator
+from modelcheck.compiler.lowering.core.inference import Extensions
+from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
@@ -73,6 +78,33 @@ def coerce_tuple(expr: Expr, expected: Type | None) -> Expr:
         if is_assignable(converted.type, member) or is_assignable(member, converted.type):
             return converted
     return expr
+
+
+def unify_tuples(values: Sequence[Expr], scope: Scope) -> list[Expr]:
+    """Convert the fixed tuples in values that meet to sequences, where another value has those."""
+    types = dict.fromkeys(value.type for value in values)
+    return [reduce(partial(adapt_tuples, scope=scope), types, value) for value in values]
+
+
+def adapt_tuples(value: Expr, other: Type, scope: Scope, *, is_read: bool = False) -> Expr:
+    """Convert a fixed tuple, or those in a set or list, if `other` has a sequence in that place.
+
+    That makes a copy, so a collection that may have an alias is converted only if it `is_read`.
+    """
+    adapted, type_ = value, value.type
+    if is_variadic_tuple(other) and all(map(is_fixed_tuple, union_members(type_))):
+        adapted = as_variadic(value)
+    elif isinstance(type_, ty.SetType | ty.ListType) and isinstance(
+        other, ty.SetType | ty.ListType
+    ):
+        item, clause = bind("the item", value)
+        element = adapt_tuples(item, other.element, scope)
+        is_fresh = isinstance(value, ex.SetLiteral | ex.ListLiteral) or not ty.is_mutable(type_)
+        if element is not item and (is_read or is_fresh):
+            items = iterator(element, [clause], value.span)
+            adapted = ex.Convert(items, replace(type_, element=element.type), span=value.span)
+    is_used = adapted is not value and scope.context.inference.needs_extensions(Extensions.SHAPES)
+    return adapted if is_used else value
 
 
 def enum_value(expr: Expr) -> Expr:

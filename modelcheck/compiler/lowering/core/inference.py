@@ -13,6 +13,7 @@ import ast
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from enum import IntEnum
 from functools import lru_cache
 from itertools import combinations
 from typing import Any, Final, TypeAlias, is_typeddict
@@ -174,6 +175,19 @@ class LocalFacts:
     """The locals that may be read before they are assigned.  `None` stands for unbound."""
 
 
+class Extensions(IntEnum):
+    """The lowerings that only a later attempt uses, each with those before it.
+
+    This keeps the IR of a spec that compiles without them stable.
+    """
+
+    NONE = 0
+    CHECKS = 1
+    """Check for `None`, presume integers and convert dict items."""
+    SHAPES = 2
+    """Keep the length of `(*pair, x)`, unify tuples, and split on the computed key of a record."""
+
+
 @dataclass
 class Inference:
     """The facts found so far; they only grow."""
@@ -197,12 +211,8 @@ class Inference:
     compiles_undeclared_components: bool = True
     """Whether a component without an annotation is compiled; one that selects claims always is."""
     has_undeclared_components: bool = False
-    uses_extensions: bool = False
-    """Whether to check for `None`, presume integers and convert dict items where that may help.
-
-    Only a second attempt does, so that the IR of a spec that compiles without them is stable.
-    """
-    wants_extensions: bool = False
+    extensions: Extensions = Extensions.NONE
+    wanted_extensions: set[Extensions] = field(default_factory=set[Extensions])
     is_speculative: bool = False
     """Whether the code presumes something that CPython does not; see `runner.speculation`."""
     unsettled: Diagnostic | None = None
@@ -215,10 +225,10 @@ class Inference:
     That may reorder the members of a union, so it is off where a few rounds suffice.
     """
 
-    def needs_extensions(self) -> bool:
-        """Record that the extensions may help; return whether this attempt uses them."""
-        self.wants_extensions = True
-        return self.uses_extensions
+    def needs_extensions(self, level: Extensions = Extensions.CHECKS) -> bool:
+        """Record that these extensions may help; return whether this attempt uses them."""
+        self.wanted_extensions.add(level)
+        return self.extensions >= level
 
     def finish_round(self) -> bool:
         """Return whether the facts are final.  Raises: `SpecError` if they keep changing."""

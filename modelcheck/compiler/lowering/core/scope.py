@@ -72,6 +72,8 @@ class Scope:
     """Whether `old(self)` is allowed."""
     return_type: Type | None = None
     """The declared return type; `None` if the function returns nothing."""
+    vacuous_result: bool | None = None
+    """In a claim with parameters, its result for the arguments that a `require` excludes."""
     parameters: frozenset[str] = frozenset()
     local_names: frozenset[str] = frozenset()
     """Names assigned anywhere in the body, which Python treats as local throughout."""

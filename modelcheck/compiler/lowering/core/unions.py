@@ -13,9 +13,10 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from enum import Enum, auto
 from functools import lru_cache, reduce
+from itertools import combinations
 from typing import Final, TypeAlias
 
-from modelcheck.compiler.lowering.core.builders import compare, integer, item_at, none
+from modelcheck.compiler.lowering.core.builders import compare, failure, none
 from modelcheck.compiler.lowering.core.narrowing import make_union
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.ir import expr as ex
@@ -177,8 +178,7 @@ def narrow_checked(value: Expr, members: Sequence[Type]) -> Expr:
     test: Expr = ex.IsInstance(value, tuple(members), span=span)
     if others == [ty.NONE]:
         test = compare(value, "!=", none(span))
-    # The IR has no expression that raises, so `[][0]` stands for one.
-    error = item_at(ex.ListLiteral((), ty.ListType(type_), span=span), integer(0, span))
+    error = failure(type_, span)
     return ex.Conditional(test, ex.Narrow(value, type_, span=span), error, type_, span=span)
 
 
@@ -259,6 +259,11 @@ def merge_types(known: Type, new: Type) -> Type | None:
                 return None
             members.append(added)
     return members[0] if len(members) == 1 else ty.UnionType(tuple(members))
+
+
+def are_joinable(types: Iterable[Type]) -> bool:
+    """Return whether one variable can hold the values of all `types`."""
+    return all(merge_types(a, b) for a, b in combinations(map(erase_bounds, types), 2))
 
 
 def _is_ambiguous(left: Type, right: Type) -> bool:

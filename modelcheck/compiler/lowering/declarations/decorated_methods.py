@@ -135,6 +135,7 @@ def lower_predicate(method: Method, context: LoweringContext, kind: FunctionKind
     scope = create_method_scope(method, context, kind, over_steps=not method.traits.is_single_state)
     check_return_annotation(method, context, bool)
     signature = lower_signature(method, scope)
+    scope.vacuous_result = method.traits.vacuous_result if signature.parameters else None
     function = functions.lower_function(signature.definition, signature.parameters, ty.BOOL, scope)
     return replace(function, name=method.qualified_name)
 

@@ -9,7 +9,7 @@ combinations, integers and sorts range over their guards' domains too.
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from copy import copy
 from dataclasses import dataclass, field
 from functools import wraps
@@ -55,6 +55,7 @@ from modelcheck.loader.errors.classes import UnboundedParameter
 from modelcheck.loader.errors.typing import UnsupportedParameter
 from modelcheck.loader.syntax import guard_domains
 from modelcheck.loader.syntax.leading_guards import Guard, conjuncts, names_in
+from modelcheck.loader.syntax.traversal import is_name
 from modelcheck.passes.expr_properties import may_choose
 from modelcheck.runtime.domains import CHECK
 from modelcheck.source.span import Span
@@ -130,7 +131,8 @@ class _SignatureBuilder:
                     self._reject_state_dependent(name, type_, domains[name])
             self.signature.types[name] = bounded or self._enumerable(name, type_)
         if domains and self.role is not Role.ACTION:
-            self.signature.definition = self._without_requires()
+            guarded = {name: x for name, x in domains.items() if is_too_large or name not in small}
+            self.signature.definition = self._without_implied_requires(guarded)
         return self.signature
 
     def _bound_by_guard(
@@ -263,8 +265,10 @@ class _SignatureBuilder:
         shown = "unknown" if type_ is None else format_type(type_)
         raise LoweringError(UnboundedParameter(name, shown, hint, span=span))
 
-    def _without_requires(self) -> ast.FunctionDef:
-        """Return the claim without its `require` statements, which its types must imply."""
+    def _without_implied_requires(
+        self, domains: dict[str, guard_domains.GuardDomain]
+    ) -> ast.FunctionDef:
+        """Return the claim without the `require` statements that its types imply."""
         definition = copy(self.method.definition)
         definition.body = [*definition.body]
         for index, statement in enumerate(definition.body):
@@ -274,22 +278,40 @@ class _SignatureBuilder:
                 ):
                     implied = {guard for guard in self.implied if guard.statement is statement}
                     parts = [*conjuncts(test)]
-                    if len(implied) < len(parts) or any(
-                        isinstance(part, ast.Call) for part in parts
-                    ):
-                        raise LoweringError(self._inexact_require_error(statement, test))
-                    definition.body[index] = ast.copy_location(ast.Pass(), statement)
+                    has_call = any(isinstance(part, ast.Call) for part in parts)
+                    if len(implied) >= len(parts) and not has_call:
+                        definition.body[index] = ast.copy_location(ast.Pass(), statement)
+                    else:
+                        self._check_remaining_require(statement, domains)
                 case _:
                     pass
         return definition
 
-    def _inexact_require_error(self, statement: ast.stmt, test: ast.expr) -> UnsupportedParameter:
-        name, type_ = self.signature.parameters[-1]
-        result = bool(self.method.traits.vacuous_result)
-        hint = f"write `if not ({ast.unparse(test)}): return {result}` in place of this `require`"
-        if self.role is Role.TEMPORAL:
-            hint = "`require` only a constant range for each parameter, and test the rest with `if`"
-        return UnsupportedParameter(name, format_type(type_), hint, span=self.scope.span(statement))
+    def _check_remaining_require(
+        self, statement: ast.stmt, domains: dict[str, guard_domains.GuardDomain]
+    ) -> None:
+        for name, type_ in reversed(self.signature.parameters):
+            if self.role is Role.TEMPORAL and self.scope.self_name in names_in(statement):
+                hint = "`require` only conditions on the parameters: test the state in the formula"
+            elif name in domains and self._is_read_unguarded(name, domains[name].guards):
+                hint = f"start the claim with `require({name} in ...)`, before any other use of it"
+            else:
+                continue
+            span = self.scope.span(statement)
+            raise LoweringError(UnsupportedParameter(name, format_type(type_), hint, span=span))
+
+    def _is_read_unguarded(self, name: str, guards: Sequence[Guard]) -> bool:
+        """Return whether the body may use, and so raise for, a value that `guards` exclude."""
+        if all(guard in self.implied for guard in guards):
+            return False
+        pending, nodes = {self.scope.span(x.test) for x in guards}, list[ast.AST]()
+        nodes += self.method.definition.body
+        while nodes and pending and not is_name(node := nodes.pop(0), name):  # in source order
+            if isinstance(node, ast.expr) and self.scope.span(node) in pending:
+                pending.remove(self.scope.span(node))
+            else:
+                nodes[:0] = ast.iter_child_nodes(node)
+        return bool(pending)
 
     def _span(self, name: str) -> Span:
         parameters = self.method.definition.args.args

@@ -29,7 +29,7 @@ from modelcheck.ir.expr import Expr
 from modelcheck.ir.stmt import Function, Parameter, Return
 from modelcheck.ir.traversal import free_variables
 from modelcheck.ir.types import BOOL, Type
-from modelcheck.lang import all_of, always, any_of, eventually, implies, leads_to
+from modelcheck.lang import all_of, always, any_of, eventually, implies, leads_to, require
 from modelcheck.lang.formulas import Formula as LanguageFormula
 from modelcheck.lang.marks import MARK, Mark, Role
 from modelcheck.loader.declarations.annotations import returns_formula
@@ -88,6 +88,14 @@ def _lower_formula_block(
             case ast.Return(value=value) if value is not None:
                 _reject_bare_predicate(value, scope)
                 return _lower_formula_expr(value, body)
+            case ast.Expr(ast.Call(callee, [test], [])) if (
+                scope.vacuous_result and lookup_qualified(callee, scope) is require
+            ):
+                condition = _rigid_expression(dispatch.lower_condition(test, scope), test, body)
+                guarded = _lower_formula_block(statements[index + 1 :], body, definition)
+                return _if_then_else_formula(
+                    condition, guarded, temporal.Junction(ex.Quantifier.ALL, ())
+                )
             case ast.If(test=test, body=then, orelse=otherwise):
                 rest = statements[index + 1 :]
                 # Users' formulas keep both branches, as they have in the digests of stores.
@@ -474,6 +482,7 @@ def lower_temporal(method: Method, context: LoweringContext) -> temporal.Tempora
     decorated_methods.check_return_annotation(method, context, LanguageFormula)
     signature = lower_signature(method, scope)
     parameters = signature.parameters
+    scope.vacuous_result = True if parameters else None
     conditions: list[Function] = []
     formula = lower_formula(signature.definition, parameters, scope, conditions.append)
     return temporal.Temporal(

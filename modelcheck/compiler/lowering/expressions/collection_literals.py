@@ -14,18 +14,26 @@ from itertools import groupby
 from typing import Final
 
 from modelcheck.compiler.lowering.core import dispatch
-from modelcheck.compiler.lowering.core.coercions import coerce_tuple, is_variadic_tuple
+from modelcheck.compiler.lowering.core.coercions import (
+    coerce_tuple,
+    is_variadic_tuple,
+    unify_tuples,
+)
 from modelcheck.compiler.lowering.core.context import LoweringError
+from modelcheck.compiler.lowering.core.effects import NeedsStatement
+from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.core.type_errors import collection_name, format_type
 from modelcheck.compiler.lowering.core.unions import join_types
 from modelcheck.ir import types as ty
-from modelcheck.ir.expr import Expr, ListLiteral, MakeRecord, MapLiteral, SetLiteral
-from modelcheck.ir.type_relations import is_assignable, union_members
+from modelcheck.ir.expr import Constant, Expr, ListLiteral, MakeRecord, MapLiteral, SetLiteral
+from modelcheck.ir.type_relations import is_assignable, item_types, union_members
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import tuple_name
 from modelcheck.loader.errors.expressions import StarredArgument
 from modelcheck.loader.errors.typing import HASHED_ROLES, NestedMutableType
+from modelcheck.loader.syntax.traversal import located
+from modelcheck.passes.expr_properties import may_choose
 from modelcheck.source.span import Span
 
 _HASHABLE_HINTS: Final = {
@@ -91,6 +99,7 @@ def _lower_dict(node: ast.Dict, scope: Scope, expected: Type | None) -> Expr:
             raise LoweringError(StarredArgument(span=scope.span(value)))
         keys.append(dispatch.lower_expr(key, scope, key_hint))
         values.append(dispatch.lower_expr(value, scope, value_hint))
+    keys, values = unify_tuples(keys, scope), unify_tuples(values, scope)
     type_ = ty.MapType(infer_element_type(keys, key_hint), infer_element_type(values, value_hint))
     if keys:
         check_hashable(type_.key, "a key", keys[0])
@@ -143,6 +152,28 @@ def expected_map_type(expected: Type | None) -> ty.MapType | None:
 
 def _union_members(expected: Type | None) -> tuple[Type, ...]:
     return () if expected is None else union_members(expected)
+
+
+def expand_fixed_tuples(node: ast.Tuple, scope: Scope) -> ast.Tuple | None:
+    """Rewrite `(*pair, x)` to `(pair[0], pair[1], x)`; `None` unless all lengths are known."""
+    inference = scope.context.inference
+    if not (any(map(_is_starred, node.elts)) and inference.needs_extensions(Extensions.SHAPES)):
+        return None
+    items: list[ast.expr] = []
+    for item in node.elts:
+        if not isinstance(item, ast.Starred):
+            items.append(item)
+            continue
+        value = dispatch.lower_expr(item.value, scope)
+        known = value.value if isinstance(value, Constant) else None
+        parts = known if type(known) is tuple else item_types(value.type)
+        if not parts:
+            return None
+        if may_choose(value):
+            raise NeedsStatement(StarredArgument(span=scope.span(item)), item.value)
+        indexes = map(ast.Constant, range(len(parts)))
+        items += (located(ast.Subscript(item.value, n, ast.Load()), item) for n in indexes)
+    return ast.copy_location(ast.Tuple(items, ast.Load()), node)
 
 
 def desugar_star_unpacking(node: ast.Set | ast.List | ast.Dict | ast.Tuple) -> ast.expr | None:

@@ -2,6 +2,7 @@
 
 m["ok"]          m.ok, or an error for a shape without it
 "ok" in m        isinstance(m, the shapes with it)
+m[k]             m.ok if k == "ok" else m.n if k == "n" else an error
 {**m, "n": 1}    a record of the shape with both
 """
 
@@ -11,22 +12,25 @@ import ast
 from collections.abc import Callable, Mapping, Sequence
 
 from modelcheck.compiler.lowering.core import dispatch
-from modelcheck.compiler.lowering.core.builders import compare, none
+from modelcheck.compiler.lowering.core.builders import compare, failure, none
 from modelcheck.compiler.lowering.core.coercions import coerce_tuple
 from modelcheck.compiler.lowering.core.context import LoweringError
 from modelcheck.compiler.lowering.core.effects import NeedsStatement
-from modelcheck.compiler.lowering.core.inference import as_shape
+from modelcheck.compiler.lowering.core.inference import Extensions, as_shape
+from modelcheck.compiler.lowering.core.method_rewrites import is_load
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.core.type_errors import format_type
-from modelcheck.compiler.lowering.core.unions import join_types, narrow_checked
+from modelcheck.compiler.lowering.core.unions import are_joinable, join_types, narrow_checked
 from modelcheck.compiler.lowering.expressions.records import fit_field
+from modelcheck.compiler.lowering.expressions.tabulation import infer_type
 from modelcheck.compiler.lowering.resolution.type_analysis import analyse_shape
 from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.type_relations import assignable_join, dict_shapes, union_members
-from modelcheck.ir.types import NEVER, STR, MapType, RecordType, Type, is_dict_record
+from modelcheck.ir.types import NEVER, STR, MapType, RecordType, StrType, Type, is_dict_record
 from modelcheck.loader.errors.expressions import UnsupportedCall
 from modelcheck.loader.errors.typing import UnsupportedType
+from modelcheck.loader.syntax.traversal import is_name
 from modelcheck.passes.expr_properties import is_total, may_choose
 
 
@@ -104,7 +108,7 @@ def _choose(test: Expr, then: Expr, otherwise: Expr) -> Expr:
     return ex.Conditional(test, then, otherwise, type_, span=then.span)
 
 
-def _shapes_with(record: Expr, key: str) -> list[RecordType]:
+def _shapes_with(record: Expr, key: str | None) -> list[RecordType]:
     return [shape for shape in dict_shapes(record.type) if key in _keys(shape)]
 
 
@@ -134,11 +138,52 @@ def _possible_keys(key: Expr) -> Sequence[str] | None:
             return None
 
 
-def _by_key(record: Expr, key: Expr, build: Callable[[str], Expr]) -> Expr:
-    """Return the one of the `build` results that is for the value of `key`."""
-    names = _possible_keys(key)
-    if names is None or may_choose(key) or may_choose(record):
+def _assigned_strings(name: str, scope: Scope) -> Sequence[str] | None:
+    """Return the values of a local, if only assignments of string literals bind it."""
+    nodes = scope.nodes()
+    values = [x.value for x in nodes if isinstance(x, ast.Assign) and is_name(x.targets[0], name)]
+    uses = (x for x in nodes if name in (getattr(x, y, None) for y in ("id", "arg", "name")))
+    if name in scope.parameters or sum(not is_load(x) for x in uses) != len(values):
+        return None
+    strings: list[str] = []
+    for value in values:  # grows during iteration
+        match value:
+            case ast.IfExp(_, then, otherwise):
+                values += (then, otherwise)
+            case ast.Constant(str(text)):
+                strings.append(text)
+            case _:
+                return None
+    return strings
+
+
+def selectable_keys(record: Expr, key: Expr, scope: Scope) -> tuple[list[str], bool]:
+    """Return the keys of `record` that `key` may equal, and whether it is certainly one of them.
+
+    Raises: `LoweringError` if there are none, or `key` is no string.
+    """
+    is_enabled = scope.context.inference.needs_extensions(Extensions.SHAPES)
+    if not (is_enabled and isinstance(key.type, StrType)):
         raise _unsupported(record)
+    values = _assigned_strings(key.name, scope) if isinstance(key, ex.Local) else None
+    if isinstance(type_ := infer_type(key, scope), StrType) and type_.is_literal:
+        values = type_.members
+    present = {name for shape in dict_shapes(record.type) for name in _keys(shape)}
+    if not (names := sorted(present.intersection(values or present))):
+        raise _unsupported(record)
+    return names, bool(values and present.issuperset(values))
+
+
+def _by_key(record: Expr, key: Expr, scope: Scope, build: Callable[[str | None], Expr]) -> Expr:
+    """Return the `build` result for the value of `key`; `None` stands for any missing key."""
+    if may_choose(key) or may_choose(record):
+        raise _unsupported(record)
+    names: Sequence[str | None] | None = _possible_keys(key)
+    if names is None:
+        present, is_certain = selectable_keys(record, key, scope)
+        names = present if is_certain and is_total(key) else [*present, None]
+        if not are_joinable(build(name).type for name in names):
+            raise _unsupported(record)
     result = build(names[-1])
     for name in names[:-1]:
         is_key = compare(key, "==", ex.Literal(name, STR, span=key.span))
@@ -146,25 +191,28 @@ def _by_key(record: Expr, key: Expr, build: Callable[[str], Expr]) -> Expr:
     return result
 
 
-def lower_item(record: Expr, key: Expr) -> Expr:
-    """Lower `record[key]`.
+def lower_item(record: Expr, key: Expr, scope: Scope) -> Expr:
+    """Lower `record[key]`."""
 
-    Raises: `LoweringError` unless `key` is one of a few constants.
-    """
-    return _by_key(record, key, lambda name: _field(record, name))
+    def item(name: str | None) -> Expr:
+        if name is None:
+            return failure(item(selectable_keys(record, key, scope)[0][0]).type, key.span)
+        return _field(record, name)
+
+    return _by_key(record, key, scope, item)
 
 
-def lower_has_key(record: Expr, key: Expr) -> Expr:
+def lower_has_key(record: Expr, key: Expr, scope: Scope) -> Expr:
     """Lower `key in record`, which narrows `record`."""
+    return _by_key(record, key, scope, lambda name: _has_key(record, name))
 
-    def test(name: str) -> Expr:
-        if shapes := _shapes_with(record, name):
-            return ex.IsInstance(record, tuple(shapes), span=record.span)
-        # Not a literal `False`, because evaluating `record` may raise.
-        is_dict = ex.IsInstance(record, dict_shapes(record.type), span=record.span)
-        return ex.Not(is_dict, span=record.span)
 
-    return _by_key(record, key, test)
+def _has_key(record: Expr, name: str | None) -> Expr:
+    if shapes := _shapes_with(record, name):
+        return ex.IsInstance(record, tuple(shapes), span=record.span)
+    # Not a literal `False`, because evaluating `record` may raise.
+    is_dict = ex.IsInstance(record, dict_shapes(record.type), span=record.span)
+    return ex.Not(is_dict, span=record.span)
 
 
 def lower_dict_method(record: Expr, node: ast.Call, function: ast.Attribute, scope: Scope) -> Expr:
@@ -183,14 +231,14 @@ def lower_dict_method(record: Expr, node: ast.Call, function: ast.Attribute, sco
                 if may_choose(default) or not is_total(default):  # always evaluated
                     raise NeedsStatement(_unsupported(record).diagnostic, rest[0])
             lowered = dispatch.lower_expr(key, scope)
-            return _by_key(record, lowered, lambda name: _get(record, name, default))
+            return _by_key(record, lowered, scope, lambda name: _get(record, name, default))
         case _:
             raise _unsupported(record)
 
 
-def _get(record: Expr, key: str, default: Expr) -> Expr:
+def _get(record: Expr, key: str | None, default: Expr) -> Expr:
     shapes = _shapes_with(record, key)
+    value = _field(record, key) if shapes and key is not None else default
     if len(shapes) == len(dict_shapes(record.type)):
-        return _field(record, key)
-    test = lower_has_key(record, ex.Literal(key, STR, span=record.span))
-    return _choose(test, _field(record, key) if shapes else default, default)
+        return value
+    return _choose(_has_key(record, key), value, default)

@@ -11,6 +11,7 @@ from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.access_paths import read_place, selected_field, selector
 from modelcheck.compiler.lowering.core.context import LoweringError
 from modelcheck.compiler.lowering.core.effects import NeedsStatement
+from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.lowering.core.method_rewrites import access_root, is_load
 from modelcheck.compiler.lowering.core.narrowing import is_narrowable
 from modelcheck.compiler.lowering.core.scope import Scope
@@ -120,6 +121,8 @@ def _lower_record_place(node: ast.Attribute, scope: Scope, verb: str) -> st.Plac
 def _dict_record_place(base: st.Place, node: ast.Subscript, scope: Scope) -> st.Place | None:
     """Lower `base["key"]` if every shape of `base` has the key, with one type."""
     key = node.slice.value if isinstance(node.slice, ast.Constant) else None
+    if key is None and dict_shapes(_place_type(base, scope)):
+        scope.context.inference.needs_extensions(Extensions.SHAPES)  # see `computed_stores`
     if not isinstance(key, str) or isinstance(node.ctx, ast.Del):
         return None
     type_ = _common_field_type(dict_shapes(_place_type(base, scope)), key)

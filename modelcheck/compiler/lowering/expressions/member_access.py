@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 from typing import Final
 
 from modelcheck.compiler.lowering.core import dispatch, type_errors, unions
-from modelcheck.compiler.lowering.core.builders import as_int, as_list, integer
+from modelcheck.compiler.lowering.core.builders import as_int, as_list, integer, with_value
 from modelcheck.compiler.lowering.core.coercions import enum_value
 from modelcheck.compiler.lowering.core.context import Callback, Instance, LoweringError
 from modelcheck.compiler.lowering.core.method_rewrites import defines, method_call
@@ -17,6 +17,7 @@ from modelcheck.compiler.lowering.expressions.dict_records import lower_item
 from modelcheck.compiler.lowering.expressions.sequences import lower_slice, ranked_count
 from modelcheck.compiler.lowering.expressions.tuple_unions import lower_union_subscript
 from modelcheck.compiler.lowering.resolution import name_resolution
+from modelcheck.compiler.lowering.resolution.record_classes import has_class_constant
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
@@ -52,7 +53,7 @@ def lower_attribute(
     owner = name_resolution.lookup_qualified(node.value, scope)
     if name_resolution.is_sort_or_enum(owner):
         return _lower_enum_member(node, owner, scope)
-    if (
+    if has_class_constant(owner, node.attr, scope.context) or (
         isinstance(owner, type)
         and issubclass(owner, Spec | Component)
         and hasattr(owner, node.attr)
@@ -62,7 +63,34 @@ def lower_attribute(
     if value is not name_resolution.MISSING:
         return name_resolution.lower_global(node, ast.unparse(node), value, scope)
     operand = dispatch.lower_expr(node.value, scope)
-    return lower_property(operand, node, scope) or _lower_record_attribute(operand, node, scope)
+    return (
+        lower_property(operand, node, scope)
+        or _lower_class_constant(operand, node, scope)
+        or _lower_record_attribute(operand, node, scope)
+    )
+
+
+def _lower_class_constant(operand: Expr, node: ast.Attribute, scope: Scope) -> Expr | None:
+    """Lower the read of a `ClassVar` through a record, by cases on its class; else `None`."""
+    classes, values = scope.context.classes, dict[Type, Expr]()
+    for member in union_members(operand.type):
+        cls = classes.get(member.name) if isinstance(member, ty.RecordType) else None
+        if _record_field_type(member, node.attr):
+            return None
+        if has_class_constant(cls, node.attr, scope.context):
+            values[member] = name_resolution.lower_class_attribute(node, cls, scope)
+        elif not type_errors.lacks_attribute(member, node.attr, classes):
+            return None
+    if not values or not unions.are_joinable(value.type for value in values.values()):
+        return None
+
+    def select(record: Expr) -> Expr:
+        checked = unions.narrow_checked(record, [*values])
+        return with_value(
+            checked, "the owner", lambda x: unions.split_union(x, lambda y: values[y.type])
+        )
+
+    return with_value(operand, "the record", select)
 
 
 def resolve_instance(node: ast.expr, scope: Scope) -> tuple[Instance, bool] | None:
@@ -286,7 +314,7 @@ def _subscript(operand: Expr, node: ast.Subscript, scope: Scope) -> Expr:
     if (string := strings.lower_string_subscript(operand, node, scope)) is not None:
         return string
     if dict_shapes(operand.type):
-        return lower_item(operand, dispatch.lower_expr(node.slice, scope))
+        return lower_item(operand, dispatch.lower_expr(node.slice, scope), scope)
     if defines(operand.type, "__getitem__"):
         return dispatch.lower_expr(method_call(node, node.value, "__getitem__", node.slice), scope)
     if isinstance(node.slice, ast.Slice):

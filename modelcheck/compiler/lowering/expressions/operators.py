@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Mapping
+from contextlib import suppress
 from copy import copy
 from dataclasses import replace
+from functools import partial
 from types import FunctionType
-from typing import Final
+from typing import Final, cast
 
 from modelcheck.compiler.lowering.core import builders, coercions, dispatch, unions
 from modelcheck.compiler.lowering.core.context import LoweringError
@@ -123,6 +125,7 @@ def lower_binary(node: ast.BinOp, scope: Scope, expected: Type | None = None) ->
         merged = ast.Dict([None, *node.right.keys], [node.left, *node.right.values])
         return dispatch.lower_expr(ast.copy_location(merged, node), scope)
     right = dispatch.lower_expr(node.right, scope, left.type)
+    left, right = coercions.unify_tuples((left, right), scope)
     return build_binary_op(left, node.op, right, node, scope)
 
 
@@ -295,6 +298,7 @@ def _build_comparison(
         left, right = _keys_as_sets(
             coercions.coerce_tuple(left, right.type), coercions.coerce_tuple(right, left.type)
         )
+        left, right = coercions.unify_tuples((left, right), scope)
         is_mixed = {type(left.type), type(right.type)} == {ty.BoolType, ty.IntType}
         if is_mixed and not isinstance(op, ast.Is | ast.IsNot):
             left, right = builders.as_int(left), builders.as_int(right)
@@ -339,8 +343,48 @@ def _build_comparison(
                     typing.NonOverlappingComparison(*types, span=span, is_mistake=is_mistake)
                 )
         case _:
+            if _are_tuples_with_none(left.type, right.type):
+                with suppress(LoweringError):  # CPython may never reach the offending item
+                    return _order_by_items(left, op, right, node, scope)
             _check_order_operands(left, right)
     return ex.Compare(RELATIONS[type(op)], left, right, span=span)
+
+
+def _are_tuples_with_none(left: Type, right: Type) -> bool:
+    """Return whether two types are ordered as tuples are, and an item may be `None`."""
+    if not (isinstance(left, ty.RecordType) and isinstance(right, ty.RecordType)):
+        return False
+    if (left.by_class or right.by_class) and not (left.ordered and left.name == right.name):
+        return False
+    return any(ty.NONE in union_members(unorderable_component(x) or x) for x in (left, right))
+
+
+def _order_by_items(
+    left: Expr, op: ast.cmpop, right: Expr, node: ast.Compare, scope: Scope
+) -> Expr:
+    """Build a lexicographic comparison, which applies `op` only to the first unequal items."""
+    span = scope.span(node)
+
+    def items(record: Expr) -> list[Expr]:
+        fields = cast("ty.RecordType", record.type).fields
+        return [ex.Attribute(record, *field, span=record.span) for field in fields]
+
+    def build(first: Expr, second: Expr) -> Expr:
+        lengths = (builders.integer(len(items(side)), span) for side in (first, second))
+        result: Expr = ex.Compare(RELATIONS[type(op)], next(lengths), next(lengths), span=span)
+        for a, b in reversed([*zip(items(first), items(second), strict=False)]):
+            order = builders.failure(ty.BOOL, span)
+            if ty.NONE not in {a.type, b.type}:
+                order = _build_comparison(a, op, b, node, scope)
+            is_tie = _build_comparison(a, ast.Eq(), b, node, scope)
+            result = ex.Conditional(is_tie, result, order, ty.BOOL, span=span)
+        return result
+
+    return builders.with_value(
+        left,
+        "the left",
+        lambda first: builders.with_value(right, "the right", partial(build, first)),
+    )
 
 
 def _keys_as_sets(left: Expr, right: Expr) -> tuple[Expr, Expr]:
@@ -396,8 +440,9 @@ def _build_membership_test(element: Expr, container: Expr, scope: Scope, node: a
     if substring is not None:
         return substring
     if dict_shapes(container.type):
-        return lower_has_key(container, element)
+        return lower_has_key(container, element, scope)
     container = coercions.as_variadic(container)
+    container = coercions.adapt_tuples(container, ty.SetType(element.type), scope, is_read=True)
     item_type = try_element_type(container.type)
     if item_type is None:
         if isinstance(container.type, ty.UnionType):

@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import MISSING, fields, is_dataclass
-from typing import Any
+from typing import Any, cast
 
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.arguments import check_evaluation_order
+from modelcheck.compiler.lowering.core.builders import with_value
 from modelcheck.compiler.lowering.core.context import LoweringContext, LoweringError
+from modelcheck.compiler.lowering.core.effects import NeedsStatement
 from modelcheck.compiler.lowering.core.scope import FunctionKind, Scope
 from modelcheck.compiler.lowering.core.type_errors import format_type
+from modelcheck.compiler.lowering.core.unions import narrow_checked, split_union
 from modelcheck.compiler.lowering.resolution import type_analysis
 from modelcheck.compiler.lowering.resolution.constants import to_ir_constant
 from modelcheck.compiler.lowering.resolution.record_classes import find_default_factory
@@ -22,8 +25,9 @@ from modelcheck.ir.type_relations import (
     is_partial_type,
     union_members,
 )
-from modelcheck.ir.types import NEVER, RecordType, Type, is_dict_record, is_mutable
+from modelcheck.ir.types import NEVER, NONE, RecordType, Type, is_dict_record, is_mutable
 from modelcheck.loader.declarations.annotations import raw_annotations
+from modelcheck.loader.errors.expressions import UnsupportedCall
 from modelcheck.loader.errors.typing import UnsupportedType, WrongArguments
 from modelcheck.passes.expr_properties import may_choose
 from modelcheck.source.span import Span
@@ -165,38 +169,49 @@ def _match_arguments(
 
 def lower_replace(node: ast.Call, scope: Scope, _expected: Type | None) -> Expr:
     """Lower `dataclasses.replace(record, name=value, ...)`."""
-    span = scope.span(node)
     operand = dispatch.lower_expr(node.args[0], scope) if len(node.args) == 1 else None
-    if (
-        operand is None
-        or not isinstance(operand.type, RecordType)
-        or not is_dataclass(scope.context.classes.get(operand.type.name))
-    ):
-        problem = "`replace` takes a dataclass, and fields by name"
+    members = [x for x in union_members(operand.type) if x != NONE] if operand else []
+    classes = scope.context.classes
+    records = [
+        x for x in members if isinstance(x, RecordType) and is_dataclass(classes.get(x.name))
+    ]
+    if operand is None or not records or records != members:
+        problem, span = "`replace` takes a dataclass, and fields by name", scope.span(node)
         raise LoweringError(
             WrongArguments(problem, "record, name=value", span=span, is_mistake=False)
         )
     keyword_call = ast.copy_location(ast.Call(node.func, [], node.keywords), node)
-    return lower_record_update(operand, operand.type, keyword_call, scope)
+    return lower_record_update(operand, records, keyword_call, scope)
 
 
-def lower_record_update(operand: Expr, type_: RecordType, node: ast.Call, scope: Scope) -> Expr:
-    """Lower `operand._replace(name=value, ...)`.
+def lower_record_update(
+    operand: Expr, records: Sequence[RecordType], node: ast.Call, scope: Scope
+) -> Expr:
+    """Lower `operand._replace(name=value, ...)`, which raises unless it is one of `records`.
 
-    Raises: `LoweringError` (MC219) unless a proper subset of the fields is passed by keyword, or if
-    `operand`, which is evaluated once per unchanged field, is nondeterministic.
+    Raises: `LoweringError` (MC219) unless the keywords are fields of one of them.
     """
     span = scope.span(node)
     if node.args:
         problem = "`_replace` takes fields by name"
-        raise _arguments_error(problem, type_, span)
+        raise _arguments_error(problem, records[0], span)
+    names = {keyword.arg for keyword in node.keywords}
+    fitting = [record for record in records if names <= dict(record.fields).keys()] or records
+    if len(fitting) < len(union_members(operand.type)):
+        for name, argument in _match_arguments(node, fitting[0], scope).items():
+            # CPython makes the choice, which may disable the step, before it rejects the record.
+            if may_choose(dispatch.lower_expr(argument, scope, fitting[0].field_type(name))):
+                raise NeedsStatement(UnsupportedCall("oneof", span=span), argument)
+
+    def update(value: Expr) -> Expr:
+        return split_union(narrow_checked(value, fitting), lambda x: _updated(x, node, scope))
+
+    return with_value(operand, "the record", update) if may_choose(operand) else update(operand)
+
+
+def _updated(operand: Expr, node: ast.Call, scope: Scope) -> Expr:
+    span, type_ = scope.span(node), cast("RecordType", operand.type)
     arguments = _match_arguments(node, type_, scope)
-    if len(arguments) == len(type_.fields):
-        problem = f"`_replace` keeps no field: write `{type_.name}(...)`"
-        raise _arguments_error(problem, type_, span, is_mistake=False)
-    if may_choose(operand):
-        problem = "`_replace` is called on a choice: assign the choice to a local first"
-        raise _arguments_error(problem, type_, span, is_mistake=False)
     cls = scope.context.classes[type_.name]
     values = {
         name: _lower_field_value(cls, name, arguments[name], field_type, scope)
@@ -205,7 +220,9 @@ def lower_record_update(operand: Expr, type_: RecordType, node: ast.Call, scope:
         for name, field_type in type_.fields
     }
     check_evaluation_order(node, scope, arguments, values)
-    return MakeRecord(tuple(values.values()), type_, span=span)
+    result = MakeRecord(tuple(values.values()), type_, span=span)
+    keeps_a_field = len(arguments) < len(values)
+    return result if keeps_a_field else with_value(operand, "the old record", lambda _: result)
 
 
 def _arguments_error(

@@ -11,6 +11,7 @@ from typing import Any, cast
 from modelcheck.compiler.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.compiler.lowering.core.unions import join_types, merge_types
 from modelcheck.compiler.lowering.resolution import type_analysis
+from modelcheck.compiler.lowering.resolution.record_classes import has_class_constant
 from modelcheck.ir import types as ty
 from modelcheck.ir.module import NamedConstant
 from modelcheck.ir.type_relations import is_assignable, union_members
@@ -28,6 +29,9 @@ def to_ir_constant(obj: object, context: LoweringContext, span: Span) -> tuple[V
     Raises: `LoweringError` if the object's class is an invalid record, sort or enum.
     """
     if (names := field_names(type(obj))) is not None:
+        others = getattr(obj, "__dict__", {}).keys() - names
+        if any(has_class_constant(type(obj), name, context) for name in others):
+            return None  # it hides a constant of its class
         values: list[object] = [getattr(obj, name) for name in names]
         return _record_constant(type(obj), values, context, span)
     match obj:

@@ -90,7 +90,7 @@ def _observe_unbound(name: str, scope: Scope, span: Span) -> None:
 
 
 def lower_class_attribute(node: ast.Attribute, cls: type, scope: Scope) -> Expr:
-    """Lower a read of a constant that a spec or component class defines."""
+    """Lower a read of a constant that a class defines."""
     owner = next(base for base in cls.__mro__ if node.attr in vars(base))
     return lower_global(node, f"{owner.__name__}.{node.attr}", vars(owner)[node.attr], scope)
 

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import ast
 import sys
+from abc import ABCMeta
 from collections.abc import Iterator
 from inspect import getattr_static, isabstract, unwrap
 from types import FunctionType, MemberDescriptorType, MethodDescriptorType, WrapperDescriptorType
-from typing import Final
+from typing import Final, TypeGuard
 
 from modelcheck.compiler.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.compiler.lowering.resolution.source_lookup import find_definition
@@ -68,6 +69,15 @@ def find_member(name: str, classes: tuple[type, ...]) -> tuple[type, object] | N
 
 def is_property(cls: type, name: str) -> bool:
     return isinstance(getattr_static(cls, name, None), property)
+
+
+def has_class_constant(cls: object, name: str, context: LoweringContext) -> TypeGuard[type]:
+    """Return whether `cls.name` is plain data in a user's class.  Compiled code never writes it."""
+    if type(cls) not in {type, ABCMeta} or not isinstance(cls, type) or name.startswith("__"):
+        return False
+    owner, value = find_member(name, cls.__mro__) or (object, None)
+    is_local = context.loaded.local_module(owner.__module__) is not None
+    return is_local and not hasattr(type(value), "__get__")
 
 
 def find_default_factory(

@@ -21,7 +21,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, fields, is_dataclass, replace
 from enum import Enum, Flag
 from functools import reduce
-from inspect import cleandoc
+from inspect import cleandoc, signature
 from itertools import combinations
 from types import FunctionType
 from typing import (
@@ -591,6 +591,8 @@ def _unsupported_dataclass_hint(cls: type) -> str | None:
         return "move what `__post_init__` does to the places that construct it"
     if any(not field.init or not field.compare for field in fields(cls)):
         return "it has a field with `init=False` or `compare=False`"
+    if len(signature(cls.__init__).parameters) > 1 + len(fields(cls)):
+        return "it has an `InitVar`"
     return None
 
 

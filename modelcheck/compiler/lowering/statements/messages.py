@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from modelcheck.compiler.lowering.core import dispatch
+from modelcheck.compiler.lowering.core.builders import call_generated
 from modelcheck.compiler.lowering.core.context import LoweringError
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.expressions.lvalues import store_temporary
@@ -19,10 +20,11 @@ from modelcheck.compiler.lowering.resolution.record_classes import own_display_m
 from modelcheck.ir.expr import Constant, Expr, Literal, Local
 from modelcheck.ir.stmt import Fail, Stmt
 from modelcheck.ir.type_relations import nested_types
-from modelcheck.ir.types import IterableType
-from modelcheck.lang import Cancelled, Disabled
+from modelcheck.ir.types import IterableType, Type
+from modelcheck.lang import Cancelled, Disabled, fail
 from modelcheck.loader.errors.expressions import FailWithoutMessage, RaiseStatement
 from modelcheck.loader.errors.typing import UnsupportedType
+from modelcheck.passes.expr_properties import may_choose
 from modelcheck.source.span import is_generated
 
 _LOG_LEVELS: Final = frozenset({"debug", "info", "warning", "error", "critical"})
@@ -120,6 +122,22 @@ def lower_failure(
             text = ast.unparse(message)
     failure = Fail(text, asserted=asserted, span=scope.span(node))
     return (*_evaluate([message], scope, is_failure=True), failure)
+
+
+def is_fail_call(node: ast.AST, scope: Scope) -> bool:
+    return isinstance(node, ast.Call) and lookup_qualified(node.func, scope) is fail
+
+
+def lower_failure_as(node: ast.Call, scope: Scope, type_: Type) -> Expr:
+    """Lower `fail(message)` where a value of `type_` is expected."""
+    span = scope.span(node)
+    if len(node.args) != 1 or node.keywords:
+        raise LoweringError(FailWithoutMessage(span=span))
+    with scope.nested_bindings({}):
+        *message, failure = lower_failure(node.args[0], node, scope)
+    if may_choose(*message):  # nothing else in it can avert the error
+        raise LoweringError(FailWithoutMessage(span=span))
+    return call_generated("fail", {}, [failure], type_, span)
 
 
 def _evaluate(

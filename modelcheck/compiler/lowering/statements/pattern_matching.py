@@ -421,9 +421,9 @@ def _compile_mapping_pattern(
 def _compile_shape_pattern(pattern: ast.MatchMapping, subject: Expr, scope: Scope) -> PatternTest:
     """Compile a mapping pattern against dicts that are records."""
     keys = [dispatch.lower_expr(key, scope) for key in pattern.keys]
-    tests = [PatternTest(tuple(lower_has_key(subject, key) for key in keys))]
+    tests = [PatternTest(tuple(lower_has_key(subject, key, scope) for key in keys))]
     for key, inner in zip(keys, pattern.patterns, strict=True):
-        tests.append(_compile_pattern(inner, lower_item(subject, key), scope))
+        tests.append(_compile_pattern(inner, lower_item(subject, key, scope), scope))
     return _all_of(tests)
 
 

@@ -1,4 +1,4 @@
-"""Desugar a `try` that catches `KeyError` or `IndexError` to tests before each lookup.
+"""Desugar a `try` that catches `LookupError` or `ValueError` to tests before each lookup.
 
     try:                           if key in table:
         x = table[key]                 x = table[key]
@@ -27,7 +27,7 @@ from modelcheck.ir.expr import Call, Domain, Expr, Index, ListLiteral, Lookup
 from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.traversal import walk
 from modelcheck.ir.type_relations import union_members
-from modelcheck.ir.types import BagType, ListType, MapType, SetType, Type
+from modelcheck.ir.types import BagType, IntType, ListKind, ListType, MapType, SetType, Type
 from modelcheck.lang import require
 from modelcheck.loader.errors.expressions import TryStatement
 from modelcheck.loader.syntax.traversal import located
@@ -37,7 +37,7 @@ from modelcheck.source.span import is_generated, origin_of
 
 _FLAG_PREFIX: Final = "_caught"
 """That of the local which a generated handler sets, and which no other statement does."""
-_CATCHABLE: Final = (KeyError, IndexError, LookupError)
+_CATCHABLE: Final = (KeyError, IndexError, LookupError, ValueError)
 _SAFE_FUNCTIONS: Final = (abs, bool, frozenset, int, len, list, max, min, require, set, sorted, sum)
 _SAFE_METHODS: Final = frozenset(
     {"add", "append", "appendleft", "clear", "copy", "count", "discard", "extend", "get", "index"}
@@ -74,9 +74,9 @@ def skip_omitted_handler(node: ast.If, scope: Scope) -> bool:
 
 
 def _lower_generated_try(node: ast.Try, scope: Scope) -> Block:
-    if isinstance(node, _Remainder) or _can_desugar(node, scope):
-        return dispatch.lower_block(_desugar(node, scope), scope)
     context, span = scope.context, scope.span(node)
+    if isinstance(node, _Remainder) or (_can_desugar(node, scope) and _keeps_handlers(node, scope)):
+        return dispatch.lower_block(_desugar(node, scope), scope)
     names = (name for handler in node.handlers for name in assigned_names(handler.body[-1]))
     flags = [name for name in names if name.startswith(_FLAG_PREFIX) and not origin_of(node)]
     # Any other handler is the user's.  It may catch `Disabled`, which is not an error in the IR.
@@ -85,6 +85,15 @@ def _lower_generated_try(node: ast.Try, scope: Scope) -> Block:
     context.omitted_handlers[scope.unit.name, node.lineno, node.col_offset] = span
     scope.false_flags.update(flags)
     return dispatch.lower_block(node.body, scope)
+
+
+def _keeps_handlers(node: ast.Try, scope: Scope) -> bool:
+    """Return `False` for a certificate without presumed integers: it omits `except ValueError`."""
+    file = scope.context.loaded
+    if not (file.omits_handlers and _LookupFinder(node, scope).catches_value_error):
+        return True
+    scope.context.inference.is_speculative |= bool(file.presumed_integers)  # to record them
+    return file.presumed_integers is not None
 
 
 def _can_desugar(node: ast.Try, scope: Scope) -> bool:
@@ -117,11 +126,11 @@ def _desugar(node: ast.Try, scope: Scope) -> list[ast.stmt]:
     if node.finalbody or any(handler.name for handler in node.handlers):
         finder.refuse()
     # In reverse, so that the first handler that catches an error wins.
-    handlers: dict[type[LookupError], list[ast.stmt]] = {
+    handlers: dict[type[Exception], list[ast.stmt]] = {
         error: handler.body
         for handler in reversed(node.handlers)
         for caught in finder.caught_classes(handler)
-        for error in (KeyError, IndexError)
+        for error in (KeyError, IndexError, ValueError)
         if issubclass(error, caught)
     }
 
@@ -154,7 +163,7 @@ class _Precondition(NamedTuple):
     """The `test` that must be true for a lookup not to raise `error`."""
 
     test: ast.expr
-    error: type[LookupError]
+    error: type[Exception]
 
 
 class _LookupFinder:
@@ -166,11 +175,14 @@ class _LookupFinder:
         self.lookups: list[_Precondition] = []
         self.tested: set[Expr] = set()
         """The subscripts that cannot raise once the tests have passed."""
+        self.catches_value_error = any(
+            ValueError in self.caught_classes(x) for x in statement.handlers
+        )
 
     def refuse(self) -> NoReturn:
         raise LoweringError(TryStatement(span=self.scope.span(self.statement)))
 
-    def caught_classes(self, handler: ast.ExceptHandler) -> list[type[LookupError]]:
+    def caught_classes(self, handler: ast.ExceptHandler) -> list[type[Exception]]:
         nodes = handler.type.elts if isinstance(handler.type, ast.Tuple) else [handler.type]
         named = [node and lookup_qualified(node, self.scope) for node in nodes]
         classes = [cls for obj in named for cls in _CATCHABLE if obj is cls]
@@ -181,6 +193,7 @@ class _LookupFinder:
             case ast.Assign([target], value) | ast.AnnAssign(target, _, value) if value is not None:
                 self._visit_in_order([value, target])
             case ast.AugAssign(target, _, value):
+                self._refuse_untested_value_error(node)
                 self._visit(_as_load(target))
                 if self.lookups:  # a side effect of the value could make the store fail
                     self._lower(value)
@@ -217,7 +230,30 @@ class _LookupFinder:
         if len(self.lookups) > count:
             self.refuse()
 
+    def _refuse_untested_value_error(self, node: ast.AST) -> None:
+        """Refuse those of the operations that `_visit` accepts which may raise `ValueError`."""
+        match node if self.catches_value_error else None:
+            case ast.BinOp(left, op) | ast.AugAssign(left, op):
+                is_format = isinstance(op, ast.Mod) and not isinstance(
+                    self._lower(left).type, IntType
+                )
+                may_raise = is_format or isinstance(op, ast.LShift | ast.RShift)
+            case ast.Call(ast.Attribute(attr=name), arguments):
+                may_raise = name == "index" and len(arguments) > 1
+            case ast.Call(function, arguments):
+                callee = lookup_qualified(function, self.scope)
+                may_raise = callee is int or (
+                    (callee is min or callee is max) and len(arguments) == 1
+                )
+            case ast.Tuple(ctx=ctx) | ast.List(ctx=ctx) | ast.Subscript(_, ast.Slice(), ctx):
+                may_raise = isinstance(ctx, ast.Store)
+            case _:
+                may_raise = False
+        if may_raise:
+            self.refuse()
+
     def _visit(self, node: ast.expr) -> None:
+        self._refuse_untested_value_error(node)
         match node:
             case ast.Constant() | ast.Name():
                 pass
@@ -282,6 +318,11 @@ class _LookupFinder:
             case (MapType(), "pop", [key]) | (SetType(), "remove", [key]):
                 self._lower(key)
                 self._test_member(key, receiver)
+            case ListType(kind=kind), "remove" | "index", [item] if self.catches_value_error:
+                if kind is ListKind.STR:
+                    self.refuse()
+                self._lower(item)
+                self._test_member(item, receiver, ValueError)
             case ListType(), "pop", [index]:
                 self._lower(index)
                 self._test_index(index, receiver)
@@ -296,9 +337,11 @@ class _LookupFinder:
             case _:
                 self.refuse()
 
-    def _test_member(self, key: ast.expr, container: ast.expr) -> None:
+    def _test_member(
+        self, key: ast.expr, container: ast.expr, error: type[Exception] = KeyError
+    ) -> None:
         test = ast.Compare(key, [ast.In()], [container])
-        self.lookups.append(_Precondition(located(test, container), KeyError))
+        self.lookups.append(_Precondition(located(test, container), error))
 
     def _test_index(self, index: ast.expr, container: ast.expr) -> None:
         function = ast.Name("len", ast.Load())
