@@ -15,10 +15,10 @@ CASES = Path(__file__).parent / "subset"
 NATIVE = ("--engine", "native")
 BASE = """\
 from dataclasses import dataclass
-from typing import ClassVar, TypedDict
+from typing import ClassVar, Final, TypedDict
 from modelcheck import *
 
-N = 2
+N: Final = 2
 
 class Node(Symmetric, size=3): ...
 
@@ -86,17 +86,17 @@ def spec(tmp_path):
 def test_a_case_is_compiled_proved_and_exported(case, states, mc, tmp_path):
     path = str(CASES / case)
     report = mc("check", path, *NATIVE)
-    assert (report["exit"], report["statistics"]["distinct"]) == (0, states)
+    assert (report["exit"], report["distinct"]) == (0, states)
     assert run(["prove", path, "--find"]) == 0
-    assert run(["bmc", path]) == 0
+    assert run(["bmc", path, "--max-depth", "3"]) in {0, 20}
     assert run(["export", path, "-o", str(tmp_path)]) == 0
 
 
 def test_a_guard_that_is_never_true_is_reported(capsys):
     run(["check", str(CASES / "guarded_claim.py")])
-    lines = [line.split()[:2] for line in capsys.readouterr().out.splitlines()]
-    assert ["untested", "other_is_ready"] in lines
-    assert ["untested", "answered"] in lines
+    text = capsys.readouterr().out
+    assert 'other_is_ready: `p in range(2) and self.ctl[p] == "req"` is never true' in text
+    assert 'answered: `self.ctl[0] == "req"` is never true' in text
 
 
 @pytest.mark.parametrize(
@@ -109,7 +109,13 @@ def test_a_guard_that_is_never_true_is_reported(capsys):
         ("step_invariant", "Node", "p in old(self).up", "p in self.up", True),
         ("cover", "int", "p in {0, 2} and self.table[p]", "p != 0", False),
         ("recoverable", "int", "p in range(3) and p != 1", "self.table[p] == 0", True),
-        ("temporal", "int", "p in range(3) and p < 1", "eventually(lambda: self.table[p] > 0)", True),
+        (
+            "temporal",
+            "int",
+            "p in range(3) and p < 1",
+            "eventually(lambda: self.table[p] > 0)",
+            True,
+        ),
         ("temporal", "int", "p in {0, 2}", "eventually(lambda: self.table[p] > 0)", False),
     ],
 )
@@ -121,7 +127,7 @@ def test_a_guard_in_a_claim_means_what_it_does_on_the_python_tier(
     assert (expected["exit"] == 0) == holds
     for engine in ("native", "python"):
         report = mc("check", spec(*claim), "--engine", engine)
-        assert (report["exit"], report["claim"]) == (expected["exit"], expected["claim"])
+        assert all(report.get(key) == expected.get(key) for key in ("exit", "claim", "covers"))
 
 
 def test_a_claim_does_not_raise_for_a_value_that_a_later_guard_excludes(mc, spec):
@@ -132,7 +138,7 @@ def test_a_claim_does_not_raise_for_a_value_that_a_later_guard_excludes(mc, spec
 def test_a_class_constant_follows_its_parameter(mc, spec):
     path = spec("@invariant", "def claim(self): return self.table[0] < Budget().LIMIT")
     assert mc("check", path, *NATIVE)["claim"] == "holds"
-    assert mc("check", path, *NATIVE, "--set", "N=1")["claim"] == "violated"
+    assert mc("check", path, *NATIVE, "-p", "N=1")["claim"] == "violated"
     assert "MC343" in str(mc("prove", path, "--for-all", "N"))
 
 

@@ -35,7 +35,7 @@ from modelcheck.compiler.lowering.statements.side_effect_hoisting import assignm
 from modelcheck.compiler.lowering.statements.try_statements import lower_try, skip_omitted_handler
 from modelcheck.compiler.lowering.statements.while_loops import lower_while
 from modelcheck.compiler.lowering.variable_inference import observe_skipped_blocks, observe_stores
-from modelcheck.ir.expr import Call, Expr, Literal, Not
+from modelcheck.ir.expr import Call, Expr, Literal
 from modelcheck.ir.stmt import Break, CallStmt, Continue, If, Require, Return, Stmt
 from modelcheck.ir.types import BOOL, NEVER, IterableType
 from modelcheck.lang import fail, require
@@ -223,7 +223,7 @@ def _lower_expression_statement(value: ast.expr, scope: Scope) -> Block:
         scope.narrow(narrowing_maps(test)[0])
         if scope.vacuous_result is not None:
             skip = Return(Literal(scope.vacuous_result, BOOL, span=span), span=span)
-            return (If(Not(test, span=test.span), (skip,), (), span=span),), True
+            return (If(test, (), (skip,), span=span),), True
         is_always_disabled = isinstance(condition, ast.Constant) and condition.value is False
         return (Require(test, span=span),), not is_always_disabled
     if callee is expect_method:

@@ -84,6 +84,9 @@ class Token(NamedTuple):
 class Lost(NamedTuple):
     at: Key
 
+class Cell(NamedTuple):
+    column: Literal["old"]
+
 class Row(TypedDict):
     old: Int
     new: Int
@@ -210,6 +213,7 @@ FORMS: Final = {
         'self.r = sum(x if x > self.n else fail(f"{x}") for x in self.queue)',
         'self.r = {1: 2}.get(self.n, fail("always"))',
         'self.m = self.m if self.n else fail("zero")\nrequire(self.n)',
+        'self.r = 1 + (self.queue.pop() if self.n else fail("zero"))',
         "self.r = positive(self.n)",
     ],
 }
@@ -254,6 +258,16 @@ def test_every_engine_takes_the_steps_of_cpython(group: str, tmp_path: Path) -> 
     assert explore_native(program, options, 1, [OptLevel.NONE]) == explore(program, options)
     comparison = SmtComparison(encode_system(normalise(spec.module), BitVectorEncoding()))
     comparison.compare_states(first_states_with_steps(spec.module, 3))
+
+
+def test_a_key_outside_its_literal_type_is_left_to_cpython(tmp_path: Path) -> None:
+    forms = [
+        "cell = Cell(self.column)\nrequire(self.row[cell.column] == 2)",
+        'self.column = self.name\nrequire(self.column not in self.row)\nself.column = "old"',
+    ]
+    program, options = build_program(lower_forms(forms, tmp_path)), Options(keep_going=True)
+    native = explore_native(program, options, 1, [OptLevel.NONE])
+    assert native.statistics == explore(program, options).statistics
 
 
 @needs_tlc

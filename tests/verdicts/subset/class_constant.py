@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from typing import ClassVar
 
-from modelcheck import Spec, action, invariant, require
+from modelcheck import Spec, action, invariant
 
 
 @dataclass

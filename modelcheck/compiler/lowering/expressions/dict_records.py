@@ -12,7 +12,7 @@ import ast
 from collections.abc import Callable, Mapping, Sequence
 
 from modelcheck.compiler.lowering.core import dispatch
-from modelcheck.compiler.lowering.core.builders import compare, failure, none
+from modelcheck.compiler.lowering.core.builders import compare, failure, none, presumed
 from modelcheck.compiler.lowering.core.coercions import coerce_tuple
 from modelcheck.compiler.lowering.core.context import LoweringError
 from modelcheck.compiler.lowering.core.effects import NeedsStatement
@@ -27,7 +27,16 @@ from modelcheck.compiler.lowering.resolution.type_analysis import analyse_shape
 from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.type_relations import assignable_join, dict_shapes, union_members
-from modelcheck.ir.types import NEVER, STR, MapType, RecordType, StrType, Type, is_dict_record
+from modelcheck.ir.types import (
+    NEVER,
+    STR,
+    MapType,
+    RecordType,
+    SetType,
+    StrType,
+    Type,
+    is_dict_record,
+)
 from modelcheck.loader.errors.expressions import UnsupportedCall
 from modelcheck.loader.errors.typing import UnsupportedType
 from modelcheck.loader.syntax.traversal import is_name
@@ -157,9 +166,20 @@ def _assigned_strings(name: str, scope: Scope) -> Sequence[str] | None:
     return strings
 
 
-def selectable_keys(record: Expr, key: Expr, scope: Scope) -> tuple[list[str], bool]:
-    """Return the keys of `record` that `key` may equal, and whether it is certainly one of them.
+def _all_keys(record: Expr) -> set[str]:
+    return {name for shape in dict_shapes(record.type) for name in _keys(shape)}
 
+
+def is_among(key: Expr, names: Sequence[str]) -> Expr:
+    """Build `key in names`."""
+    options = ex.Literal(frozenset(names), SetType(STR, frozen=True), span=key.span)
+    return ex.Membership(key, options, span=key.span)
+
+
+def selectable_keys(record: Expr, key: Expr, scope: Scope) -> tuple[list[str], bool]:
+    """Return the keys of `record` that `key` may equal, and whether it should be one of them.
+
+    Nothing enforces a `Literal` annotation, so the caller must check the answer at run time.
     Raises: `LoweringError` if there are none, or `key` is no string.
     """
     is_enabled = scope.context.inference.needs_extensions(Extensions.SHAPES)
@@ -168,7 +188,7 @@ def selectable_keys(record: Expr, key: Expr, scope: Scope) -> tuple[list[str], b
     values = _assigned_strings(key.name, scope) if isinstance(key, ex.Local) else None
     if isinstance(type_ := infer_type(key, scope), StrType) and type_.is_literal:
         values = type_.members
-    present = {name for shape in dict_shapes(record.type) for name in _keys(shape)}
+    present = _all_keys(record)
     if not (names := sorted(present.intersection(values or present))):
         raise _unsupported(record)
     return names, bool(values and present.issuperset(values))
@@ -179,16 +199,21 @@ def _by_key(record: Expr, key: Expr, scope: Scope, build: Callable[[str | None],
     if may_choose(key) or may_choose(record):
         raise _unsupported(record)
     names: Sequence[str | None] | None = _possible_keys(key)
+    check: Expr | None = None
     if names is None:
-        present, is_certain = selectable_keys(record, key, scope)
-        names = present if is_certain and is_total(key) else [*present, None]
+        present, is_expected = selectable_keys(record, key, scope)
+        names = present if is_expected else [*present, None]
         if not are_joinable(build(name).type for name in names):
             raise _unsupported(record)
+        others = sorted(_all_keys(record) - {*present})
+        check = (
+            is_among(key, present) if is_expected else ex.Not(is_among(key, others), span=key.span)
+        )
     result = build(names[-1])
     for name in names[:-1]:
         is_key = compare(key, "==", ex.Literal(name, STR, span=key.span))
         result = _choose(is_key, build(name), result)
-    return result
+    return _choose(presumed(check), result, failure(result.type, key.span)) if check else result
 
 
 def lower_item(record: Expr, key: Expr, scope: Scope) -> Expr:

@@ -18,9 +18,11 @@ from modelcheck.compiler.lowering.core.effects import NeedsStatement
 from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.core.type_errors import format_type
-from modelcheck.compiler.lowering.expressions.dict_records import lower_has_key, selectable_keys
+from modelcheck.compiler.lowering.expressions.dict_records import (
+    is_among,
+    selectable_keys,
+)
 from modelcheck.compiler.lowering.expressions.lvalues import store_temporary
-from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.type_relations import dict_shapes
 from modelcheck.loader.errors.typing import UnsupportedType
 from modelcheck.loader.syntax.leading_guards import MUTATING_METHODS
@@ -49,7 +51,7 @@ def lower_computed_store(node: ast.stmt, scope: Scope) -> Block | None:
 
 def _lower_cases(node: ast.stmt, place: ast.Subscript, scope: Scope) -> Block:
     record, key = (dispatch.lower_expr(part, scope) for part in (place.value, place.slice))
-    names, is_certain = selectable_keys(record, key, scope)
+    names, is_expected = selectable_keys(record, key, scope)
     inference, span = scope.context.inference, key.span
     hint = "write to it under a literal key, or one of a `Literal` type"
     refusal = UnsupportedType(format_type(record.type), hint, span=span)
@@ -57,13 +59,13 @@ def _lower_cases(node: ast.stmt, place: ast.Subscript, scope: Scope) -> Block:
         dispatch.lower_expr(node.value, scope)
     if not is_total(key):
         raise NeedsStatement(refusal, place.slice)
-    prelude: list[Stmt] = []
-    if not is_certain:  # CPython would add a key, which the record cannot hold.
-        if not scope.context.loaded.presumed_integers:
-            raise LoweringError(refusal)
-        inference.is_speculative = True
-        is_present = replace(presumed(lower_has_key(record, key, scope)), is_presumed=True)
-        prelude.append(store_temporary("present", is_present, scope)[0])
+    # For another key CPython takes over, and may add it, which the record cannot hold.
+    is_presumed = bool(scope.context.loaded.presumed_integers)
+    if not (is_expected or is_presumed):
+        raise LoweringError(refusal)
+    inference.is_speculative |= is_presumed
+    is_present = replace(presumed(is_among(key, names)), is_presumed=is_presumed)
+    check, _ = store_temporary("present", is_present, scope)
     if not inference.shapes.stored.issuperset(names):
         inference.shapes.stored |= {*names}
         inference.unsettled = refusal
@@ -74,4 +76,4 @@ def _lower_cases(node: ast.stmt, place: ast.Subscript, scope: Scope) -> Block:
         test = ast.copy_location(ast.Compare(place.slice, [ast.Eq()], [literal]), place)
         cases = [ast.copy_location(ast.If(test, [case], cases), node) if cases else case]
     statements, falls_through = dispatch.lower_block(cases, scope)
-    return (*prelude, *statements), falls_through
+    return (check, *statements), falls_through

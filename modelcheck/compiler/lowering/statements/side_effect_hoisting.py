@@ -18,6 +18,7 @@ from typing import TypeVar
 from modelcheck.compiler.lowering.core.scope import COMPREHENSIONS, Scope
 from modelcheck.compiler.lowering.expressions.lvalues import fresh_local_name
 from modelcheck.compiler.lowering.resolution.name_resolution import MISSING, lookup_qualified
+from modelcheck.compiler.lowering.statements.messages import is_fail_call
 from modelcheck.lang import require
 
 _N = TypeVar("_N", bound=ast.AST)
@@ -88,7 +89,10 @@ class _Hoister:
             case ast.Return(value=ast.IfExp(test=test, body=body, orelse=orelse)):
                 return [ast.If(test, [ast.Return(body)], [ast.Return(orelse)])]
             case ast.Assign(targets=targets, value=ast.IfExp() as value) if self._has_effect(value):
-                then, otherwise = ast.Assign(targets, value.body), ast.Assign(targets, value.orelse)
+                then, otherwise = (
+                    ast.Expr(x) if is_fail_call(x, self.scope) else ast.Assign(targets, x)
+                    for x in (value.body, value.orelse)
+                )
                 return [ast.If(value.test, [then], [otherwise])]
             case ast.Expr(value=ast.IfExp(test=test, body=body, orelse=orelse)):
                 return [ast.If(test, [ast.Expr(body)], [ast.Expr(orelse)])]

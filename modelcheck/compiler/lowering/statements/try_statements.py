@@ -182,7 +182,7 @@ class _LookupFinder:
     def refuse(self) -> NoReturn:
         raise LoweringError(TryStatement(span=self.scope.span(self.statement)))
 
-    def caught_classes(self, handler: ast.ExceptHandler) -> list[type[Exception]]:
+    def caught_classes(self, handler: ast.ExceptHandler) -> Sequence[type[Exception]]:
         nodes = handler.type.elts if isinstance(handler.type, ast.Tuple) else [handler.type]
         named = [node and lookup_qualified(node, self.scope) for node in nodes]
         classes = [cls for obj in named for cls in _CATCHABLE if obj is cls]

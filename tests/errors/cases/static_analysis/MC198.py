@@ -22,6 +22,6 @@ class Seats(Spec):
         self.taken.add(p)
 
     @invariant
-    def nobody_twice(self, p: Person) -> bool:
-        require(p in self.taken)  # error: MC198
-        return len(self.taken - {p}) < 2
+    def few_are_seated(self) -> bool:
+        require(self.taken)  # error: MC198
+        return len(self.taken) <= 2

@@ -161,7 +161,7 @@ CLAIMS = {
     "changes a field": "self.n = 1  # error: MC196\nreturn True",
     "changes a part of a field": "self.seen.add(p)  # error: MC196\nreturn True",
     "changes a field in a helper": "x = self.reset()  # error: MC196\nreturn x",
-    "has a guard": "require(p in self.seen)  # error: MC198\nreturn True",
+    "has a guard": "require(p in self.seen)\nreturn True",
     "has a guard in a helper": "self.must(p)  # error: MC198\nreturn True",
     "chooses": "return oneof(P) in self.seen  # error: MC198",
     "chooses in a helper": "return self.pick() in self.seen  # error: MC198",
