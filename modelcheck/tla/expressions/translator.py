@@ -118,6 +118,9 @@ def translate(expr: Expr, scope: TlaScope) -> syntax.Term:  # noqa: PLR0915  # a
                 return syntax.apply_operator("The", candidates)
             return syntax.apply_operator("TheOr", candidates, scope(default))
         # Element access
+        case ex.Lookup(operand, ex.Membership() as key):  # SANY cannot parse `f[x \in S]`
+            index = syntax.Term(scope(key).parenthesized_for(syntax.Precedence.APPLIED))
+            return syntax.apply_function(scope(operand), index)
         case ex.Lookup(operand, key):
             return syntax.apply_function(scope(operand), scope(key))
         case ex.GetOr(operand, key) if collection_ops.is_known_member(key, operand, scope):

@@ -145,13 +145,13 @@ UNSOUND_TO_COMPILE: Final = {
             self.seen.add(self.n)
             require(self.n is not None)
         """,
-    "a claim that requires values with a gap": """
+    "a claim that uses a value before its guard": """
         n = 0
         @action
         def act(self): self.n = 1
         @invariant
         def claim(self, k: int):
-            require(k in (0, 2))
+            require(1 // (k - 1) and k in (0, 2))
             return k != 1
         """,
 }
