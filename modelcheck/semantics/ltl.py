@@ -11,9 +11,10 @@ from itertools import pairwise
 from typing import Literal, TypeAlias, TypeVar, assert_never
 
 from modelcheck.ir import temporal
-from modelcheck.ir.expr import Expr, Quantifier
+from modelcheck.ir.expr import Expr, FieldRead, Happened, Possible, Quantifier
 from modelcheck.ir.module import Module
-from modelcheck.semantics.interpreter.environment import Env
+from modelcheck.ir.traversal import walk_with_callees
+from modelcheck.semantics.interpreter.environment import Env, EvaluationError
 from modelcheck.semantics.interpreter.evaluation import comprehension_envs, evaluate, evaluate_bool
 from modelcheck.semantics.interpreter.transition_system import named_fields
 from modelcheck.semantics.trace import Binding, State, Trace
@@ -292,6 +293,15 @@ def _ground_formula(
             return Implies(
                 _ground_formula(first, env, conditions), _ground_formula(then, env, conditions)
             )
+        case temporal.Junction(
+            Quantifier.ALL,
+            (
+                temporal.Implies(temporal.StatePredicate(guard)),
+                temporal.Implies(_, temporal.Junction(Quantifier.ALL, ())) as skipped,
+            ),
+        ) if _is_rigidly_false(guard, env):
+            # A `require` has failed, so the atoms that it guards must not raise.
+            return _ground_formula(skipped, env, conditions)
         case temporal.Junction(quantifier=quantifier, of=parts):
             return _make_junction(
                 quantifier, tuple(_ground_formula(part, env, conditions) for part in parts)
@@ -309,6 +319,14 @@ def _ground_formula(
             return _ground_formula(of, inner, conditions)
         case _:
             assert_never(formula)
+
+
+def _is_rigidly_false(condition: Expr, env: Env) -> bool:
+    reads = (isinstance(x, FieldRead | Happened | Possible) for x in walk_with_callees(condition))
+    try:
+        return not (any(reads) or evaluate_bool(condition, env))
+    except EvaluationError:
+        return False
 
 
 def _make_junction(quantifier: Quantifier, parts: tuple[Formula, ...]) -> Formula:

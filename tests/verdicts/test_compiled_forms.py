@@ -135,6 +135,11 @@ def test_a_claim_does_not_raise_for_a_value_that_a_later_guard_excludes(mc, spec
     assert mc("check", spec("@invariant", claim))["exit"] == 0
 
 
+def test_bmc_does_not_evaluate_a_formula_for_a_value_that_its_guard_excludes(mc, spec):
+    claim = "def claim(self, p): require(p in {0, 2}); return always(lambda: self.table[p] < 2)"
+    assert mc("bmc", spec("@temporal", claim), "--max-depth", "2")["claim"] == "inconclusive"
+
+
 def test_a_class_constant_follows_its_parameter(mc, spec):
     path = spec("@invariant", "def claim(self): return self.table[0] < Budget().LIMIT")
     assert mc("check", path, *NATIVE)["claim"] == "holds"
