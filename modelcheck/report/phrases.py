@@ -37,7 +37,7 @@ _REASON_TEXTS: Final = {
     Reason.ASSUMPTION: "an assumption is false",
     Reason.STOPPED: "stopped at the first violation",
     Reason.EVALUATION: "raises an exception in some state (see `evaluation`)",
-    Reason.UNKNOWN: "z3 returned unknown",
+    Reason.UNKNOWN: "no proof or counterexample found",
     Reason.INDUCTION: "not inductive",
     Reason.NOT_ENCODABLE: "cannot be encoded in SMT",
     Reason.NOT_SHARDED: "cannot be checked with --store or --cluster",

@@ -315,3 +315,10 @@ def test_a_parameter_takes_every_member_of_its_domain(write, kind):
     states = state_enumeration.reachable_states(spec, Deadline(None), 100)
     system = smt_encoding.encode_within(spec, states, Deadline(None)).system
     SmtComparison(system).compare_states(first_states_with_steps(spec.loaded.module, 100))
+
+
+def test_a_withheld_proof_is_not_blamed_on_the_solver(write, monkeypatch, capsys):
+    lose_the_last_state(monkeypatch)
+    run(["prove", str(write(LATE.replace("return self.count < 9", "return self.count < 10")))])
+    output = " ".join(capsys.readouterr().out.split())
+    assert "counted: no proof or counterexample found (`evaluation` is not proved" in output
