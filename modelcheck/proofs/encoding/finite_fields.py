@@ -12,11 +12,10 @@ from functools import cached_property
 from typing import Final
 
 from modelcheck.ir.bit_width import is_bounded
-from modelcheck.ir.expr import Constant, Literal
 from modelcheck.ir.module import Field, NormalModule, Typed
-from modelcheck.ir.traversal import walk
 from modelcheck.ir.type_relations import nested_types
 from modelcheck.ir.types import ListType
+from modelcheck.ir.values import MapValue, Record, Value
 from modelcheck.limits import Deadline
 from modelcheck.proofs.encoding.encoder import NarrowedModule, encode_system
 from modelcheck.proofs.encoding.operators import constant_ranges
@@ -188,7 +187,11 @@ def with_inductive_bounds(
             break
         field, state = overflow
         grown = fields.with_successors(state, deadline.check_cancelled)
-        if grown is None or not remaining or (stops_early and _is_unguarded(normal, field, state)):
+        if (
+            grown is None
+            or not remaining
+            or (stops_early and _is_unguarded(normal, field, state, deadline))
+        ):
             reachable = fields.with_reachable_states(deadline.check_cancelled)
             if reachable is None:
                 raise UnboundedFieldError(field)
@@ -197,15 +200,39 @@ def with_inductive_bounds(
     return fields.normal
 
 
-def _is_unguarded(normal: NormalModule, field: Field, state: State) -> bool:
-    """Return whether `field` has a list that is longer than any constant that might limit it."""
-    value = state[normal.module.fields.index(field)]
-    parts = nested_types(narrow_type(field.type, [value]))
-    length = max((part.max_length or 0 for part in parts if isinstance(part, ListType)), default=0)
-    roots = (x for step in normal.actions for x in (*step.clauses, *dict(step.updates).values()))
-    constants = (node.value for node in walk(*roots) if isinstance(node, Literal | Constant))
-    limits = (abs(x) for x in constants if isinstance(x, int) and abs(x) < 1 << _MAX_ROUNDS)
-    return length >= _LONG_LIST and length > max(limits, default=0)
+def _is_unguarded(normal: NormalModule, field: Field, state: State, deadline: Deadline) -> bool:
+    """Return whether the long lists of `field` still grow when padded to each later bound."""
+    index = normal.module.fields.index(field)
+
+    def longest(value: Value) -> int:
+        parts = nested_types(narrow_type(field.type, [value]))
+        return max((x.max_length or 0 for x in parts if isinstance(x, ListType)), default=0)
+
+    def exceeds(bound: int) -> bool:
+        padded = (*state[:index], _pad_long_lists(state[index], bound), *state[index + 1 :])
+        for step in normal_successors(normal, padded):
+            deadline.check_cancelled()
+            if step.state is not None and longest(step.state[index]) > bound:
+                return True
+        return False
+
+    length = longest(state[index])
+    bounds = [1 << n for n in range(_MAX_ROUNDS + 1) if 1 << n > length >= _LONG_LIST]
+    return bool(bounds) and all(map(exceeds, bounds))
+
+
+def _pad_long_lists(value: Value, length: int) -> Value:
+    match value:
+        case tuple() if len(value) >= _LONG_LIST:
+            return value + value[-1:] * (length - len(value))
+        case tuple():
+            return tuple(_pad_long_lists(item, length) for item in value)
+        case Record(values=parts):
+            return replace(value, values=tuple(_pad_long_lists(part, length) for part in parts))
+        case MapValue(items):
+            return MapValue((key, _pad_long_lists(item, length)) for key, item in items)
+        case _:
+            return value
 
 
 def _find_overflow(

@@ -220,9 +220,8 @@ def test_a_proof_over_wide_records_is_found_and_rechecked(write, tmp_path):
 
 def test_a_certificate_with_a_large_inductive_bound_is_rechecked(write, monkeypatch):
     text = JOURNAL.replace("< 7", "< 2 and len(self.entries) // 5 < 5")
-    with monkeypatch.context() as patch:
-        patch.setattr(finite_fields, "_is_unguarded", lambda *_: False)
-        assert run(["prove", str(write(text)), "--certificate", "proof.json"]) == 0
+    assert run(["prove", str(write(text)), "--certificate", "proof.json"]) == 0
+    monkeypatch.setattr(finite_fields, "_is_unguarded", lambda *_: True)
     assert run(["prove", "--recheck", "proof.json"]) == 0
 
 
@@ -322,3 +321,24 @@ def test_a_withheld_proof_is_not_blamed_on_the_solver(write, monkeypatch, capsys
     run(["prove", str(write(LATE.replace("return self.count < 9", "return self.count < 10")))])
     output = " ".join(capsys.readouterr().out.split())
     assert "counted: no proof or counterexample found (`evaluation` is not proved" in output
+
+
+OVERDRAFT = """
+class Overdraft(Spec):
+    is_allowed: bool = False
+    entries: list[bool] = []
+
+    @action
+    def append(self):
+        require(not self.entries or (self.is_allowed and {guard}))
+        self.entries.append(True)
+
+    @invariant
+    def all_true(self):
+        return all(self.entries)
+"""
+
+
+@pytest.mark.parametrize("guard", ["len(self.entries) // 5 < 5", "len(self.entries) // 8 != 4"])
+def test_a_list_with_a_computed_limit_gets_its_inductive_bound(write, guard):
+    assert proved(write(OVERDRAFT.format(guard=guard)), k=1) == {"all_true", "evaluation"}
