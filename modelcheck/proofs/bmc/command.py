@@ -19,7 +19,7 @@ from modelcheck.host.overrun import postpone_deadline
 from modelcheck.host.supervisor import keep
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Possible
-from modelcheck.ir.module import Module
+from modelcheck.ir.module import Module, NormalModule
 from modelcheck.limits import CancelledError, Deadline, Progress, ProgressObserver
 from modelcheck.liveness.checker import inconclusive_liveness
 from modelcheck.liveness.result import LivenessResult, merge_results
@@ -192,7 +192,7 @@ def _check_safety(
             fields = FiniteFields(normal, bounds_integers=True)
             try:
                 found = _search_with_growing_bounds(fields, bounds, progress)
-                if not found[0].unchecked or not can_enumerate(spec):
+                if not _may_decide_deadlock(found[0], normal) or not can_enumerate(spec):
                     return found
             except (EncodingError, TooWideError):
                 if not can_enumerate(spec):
@@ -201,6 +201,13 @@ def _check_safety(
             return _search_with_growing_bounds(fields, bounds, progress)
     except cancellation.CANCELLATIONS as error:
         return BmcResult(cancellation.cancellation_reason(error)), None, None
+
+
+def _may_decide_deadlock(result: BmcResult, normal: NormalModule) -> bool:
+    """Return whether only `deadlock` is open, and exact bounds may shrink a parameter's domain."""
+    has_domain = any(x.domain is not None for step in normal.actions for x in step.parameters)
+    is_finished = result.stopped in {None, Reason.DEPTH, Reason.CONSTRAINT}
+    return bool(result.unchecked) and has_domain and is_finished and not result.counterexamples
 
 
 def _search_with_growing_bounds(

@@ -342,3 +342,25 @@ class Overdraft(Spec):
 @pytest.mark.parametrize("guard", ["len(self.entries) // 5 < 5", "len(self.entries) // 8 != 4"])
 def test_a_list_with_a_computed_limit_gets_its_inductive_bound(write, guard):
     assert proved(write(OVERDRAFT.format(guard=guard)), k=1) == {"all_true", "evaluation"}
+
+
+WIDE = """
+Wide = Annotated[int, Interval(ge=0, le=99)]
+
+class Pair(Spec):
+    x: Wide = 0
+
+    @action
+    def assign(self, a: Wide, b: Wide):
+        require(a != b)
+        self.x = a
+"""
+
+
+@pytest.mark.parametrize(
+    "text", [WIDE, network("list").replace("<= 700", "< 200")], ids=["no domain", "violated"]
+)
+def test_bmc_does_not_enumerate_states_in_vain(write, monkeypatch, text):
+    monkeypatch.delattr(smt_encoding, "reachable_states")
+    request = CheckRequest(str(write(text)), is_bounded=True, limits=Limits(depth=2))
+    assert not isinstance(verdicts(check(request))["deadlock"], Holds)
