@@ -25,7 +25,11 @@ is_a: Callable[[_Any, _Any], bool] = isinstance
 @lru_cache
 def field_names(cls: type[_Any]) -> tuple[str, ...] | None:
     """Return the field names of a dataclass, without `ClassVar`s; `None` for any other class."""
-    return tuple(x.name for x in dataclasses.fields(cls)) if "__dataclass_fields__" in vars(cls) else None
+    return (
+        tuple(x.name for x in dataclasses.fields(cls))
+        if "__dataclass_fields__" in vars(cls)
+        else None
+    )
 
 
 def member_index(member: _Any) -> int:
