@@ -16,8 +16,9 @@ from modelcheck.engines.options import ALL_TRANSITIONS
 from modelcheck.limits import Deadline
 from modelcheck.loader.errors.loading import ImportTimeout
 from modelcheck.proofs.first_order import induction
-from modelcheck.proofs.prove import counterexamples, cross_check, manifest_proofs, relational_form
+from modelcheck.proofs.prove import cross_check, manifest_proofs, relational_form
 from modelcheck.proofs.smt.solver import Unknown
+from modelcheck.runner import spec_loading
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import SpecError
@@ -140,14 +141,14 @@ def test_a_mutant_whose_import_times_out_is_undecided(spec, capsys, monkeypatch)
 def test_a_proof_is_refused_if_the_import_at_another_size_times_out(
     size, spec, capsys, monkeypatch
 ):
-    load = counterexamples.load_target
+    load = spec_loading.load_target
 
-    def time_out(target, parameters):
+    def time_out(target, parameters, *rest):
         if ("Node", str(size)) in parameters:
             raise SpecError(ImportTimeout("5", span=file_span(str(spec))))
-        return load(target, parameters)
+        return load(target, parameters, *rest)
 
-    monkeypatch.setattr(counterexamples, "load_target", time_out)
+    monkeypatch.setattr(spec_loading, "load_target", time_out)
     assert run(["prove", str(spec), "--for-all", "Node", "--cross-check", "off"]) == 150
     text = " ".join("".join(capsys.readouterr()).split())
     assert ("MC119" in text, f"`Node={size}`" in text) == (True, True), text
@@ -159,7 +160,7 @@ def test_a_proof_is_refused_if_the_import_of_the_other_form_times_out(capsys, mo
     def time_out(*_):
         raise SpecError(ImportTimeout("5", span=file_span(str(path))))
 
-    monkeypatch.setattr(relational_form, "load_target", time_out)
+    monkeypatch.setattr(relational_form, "reload_spec", time_out)
     assert run(["prove", str(path), "--for-all", "Process,Message"]) == 150
     assert "MC119" in "".join(capsys.readouterr())
 

@@ -224,6 +224,12 @@ class Ring(Spec):
 """A claim that needs a lemma about middle elements, which no predicate template can express."""
 
 
+@pytest.fixture
+def without_the_reachable_set(monkeypatch):
+    monkeypatch.setattr("modelcheck.proofs.prove.reachable_set.MAX_STATES", 0)
+
+
+@pytest.mark.usefixtures("without_the_reachable_set")
 def test_without_a_suitable_template_the_counterexample_to_induction_is_shown(
     tmp_path: Path,
 ) -> None:
@@ -238,6 +244,7 @@ def test_without_a_suitable_template_the_counterexample_to_induction_is_shown(
     assert proof.counterexample_to_induction.lemma in {each.name for each in result.lemmas}
 
 
+@pytest.mark.usefixtures("without_the_reachable_set")
 def test_no_lemma_is_inferred_if_a_constraint_excludes_every_state(tmp_path: Path) -> None:
     # A vacuously true candidate must not be printed as an unconditional lemma.
     path = tmp_path / "ring.py"

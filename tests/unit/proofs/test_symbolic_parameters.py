@@ -240,7 +240,7 @@ def test_a_name_given_twice_is_one_symbolic_parameter(tmp_path: Path) -> None:
         ("M", "MC340", "it may name `N`, `T`, `SPARE`"),
         ("SPAR", "MC340", "did you mean `SPARE`?"),
         ("n", "MC340", "did you mean `N`?"),
-        ("Side", "MC340", "no such parameter"),
+        ("Side", "MC341", "declare it as a sort"),
         ("", "MC340", "`--for-all` names ``"),
         ("WIDE", "MC341", "it is true or false"),
         ("MOST", "MC341", "it is computed, as `(N + T) // 2 + 1`"),
