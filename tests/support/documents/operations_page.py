@@ -103,6 +103,10 @@ def _nodes_by_function(tree: ast.Module) -> dict[str, tuple[str, ...]]:
     def nodes(function: ast.FunctionDef) -> Iterator[str]:
         """Yield the nodes that a function builds, following tail calls within its file."""
         yield from _constructed_nodes(function)
+        for node in ast.walk(function):
+            match node:
+                case ast.Lambda(body=ast.Call(ast.Name(name))) if name in functions:
+                    yield from _constructed_nodes(functions[name])
         match function.body[-1]:
             case ast.Return(ast.Call(ast.Name(name))) if name in functions:
                 yield from nodes(functions[name])
