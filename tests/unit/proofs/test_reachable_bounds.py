@@ -352,15 +352,18 @@ class Pair(Spec):
 
     @action
     def assign(self, a: Wide, b: Wide):
+        require({guard})
         require(a != b)
         self.x = a
+
+    @invariant
+    def small(self):
+        return self.x < 50
 """
 
 
-@pytest.mark.parametrize(
-    "text", [WIDE, network("list").replace("<= 700", "< 200")], ids=["no domain", "violated"]
-)
-def test_bmc_does_not_enumerate_states_in_vain(write, monkeypatch, text):
+@pytest.mark.parametrize(("guard", "status"), [("a < 50", 20), ("a in {self.x, 70}", 12)])
+def test_bmc_does_not_enumerate_states_in_vain(write, monkeypatch, guard, status):
     monkeypatch.delattr(smt_encoding, "reachable_states")
-    request = CheckRequest(str(write(text)), is_bounded=True, limits=Limits(depth=2))
-    assert not isinstance(verdicts(check(request))["deadlock"], Holds)
+    path = write(WIDE.format(guard=guard))
+    assert run(["bmc", str(path), "--max-depth", "1", "--cross-check", "off"]) == status
