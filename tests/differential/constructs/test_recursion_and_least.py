@@ -147,6 +147,11 @@ def cycle(n, seen=()):
 def spell(text, n):
     return spell(text + "a", n - 1) if n else text
 
+def rotate(a, b, c, d, e, f, n):
+    if n > 9:
+        return rotate(b, c, d, e, f, a, 0) if n % 2 else rotate(b, c, d, e, f, a, 1)
+    return rotate(b, c, d, e, f, a, n - 1) if n else a
+
 class Forms(Spec):
     xs: Annotated[tuple[Small, ...], MaxLen(2)] = ()
     s: frozenset[Small] = frozenset()
@@ -318,6 +323,12 @@ def test_least_rejects_a_symmetric_sort(tmp_path: Path) -> None:
 def test_a_recursion_that_makes_ever_new_strings_is_not_compiled(tmp_path: Path) -> None:
     with pytest.raises(SpecError):
         lower_forms(["self.r = len(spell('b', len(self.xs)))"], tmp_path)
+
+
+def test_an_alias_that_arises_only_beyond_the_depth_limit_is_not_compiled(tmp_path: Path) -> None:
+    form = "x = {0}\ny = rotate({0}, {0}, {0}, {0}, {0}, x, 5)\nx.add(1)\nself.r = len(y)"
+    with pytest.raises(SpecError, match="too large to unroll"):
+        lower_forms([form], tmp_path)
 
 
 SPECS: Final = """\

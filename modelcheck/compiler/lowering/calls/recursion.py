@@ -166,11 +166,18 @@ def _deepest_level(callee: Callee) -> Function:
         levels.append(level)
         if depth == _MAX_DEPTH // 2:  # a type may double with each level
             _check_types_settle(levels, callee)
-    if len(levels) <= _MIN_DEPTH:
+    # The static checks see only these levels, and each may pass a value on to another parameter.
+    if len(levels) <= _MIN_DEPTH or len(levels) < _count_cycle_parameters(callee):
         problem = "it is too large to unroll"
         raise callee.error(problem)
     _check_types_settle(levels, callee)
     return levels[-1]
+
+
+def _count_cycle_parameters(callee: Callee) -> int:
+    context = callee.scope.context
+    counts = {(key.function, key.instance): len(key.parameters) for key in context.functions}
+    return sum(n for member, n in counts.items() if member in context.calls.cycles[callee.identity])
 
 
 def _check_types_settle(levels: list[Function], callee: Callee) -> None:
