@@ -14,15 +14,14 @@ from modelcheck.source.diagnostic import InternalError, SpecError
 from modelcheck.source.span import Span
 
 
-def limited_loops(module: Module, claim: str | None = None) -> list[WhileLoop]:
+def limited_loops(module: Module, roots: Sequence[Function] | None = None) -> list[WhileLoop]:
     """Return a diagnostic for each `while` loop and recursive call that is unrolled to a limit.
 
     The IR lacks the steps that exceed a limit, so with such a loop nothing is proved unless
-    `evaluation` is.  With `claim`, return only those that it evaluates.
+    `evaluation` is.  With `roots`, return only those that they reach.
     """
     graph = CallGraph()
-    roots = (x.function for x in module.claims if x.name == claim)
-    functions = graph.all_functions(module) if claim is None else graph.reachable(*roots)
+    functions = graph.all_functions(module) if roots is None else graph.reachable(*roots)
     nodes = (node for function in functions for node in graph.nodes(function))
     limits = {(x.span, x.is_recursion) for x in nodes if isinstance(x, Fail) and x.is_limit}
     return [
@@ -45,15 +44,15 @@ def table_lookups(
 
 
 @contextmanager
-def explain_iteration_limits(module: Module, *, is_evaluation_error: bool) -> Generator[None]:
-    """Turn the failed replay of an evaluation error into MC120, if a loop has a limit.
+def explain_iteration_limits(module: Module, roots: Sequence[Function] | None) -> Generator[None]:
+    """Turn a failed replay into MC120 if `roots`, or with `None` any function, reach a limit.
 
     A solver sees an error where such a loop exceeds its limit, and CPython goes on.
     """
     try:
         yield
     except InternalError:
-        loops = limited_loops(module)
-        if not loops or not is_evaluation_error:
+        loops = limited_loops(module, roots)
+        if not loops:
             raise
         raise SpecError(*loops) from None

@@ -289,7 +289,7 @@ def _build_result(
 
     def replay_hit(located: LocatedHit[Trace]) -> tuple[Trace, Hit]:
         is_error = located.hit.kind is ClaimKind.EVALUATION
-        with explain_iteration_limits(module, is_evaluation_error=is_error):
+        with explain_iteration_limits(module, None if is_error else ()):
             return complete_by_replay(spec_model(program), located.where, located.hit)
 
     # Without an initial state nothing holds; the `evaluation` claim shows why.

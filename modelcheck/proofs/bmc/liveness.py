@@ -53,6 +53,7 @@ from modelcheck.proofs.smt.solver import Sat, Solver, Unknown, unwrap_or_cancel
 from modelcheck.proofs.smt.terms import Formula
 from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.proofs.values.types import lift
+from modelcheck.runner.iteration_limits import explain_iteration_limits
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics import ltl
 from modelcheck.semantics.interpreter.environment import Env
@@ -70,6 +71,7 @@ from modelcheck.semantics.results.verdict import (
     Violated,
 )
 from modelcheck.semantics.trace import Binding, Trace
+from modelcheck.source.diagnostic import InternalError
 
 FairnessKey: TypeAlias = tuple[str, tuple[Value, ...]]
 """The action or method, with its arguments, that a fairness constraint applies to."""
@@ -183,9 +185,11 @@ class LassoSearch:
 
     def add_fairness(self, keys: Iterable[FairnessKey]) -> None:
         """Restrict the search to traces that also satisfy these fairness constraints."""
-        for key in keys:
-            if key not in self._fair:
-                self._fair[key] = self._encode_fairness(*key)
+        added = {key: self._encode_fairness(*key) for key in keys if key not in self._fair}
+        if not added:  # the search would find the same trace forever
+            message = "the spec's class does not confirm a candidate lasso"
+            raise InternalError(message)
+        self._fair |= added
 
     def _encode_fairness(self, name: str, arguments: tuple[Value, ...]) -> EncodedFairness:
         taken = self._methods.get((name, arguments))
@@ -389,8 +393,10 @@ def check_temporal_claims(
         )
     prefixes: dict[str, Violated] = {}
     untested: tuple[VacuousPass, ...] = ()
+    roots = [body for claim in module.temporal for body in claim.bodies]
+    roots += [method.function for method in module.fair]
     try:
-        with translate_z3_errors(clock.is_out_of_memory):
+        with translate_z3_errors(clock.is_out_of_memory), explain_iteration_limits(module, roots):
             lassos = LassoSearch(steps, module, names, clock)
             default_verdict = _search_lassos(spec, options, lassos, on_depth, verdicts, prefixes)
             is_constrained = default_verdict == Inconclusive(Reason.CONSTRAINT)

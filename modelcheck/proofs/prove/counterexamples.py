@@ -22,7 +22,6 @@ from modelcheck.proofs.induction.k_induction import EVALUATION
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.iteration_limits import (
     explain_iteration_limits,
-    limited_loops,
     table_lookups,
 )
 from modelcheck.runner.spec_loading import PreparedSpec, reload_spec
@@ -75,11 +74,11 @@ def confirm_violation(spec: PreparedSpec, name: str, trace: Trace) -> Violated |
     """
     module = spec.loaded.module
     # To a proof, a claim that raises is false.
-    may_be_error = name == EVALUATION or bool(limited_loops(module, name))
+    roots = None if name == EVALUATION else [x.function for x in module.claims if x.name == name]
     try:
         with (
             refusing_omitted_handlers(spec),
-            explain_iteration_limits(module, is_evaluation_error=may_be_error),
+            explain_iteration_limits(module, roots),
         ):
             return _replay_violation(spec, name, trace)
     except InternalError:

@@ -332,7 +332,7 @@ def test_an_alias_that_arises_only_beyond_the_depth_limit_is_not_compiled(tmp_pa
 
 
 SPECS: Final = """\
-from modelcheck import Spec, action, invariant, require
+from modelcheck import Spec, action, always, eventually, invariant, require, temporal
 
 def count(n):
     return 1 + count(n - 1) if n else 0
@@ -350,6 +350,26 @@ class DeepClaim(Spec):
     @invariant
     def claim(self):
         return ends(self.n)
+
+class DeepAtom(Spec):
+    n: int = 20
+
+    @action
+    def go(self):
+        self.n = 20 - self.n
+
+    @temporal
+    def claim(self):
+        return always(eventually(lambda: ends(self.n)))
+
+class FairDeepAtom(DeepAtom):
+    @action(fair="weak")
+    def go(self):
+        self.n = 20 - self.n
+
+    @temporal
+    def claim(self):
+        return always(eventually(lambda: count(self.n) == 0))
 
 class ShallowClaim(DeepClaim):
     @action
@@ -391,6 +411,8 @@ class Forest(Spec):
         ("ShallowClaim", "check --engine native", 0, "2 distinct"),
         ("DeepClaim", "check --engine native", 0, "a recursion exceeds the depth limit"),
         ("DeepClaim", "prove", 150, "MC120"),
+        ("DeepAtom", "bmc --max-depth 3", 150, "MC120"),
+        ("FairDeepAtom", "bmc --max-depth 3", 150, "MC120"),
         ("DeepStep", "check --engine native", 12, "20 -> 40"),
         ("DeepStep", "bmc --max-depth 3", 150, "this recursion may go deeper"),
         ("DeepStep", "prove", 150, "MC120"),
