@@ -332,7 +332,7 @@ def test_an_alias_that_arises_only_beyond_the_depth_limit_is_not_compiled(tmp_pa
 
 
 SPECS: Final = """\
-from modelcheck import Spec, action, always, eventually, invariant, require, temporal
+from modelcheck import Spec, action, all_of, always, eventually, invariant, require, temporal
 
 def count(n):
     return 1 + count(n - 1) if n else 0
@@ -370,6 +370,14 @@ class FairDeepAtom(DeepAtom):
     @temporal
     def claim(self):
         return always(eventually(lambda: count(self.n) == 0))
+
+class DeepDomain(DeepAtom):
+    def avoids(self, n):
+        return always(lambda: self.n != n)
+
+    @temporal
+    def claim(self):
+        return all_of(*(self.avoids(n) for n in [count(21)]))
 
 class ShallowClaim(DeepClaim):
     @action
@@ -411,6 +419,7 @@ class Forest(Spec):
         ("ShallowClaim", "check --engine native", 0, "2 distinct"),
         ("DeepClaim", "check --engine native", 0, "a recursion exceeds the depth limit"),
         ("DeepClaim", "prove", 150, "MC120"),
+        ("DeepDomain", "check", 0, "MC123"),
         ("DeepAtom", "bmc --max-depth 3", 150, "MC120"),
         ("FairDeepAtom", "bmc --max-depth 3", 150, "MC120"),
         ("DeepStep", "check --engine native", 12, "20 -> 40"),

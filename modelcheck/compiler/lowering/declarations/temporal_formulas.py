@@ -27,7 +27,7 @@ from modelcheck.ir import expr as ex
 from modelcheck.ir import temporal
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.stmt import Function, Parameter, Return
-from modelcheck.ir.traversal import free_variables
+from modelcheck.ir.traversal import free_variables, walk
 from modelcheck.ir.types import BOOL, Type
 from modelcheck.lang import all_of, always, any_of, eventually, implies, leads_to, require
 from modelcheck.lang.formulas import Formula as LanguageFormula
@@ -35,7 +35,7 @@ from modelcheck.lang.marks import MARK, Mark, Role
 from modelcheck.loader.declarations.annotations import returns_formula
 from modelcheck.loader.declarations.classes import Method
 from modelcheck.loader.declarations.rules import check_fairness
-from modelcheck.loader.errors.expressions import StarredArgument
+from modelcheck.loader.errors.expressions import RecursiveHelper, StarredArgument
 from modelcheck.loader.errors.temporal import (
     BooleanOperatorOnFormula,
     LateBoundLoopVariable,
@@ -44,6 +44,7 @@ from modelcheck.loader.errors.temporal import (
 )
 from modelcheck.loader.syntax.traversal import all_names
 from modelcheck.loader.user_modules import is_component_module
+from modelcheck.passes.effects import may_recurse
 from modelcheck.passes.temporal_analysis import reads_state
 from modelcheck.source.span import is_generated
 
@@ -264,6 +265,7 @@ def _lower_quantified_formula(
     # The clauses are recorded inside an expression, so that the checks on functions see them.
     clauses = ex.Quantified(ex.Quantifier.ALL, placeholder, generators, span=placeholder.span)
     _record_function(clauses, body)
+    _reject_recursion(clauses)
     return temporal.QuantifiedFormula(quantifier, generators, operand)
 
 
@@ -274,9 +276,18 @@ def _lower_formula_helper_call(
     frame = helper_calls.bind_call(helper, node, scope)
     for argument, argument_node in zip(frame.arguments, node.args, strict=False):
         _rigid_expression(argument, argument_node, body)
+    _reject_recursion(*frame.arguments)
     operand = lower_formula(frame.definition, frame.parameters, frame.scope, body.on_function)
     parameters = tuple(Parameter(name, type_) for name, type_ in frame.parameters)
     return temporal.FormulaCall(frame.definition.name, parameters, frame.arguments, operand)
+
+
+def _reject_recursion(*exprs: Expr) -> None:
+    """Reject recursion where the IR interpreter grounds a formula, since it has no slow path."""
+    for call in walk(*exprs):
+        if isinstance(call, ex.Call) and may_recurse(call.function):
+            problem = "a temporal formula is built from its result"
+            raise LoweringError(RecursiveHelper(call.function.name, problem, span=call.span))
 
 
 def _atomic_proposition(condition: Expr, body: _FormulaContext) -> temporal.StatePredicate:
