@@ -115,14 +115,22 @@ def prove_with_inference(task: ProofTask) -> Attempt:
     task.report("inferring lemmas")
     if task.request.for_all:  # lemmas are inferred from states, which need concrete parameters
         return _prove_with_spacer(task, task.proof_deadline)
-    space = reachable_set.enumerate_states(task.spec, task.proof_deadline)
+    # Enumeration can be slow.  It comes first only to decide how an overall limit is shared.
+    deadline, readable = task.proof_deadline, None
+    if is_timed := deadline.expires_at is not None:
+        deadline = time_share(deadline, _SAMPLING_TIME_FRACTION)
+    elif (readable := _try_briefly(task)) and _is_settled(task, readable):
+        return readable
+    why = f"it has more than {reachable_set.MAX_STATES:,} states, or a value is too large"
+    try:
+        space = reachable_set.enumerate_states(task.spec, deadline)
+    except CancelledError:  # the next stage notices an overall limit
+        space, why = None, "its search reached a limit"
     if space is None:
-        why = f"it has more than {reachable_set.MAX_STATES:,} states, or a value keeps growing"
         return _with_advice(task, _prove_readably(task, _LONG_BUDGET_S), why)
     if not space.expanded:
         return _prove_readably(task, _LONG_BUDGET_S)
-    readable = _try_briefly(task)
-    if readable and _is_settled(task, readable):
+    if is_timed and (readable := _try_briefly(task)) and _is_settled(task, readable):
         return readable
     prover = reachable_set.ReachableSetProver(task.spec, space, task.proof_deadline)
     fallback = _prove_from_reachable_set(task, prover)

@@ -27,7 +27,11 @@ from modelcheck.proofs.encoding.unrolling import Unrolling
 from modelcheck.proofs.induction import k_induction
 from modelcheck.proofs.induction.decision_diagram import DecisionDiagram, build_diagram
 from modelcheck.proofs.prove.encoding_limits import search_loops
-from modelcheck.proofs.prove.smt_encoding import encode_within, reporting_encoding_errors
+from modelcheck.proofs.prove.smt_encoding import (
+    can_enumerate,
+    encode_within,
+    reporting_encoding_errors,
+)
 from modelcheck.proofs.prove.state_enumeration import (
     StateSpace,
     reachable_states,
@@ -53,6 +57,8 @@ def enumerate_states(spec: PreparedSpec, deadline: Deadline) -> StateSpace | Non
 
     Raises: `CancelledError` and `KeyboardInterrupt` from `deadline`.
     """
+    if not can_enumerate(spec):
+        return None
     constraints = spec.loaded.module.claims_of_kind(ClaimKind.CONSTRAINT)
     if constraints and all(constraint.within for constraint in constraints):
         return states_within_constraints(spec.program, deadline, MAX_STATES)

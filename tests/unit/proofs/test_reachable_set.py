@@ -13,11 +13,12 @@ import pytest
 from support.oracles.cvc5_solver import solve_with_cvc5
 
 from modelcheck.cli.main import run
-from modelcheck.limits import Deadline
+from modelcheck.limits import CancelledError, Deadline
 from modelcheck.proofs.encoding.unrolling import Unrolling
 from modelcheck.proofs.induction import decision_diagram
 from modelcheck.proofs.induction.k_induction import Proved
 from modelcheck.proofs.prove import inference, reachable_set
+from modelcheck.proofs.prove.attempt import ProofTask
 from modelcheck.proofs.prove.certificates import read_certificate, serialize_certificate
 from modelcheck.proofs.prove.command import prove_all
 from modelcheck.proofs.prove.counterexamples import CounterexampleSearch
@@ -32,7 +33,7 @@ from modelcheck.proofs.smt.terms import disj_all
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.results.proof import ReachableSet
-from modelcheck.semantics.results.verdict import Holds, Result
+from modelcheck.semantics.results.verdict import Holds, Reason, Result
 from modelcheck.source.diagnostic import ConfigError
 
 pytestmark = pytest.mark.thorough
@@ -241,3 +242,27 @@ def test_an_edited_certificate_is_rejected() -> None:
         with pytest.raises(ConfigError) as error:
             recheck_certificate(path, None, None)
         assert error.value.diagnostics[0].code == "MC361"
+
+
+def test_a_quick_proof_by_lemmas_enumerates_no_states(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(inference, "_SHORT_BUDGET_S", 60.0)
+    monkeypatch.delattr(reachable_set, "enumerate_states")
+    assert "skips" in proved(find(SQUARES.replace("self.total != 15", "self.n < 5"), "skips"))
+
+
+def test_a_slow_enumeration_leaves_time_for_lemmas(monkeypatch: pytest.MonkeyPatch) -> None:
+    def time_out(*_: object) -> None:
+        raise CancelledError(Reason.TIME)
+
+    monkeypatch.setattr(reachable_set, "enumerate_states", time_out)
+    spec = prepare_single_spec(write(SQUARES.replace("self.total != 15", "self.n < 5")), ())
+    request = ProveRequest(spec=spec.spec, find=True, properties=("skips",))
+    attempt = inference.prove_with_inference(ProofTask.start(spec, request, Deadline.after(600)))
+    assert isinstance(attempt.proofs[0][1], Proved)
+
+
+def test_a_huge_range_is_not_enumerated(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delattr(reachable_set, "reachable_states")
+    source = SQUARES.replace("old,", "old, oneof,").replace("< 4", "> oneof(range(10**9))")
+    spec = prepare_single_spec(write(source), ())
+    assert reachable_set.enumerate_states(spec, Deadline(None)) is None
