@@ -137,7 +137,8 @@ def prove_with_inference(task: ProofTask) -> Attempt:
     if fallback.reachable_set:
         return fallback
     if fallback.stopped:
-        return replace(readable or fallback, stopped=fallback.stopped)
+        violations = {**fallback.violations, **(readable or fallback).violations}
+        return replace(readable or fallback, violations=violations, stopped=fallback.stopped)
     if readable is None or (readable.stopped is Reason.TIME and not fallback.violations):
         try:
             readable = _prove_readably(task, _LONG_BUDGET_S)

@@ -17,7 +17,7 @@ from modelcheck.limits import CancelledError, Deadline
 from modelcheck.proofs.encoding.unrolling import Unrolling
 from modelcheck.proofs.induction import decision_diagram
 from modelcheck.proofs.induction.k_induction import Proved
-from modelcheck.proofs.prove import inference, reachable_set
+from modelcheck.proofs.prove import counterexamples, inference, reachable_set
 from modelcheck.proofs.prove.attempt import ProofTask
 from modelcheck.proofs.prove.certificates import read_certificate, serialize_certificate
 from modelcheck.proofs.prove.command import prove_all
@@ -97,6 +97,10 @@ def proved(result: Result) -> set[str]:
     return {claim.name for claim in result.properties if isinstance(claim.verdict, Holds)}
 
 
+def find_nothing(*_: object) -> CounterexampleSearch:
+    return CounterexampleSearch({}, is_complete=False)
+
+
 def make_prover(source: str) -> reachable_set.ReachableSetProver:
     spec = prepare_single_spec(write(source), ())
     space = reachable_set.enumerate_states(spec, Deadline(None))
@@ -159,9 +163,6 @@ def test_z3_rejects_a_broken_variant_that_no_search_reported(
 def test_a_violation_beyond_the_short_search_gets_its_trace(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    def find_nothing(*_: object) -> CounterexampleSearch:
-        return CounterexampleSearch({}, is_complete=False)
-
     monkeypatch.setattr(inference, "find_counterexamples", find_nothing)
     result = find(SQUARES.replace("!= 15", "!= 16"))
     assert [(x.name, verdict.trace.depth) for x, verdict in result.violations] == [("skips", 4)]
@@ -266,3 +267,13 @@ def test_a_huge_range_is_not_enumerated(monkeypatch: pytest.MonkeyPatch) -> None
     source = SQUARES.replace("old,", "old, oneof,").replace("< 4", "> oneof(range(10**9))")
     spec = prepare_single_spec(write(source), ())
     assert reachable_set.enumerate_states(spec, Deadline(None)) is None
+
+
+def test_a_violation_survives_a_limit_in_the_diagram(monkeypatch: pytest.MonkeyPatch) -> None:
+    def time_out(*_: object) -> None:
+        raise CancelledError(Reason.TIME)
+
+    monkeypatch.setattr(inference, "find_counterexamples", find_nothing)
+    monkeypatch.setattr(counterexamples, "find_counterexamples", find_nothing)
+    monkeypatch.setattr(reachable_set, "build_diagram", time_out)
+    assert [x.name for x, _ in find(SQUARES.replace("!= 15", "!= 16")).violations] == ["skips"]
