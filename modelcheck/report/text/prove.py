@@ -209,15 +209,18 @@ def cti_text(
             return f"{text}; it is unknown whether the pre-state is reachable"
 
 
+def _within_text(proof: ClaimProof | Certificate | None) -> str:
+    names = proof.reachable_set.within if proof and proof.reachable_set else ()
+    return f" within {' and '.join(names)}" if names else ""
+
+
 def _add_proved_claim(
     rows: LabeledRows,
     outcome: Outcome,
     claim_result: verdicts.PropertyResult,
     proof: ClaimProof | None,
 ) -> None:
-    text = claim_result.name
-    if proof and proof.reachable_set and proof.reachable_set.within:
-        text += f" within {' and '.join(proof.reachable_set.within)}"
+    text = claim_result.name + _within_text(proof)
     if claim_result.kind is ClaimKind.EVALUATION:
         text += ": no exceptions or out-of-bounds values"
     rows.headline("proved", text, phrases.claim_location(outcome, claim_result), Style.GOOD)
@@ -299,7 +302,7 @@ def recheck_report(
     if not brief:
         for name in result.claims:
             how = f"by induction over {phrases.steps_text(steps[name])}"
-            rows.headline("rechecked", name, how, Style.GOOD)
+            rows.headline("rechecked", name + _within_text(certificate), how, Style.GOOD)
     if inferred and not brief:
         rows.add_wrapped("lemmas", f"from the certificate, also rechecked: {', '.join(inferred)}")
     if (undecided := result.undecided) is not None:

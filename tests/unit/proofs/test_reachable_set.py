@@ -277,3 +277,9 @@ def test_a_violation_survives_a_limit_in_the_diagram(monkeypatch: pytest.MonkeyP
     monkeypatch.setattr(counterexamples, "find_counterexamples", find_nothing)
     monkeypatch.setattr(reachable_set, "build_diagram", time_out)
     assert [x.name for x, _ in find(SQUARES.replace("!= 15", "!= 16")).violations] == ["skips"]
+
+
+def test_a_rechecked_claim_names_its_constraints(capsys: pytest.CaptureFixture[str]) -> None:
+    assert run(["prove", write(WITHIN), "--find", "--certificate", "proof.json"]) == 0
+    assert run(["prove", "--recheck", "proof.json"]) == 0
+    assert "rechecked  skips within few" in capsys.readouterr().out
