@@ -173,7 +173,9 @@ def _with_advice(task: ProofTask, attempt: Attempt, why: str) -> Attempt:
     if _is_settled(task, attempt):
         return attempt
     advice = "try smaller parameters or a longer `--time`, write lemmas, or use `mc check`"
-    if not all(x.within for x in task.spec.loaded.module.claims_of_kind(ClaimKind.CONSTRAINT)):
+    if EVALUATION in attempt.violations:
+        advice = "fix the evaluation error first"
+    elif not all(x.within for x in task.spec.loaded.module.claims_of_kind(ClaimKind.CONSTRAINT)):
         advice = "for a proof within the constraints, declare them `@constraint(within=True)`"
     notes = (attempt.note, f"no proof from the reachable set, since {why}: {advice}")
     return replace(attempt, note="; ".join(filter(None, notes)))

@@ -283,3 +283,8 @@ def test_a_rechecked_claim_names_its_constraints(capsys: pytest.CaptureFixture[s
     assert run(["prove", write(WITHIN), "--find", "--certificate", "proof.json"]) == 0
     assert run(["prove", "--recheck", "proof.json"]) == 0
     assert "rechecked  skips within few" in capsys.readouterr().out
+
+
+def test_an_error_gets_no_advice_about_limits() -> None:
+    result = find(SQUARES.replace("n += 1", "n += 1 + 0 // (3 - self.n)"))
+    assert str(result.note).endswith("`evaluation` is violated: fix the evaluation error first")
