@@ -15,7 +15,7 @@ from modelcheck.semantics.results.verdict import Holds, Violated
 pytestmark = pytest.mark.thorough
 
 TEMPLATE: Final = """\
-from typing import Annotated, NamedTuple
+from typing import Annotated, NamedTuple, TypedDict
 from annotated_types import MaxLen
 from modelcheck import *
 
@@ -23,6 +23,10 @@ N = 3
 
 class Message(NamedTuple):
     number: int | None
+
+class Row(TypedDict):
+    a: int
+    b: int
 
 class System(Spec):
     count: int = 0
@@ -60,6 +64,10 @@ HANDLER: Final = (
         except ZeroDivisionError:
             self.is_bad = True
 """
+)
+KEY: Final = TEMPLATE.format(
+    'self.name = "c" if self.count == 11 else "a"; row: Row = {"a": 0, "b": 0}\n'
+    '        row[self.name] = 1; self.is_bad = row["a"] == row["b"]'
 )
 BAD_FROM_TWELVE: Final = {
     "stored": STORED,
@@ -135,8 +143,8 @@ def test_a_list_beyond_its_bound_is_still_an_error(mc) -> None:
 @needs_tlc
 @pytest.mark.parametrize(
     ("spec", "states"),
-    [(COMPARED, 4), (OPTIONAL, 4), (HANDLER, 4 * 3), (FAIR, 1 + 2 + 4 + 8)],
-    ids=["table", "optional", "handler", "fairness"],
+    [(COMPARED, 4), (OPTIONAL, 4), (KEY, 4), (HANDLER, 4 * 3), (FAIR, 1 + 2 + 4 + 8)],
+    ids=["table", "optional", "key", "handler", "fairness"],
 )
 def test_tlc_agrees_or_stops_with_an_error(mc, spec: str, states: int, tmp_path: Path) -> None:
     code, text = mc("export -o .", spec)

@@ -23,6 +23,7 @@ from modelcheck.compiler.lowering.expressions.dict_records import (
     selectable_keys,
 )
 from modelcheck.compiler.lowering.expressions.lvalues import store_temporary
+from modelcheck.ir.stmt import If
 from modelcheck.ir.type_relations import dict_shapes
 from modelcheck.loader.errors.typing import UnsupportedType
 from modelcheck.loader.syntax.leading_guards import MUTATING_METHODS
@@ -65,7 +66,7 @@ def _lower_cases(node: ast.stmt, place: ast.Subscript, scope: Scope) -> Block:
         raise LoweringError(refusal)
     inference.is_speculative |= is_presumed
     is_present = replace(presumed(is_among(key, names)), is_presumed=is_presumed)
-    check, _ = store_temporary("present", is_present, scope)
+    check, has_key = store_temporary("present", is_present, scope)
     if not inference.shapes.stored.issuperset(names):
         inference.shapes.stored |= {*names}
         inference.unsettled = refusal
@@ -76,4 +77,5 @@ def _lower_cases(node: ast.stmt, place: ast.Subscript, scope: Scope) -> Block:
         test = ast.copy_location(ast.Compare(place.slice, [ast.Eq()], [literal]), place)
         cases = [ast.copy_location(ast.If(test, [case], cases), node) if cases else case]
     statements, falls_through = dispatch.lower_block(cases, scope)
-    return (check, *statements), falls_through
+    # TLC evaluates the check only if the result depends on it.
+    return (check, If(has_key, tuple(statements), (), span=span)), falls_through
