@@ -52,6 +52,11 @@ OPTIONAL: Final = TEMPLATE.format(
     "self.is_bad = self.count == 11; self.spare = None if self.is_bad else 1\n"
     "        self.last = self.spare"
 )
+NEVER_NONE: Final = (
+    TEMPLATE.format("self.spare = None if self.name else 1; self.last = self.spare")
+    + '    @action\n    def idle(self): require(self.name != "x")\n'
+)
+"""The name stays empty, which is not k-inductive."""
 IN_CLAIM: Final = TEMPLATE.format("").replace("not self.is_bad", 'f"v{self.count}" != "v12"')
 HANDLER: Final = (
     TEMPLATE.format("")
@@ -126,6 +131,17 @@ def test_a_presumption_that_the_solver_refutes_is_no_violation(mc, statement: st
     _, text = mc("prove --for-all N", TEMPLATE.format(statement))
     assert re.search(r"(?m)^inconclusive +good|MC299|MC34", text), text
     assert not re.search(r"(?m)^(proved|violated)", text), text
+
+
+def test_a_search_shows_that_a_stored_value_is_never_none(mc) -> None:
+    code, text = mc("prove --property good", NEVER_NONE)
+    assert code == 0, text
+
+
+def test_no_search_within_a_constraint_shows_that_a_value_is_never_none(mc) -> None:
+    spec = OPTIONAL + "    @constraint\n    def few(self): return self.count < 3\n"
+    _, text = mc("prove -p N=12 --property good", spec)
+    assert not re.search(r"(?m)^proved", text), text
 
 
 def test_the_states_beyond_a_constraint_do_not_grow_the_tables(mc) -> None:

@@ -27,9 +27,10 @@ from modelcheck.compiler.checks.call_graph import CallGraph
 from modelcheck.compiler.pipeline import lower
 from modelcheck.engines.options import EngineOptions, Options
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.expr import Lookup
 from modelcheck.ir.stmt import Function
 from modelcheck.ir.type_relations import erase_bounds, nested_types
-from modelcheck.ir.types import BagType, Type
+from modelcheck.ir.types import BOOL, BagType, Type
 from modelcheck.limits import CancelledError, Deadline
 from modelcheck.passes.fallible_searches import fallible_loops, run_searches_to_end
 from modelcheck.proofs.encoding.encoder import NO_SYMBOLIC_PARAMETERS, encode_system
@@ -46,6 +47,7 @@ from modelcheck.proofs.parametric.symbolic_parameters import (
 from modelcheck.proofs.prove import counterexamples
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.prove.smt_encoding import encode_spec
+from modelcheck.proofs.prove.state_enumeration import reachable_states
 from modelcheck.proofs.smt.integers import TooWideError
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.smt.terms import conj, disj_all, neg
@@ -54,6 +56,7 @@ from modelcheck.proofs.values.flattening import fits_undeclared_counts
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.iteration_limits import limited_loops, table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec
+from modelcheck.semantics.interpreter.transition_system import reachable_steps
 from modelcheck.semantics.results.proof import InductionProof
 from modelcheck.semantics.results.verdict import Limits, Reason, Violated
 from modelcheck.semantics.state_measures import DEFAULT_MAX_COUNT
@@ -63,6 +66,7 @@ from modelcheck.source.span import Span
 
 _MAX_K: Final = 3
 _MAX_SEARCHED_STATES: Final = 200_000
+_MAX_INTERPRETED_STATES: Final = 10_000
 
 
 @dataclass(frozen=True, eq=False)
@@ -296,9 +300,24 @@ class EncodingLimits:
         misses = (conj(step.raises, disj_all(step.table_misses)) for step in steps)
         goal = Goal(EVALUATION, neg(disj_all(misses)))  # under this name, `@init` is checked too
         proof = _prove_side_goal(context, goal)
-        if isinstance(proof, Proved):
+        if isinstance(proof, Proved) or self._passes_presumed_tests():
             return None
         return {} if isinstance(proof, Unknown) else proof.values
+
+    def _passes_presumed_tests(self) -> bool:
+        """Return whether all tables are tests, as for `None`, that no reachable step fails."""
+        module, graph = self.spec.loaded.module, CallGraph()
+        nodes = (node for function in graph.all_functions(module) for node in graph.nodes(function))
+        tables = (node for node in nodes if isinstance(node, Lookup) and node.is_tabulated)
+        if self.for_all or not all(x.is_presumed and x.key.type == BOOL for x in tables):
+            return False
+        if reachable_states(self.spec, self.deadline, _MAX_INTERPRETED_STATES) is None:
+            return False
+        for _, step in reachable_steps(replace(module, claims=())):  # proofs ignore constraints
+            self.deadline.check_cancelled()
+            if step.error:
+                return False
+        return True
 
     def _first_order_miss(self) -> Mapping[str, int] | None:
         prover = ParameterizedProver(self.spec, self.for_all, self.deadline)
