@@ -144,6 +144,19 @@ def test_no_search_within_a_constraint_shows_that_a_value_is_never_none(mc) -> N
     assert not re.search(r"(?m)^proved", text), text
 
 
+@pytest.mark.parametrize("spec", [NEVER_NONE, OPTIONAL], ids=["true", "false"])
+def test_a_certificate_that_took_a_stored_none_for_an_error_must_be_right(
+    mc, spec: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with monkeypatch.context() as earlier_release:
+        earlier_release.setattr(
+            "modelcheck.proofs.prove.command.with_presumptions", lambda file, work: work(file)
+        )
+        assert mc("prove -p N=12 --property good --certificate proof.json", spec)[0] == 0
+    code, text = mc("prove --recheck proof.json", spec)
+    assert (code == 0) == ("MC361" not in text) == (spec == NEVER_NONE), text
+
+
 def test_the_states_beyond_a_constraint_do_not_grow_the_tables(mc) -> None:
     spec = STORED.replace("0 <= self.count < N", "True").replace("self.count == 11", "False")
     _, text = mc("prove", spec + "    @constraint\n    def few(self): return self.count < N\n")

@@ -51,6 +51,7 @@ from modelcheck.proofs.smt.smtlib import check_quantified_script, check_script
 from modelcheck.proofs.smt.solver import Sat, Unknown
 from modelcheck.proofs.smt.terms import z3
 from modelcheck.runner import spec_loading
+from modelcheck.runner.speculation import with_presumptions
 from modelcheck.semantics.interpreter.environment import Misspeculation
 from modelcheck.semantics.results import proof
 from modelcheck.semantics.results.proof import Certificate, InductionProof
@@ -222,6 +223,13 @@ def _regenerate_certificate(
     # Encode first: the limits depend on the bounds that the encoding takes.
     context = None if sorts_among(spec.loaded.module, names) else encode_spec(spec, names, deadline)
     outline = EncodingLimits(spec, names, deadline).admissible(certificate.inductions)
+    if certificate.presumed_integers is None and not any(EVALUATION in x.claims for x in outline):
+        # Without presumptions, storing `None` in a plain field is an error, where CPython goes on.
+        file = with_presumptions(spec.loaded.file, lambda presuming: presuming)
+        current = replace(spec, loaded=replace(spec.loaded, file=file))
+        current = spec_loading.reload_spec(current, spec.parameters)
+        if current.loaded.is_speculative:
+            outline = EncodingLimits(current, names, deadline).admissible(outline)
     deadline.check_cancelled()
     if context is None:
         prover = ParameterizedProver(spec, names, deadline)
