@@ -52,11 +52,10 @@ OPTIONAL: Final = TEMPLATE.format(
     "self.is_bad = self.count == 11; self.spare = None if self.is_bad else 1\n"
     "        self.last = self.spare"
 )
-NEVER_NONE: Final = (
-    TEMPLATE.format("self.spare = None if self.name else 1; self.last = self.spare")
-    + '    @action\n    def idle(self): require(self.name != "x")\n'
-)
-"""The name stays empty, which is not k-inductive."""
+NEVER_NONE: Final = TEMPLATE.format(
+    "self.spare = None if self.count == 91 else 1; self.last = self.spare; self.count += 1"
+).replace("N = 3", "N = 100")
+"""The count stays even, which induction does not find."""
 IN_CLAIM: Final = TEMPLATE.format("").replace("not self.is_bad", 'f"v{self.count}" != "v12"')
 HANDLER: Final = (
     TEMPLATE.format("")
@@ -152,7 +151,7 @@ def test_a_certificate_that_took_a_stored_none_for_an_error_must_be_right(
         earlier_release.setattr(
             "modelcheck.proofs.prove.command.with_presumptions", lambda file, work: work(file)
         )
-        assert mc("prove -p N=12 --property good --certificate proof.json", spec)[0] == 0
+        assert mc("prove -p N=100 --property good --certificate proof.json", spec)[0] == 0
     code, text = mc("prove --recheck proof.json", spec)
     assert (code == 0) == ("MC361" not in text) == (spec == NEVER_NONE), text
 
