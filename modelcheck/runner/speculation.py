@@ -18,7 +18,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Generator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import partial
 from itertools import islice
@@ -110,7 +110,12 @@ def prepare_compiled(
         check_presumptions(prepared)
         return prepared
 
-    return with_presumptions(file, prepare)
+    try:
+        return with_presumptions(file, prepare)
+    except SpecError:
+        with suppress(SpecError):  # without presumptions, a `None` in a plain field is an error
+            return prepare(replace(file, omits_handlers=True, presumed_integers=None))
+        raise
 
 
 def _unless_announced(observer: ProgressObserver, progress: Progress) -> None:

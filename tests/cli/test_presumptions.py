@@ -156,6 +156,11 @@ def test_a_certificate_that_took_a_stored_none_for_an_error_must_be_right(
     assert (code == 0) == ("MC361" not in text) == (spec == NEVER_NONE), text
 
 
+def test_a_spec_that_stores_none_in_a_plain_field_is_exported(mc) -> None:
+    code, text = mc("export -p N=12 -o .", OPTIONAL)
+    assert code == 0, text
+
+
 def test_the_states_beyond_a_constraint_do_not_grow_the_tables(mc) -> None:
     spec = STORED.replace("0 <= self.count < N", "True").replace("self.count == 11", "False")
     _, text = mc("prove", spec + "    @constraint\n    def few(self): return self.count < N\n")
