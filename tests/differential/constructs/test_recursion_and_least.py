@@ -147,6 +147,11 @@ def cycle(n, seen=()):
 def spell(text, n):
     return spell(text + "a", n - 1) if n else text
 
+def rotate(a, b, c, d, e, f, n):
+    if n > 9:
+        return rotate(b, c, d, e, f, a, 0) if n % 2 else rotate(b, c, d, e, f, a, 1)
+    return rotate(b, c, d, e, f, a, n - 1) if n else a
+
 class Forms(Spec):
     xs: Annotated[tuple[Small, ...], MaxLen(2)] = ()
     s: frozenset[Small] = frozenset()
@@ -320,8 +325,14 @@ def test_a_recursion_that_makes_ever_new_strings_is_not_compiled(tmp_path: Path)
         lower_forms(["self.r = len(spell('b', len(self.xs)))"], tmp_path)
 
 
+def test_an_alias_that_arises_only_beyond_the_depth_limit_is_not_compiled(tmp_path: Path) -> None:
+    form = "x = {0}\ny = rotate({0}, {0}, {0}, {0}, {0}, x, 5)\nx.add(1)\nself.r = len(y)"
+    with pytest.raises(SpecError, match="too large to unroll"):
+        lower_forms([form], tmp_path)
+
+
 SPECS: Final = """\
-from modelcheck import Spec, action, invariant, require
+from modelcheck import Spec, action, all_of, always, eventually, invariant, require, temporal
 
 def count(n):
     return 1 + count(n - 1) if n else 0
@@ -339,6 +350,34 @@ class DeepClaim(Spec):
     @invariant
     def claim(self):
         return ends(self.n)
+
+class DeepAtom(Spec):
+    n: int = 20
+
+    @action
+    def go(self):
+        self.n = 20 - self.n
+
+    @temporal
+    def claim(self):
+        return always(eventually(lambda: ends(self.n)))
+
+class FairDeepAtom(DeepAtom):
+    @action(fair="weak")
+    def go(self):
+        self.n = 20 - self.n
+
+    @temporal
+    def claim(self):
+        return always(eventually(lambda: count(self.n) == 0))
+
+class DeepDomain(DeepAtom):
+    def avoids(self, n):
+        return always(lambda: self.n != n)
+
+    @temporal
+    def claim(self):
+        return all_of(*(self.avoids(n) for n in [count(21)]))
 
 class ShallowClaim(DeepClaim):
     @action
@@ -380,6 +419,9 @@ class Forest(Spec):
         ("ShallowClaim", "check --engine native", 0, "2 distinct"),
         ("DeepClaim", "check --engine native", 0, "a recursion exceeds the depth limit"),
         ("DeepClaim", "prove", 150, "MC120"),
+        ("DeepDomain", "check", 0, "MC123"),
+        ("DeepAtom", "bmc --max-depth 3", 150, "MC120"),
+        ("FairDeepAtom", "bmc --max-depth 3", 150, "MC120"),
         ("DeepStep", "check --engine native", 12, "20 -> 40"),
         ("DeepStep", "bmc --max-depth 3", 150, "this recursion may go deeper"),
         ("DeepStep", "prove", 150, "MC120"),

@@ -220,9 +220,8 @@ def test_a_proof_over_wide_records_is_found_and_rechecked(write, tmp_path):
 
 def test_a_certificate_with_a_large_inductive_bound_is_rechecked(write, monkeypatch):
     text = JOURNAL.replace("< 7", "< 2 and len(self.entries) // 5 < 5")
-    with monkeypatch.context() as patch:
-        patch.setattr(finite_fields, "_is_unguarded", lambda *_: False)
-        assert run(["prove", str(write(text)), "--certificate", "proof.json"]) == 0
+    assert run(["prove", str(write(text)), "--certificate", "proof.json"]) == 0
+    monkeypatch.setattr(finite_fields, "_is_unguarded", lambda *_: True)
     assert run(["prove", "--recheck", "proof.json"]) == 0
 
 
@@ -315,3 +314,56 @@ def test_a_parameter_takes_every_member_of_its_domain(write, kind):
     states = state_enumeration.reachable_states(spec, Deadline(None), 100)
     system = smt_encoding.encode_within(spec, states, Deadline(None)).system
     SmtComparison(system).compare_states(first_states_with_steps(spec.loaded.module, 100))
+
+
+def test_a_withheld_proof_is_not_blamed_on_the_solver(write, monkeypatch, capsys):
+    lose_the_last_state(monkeypatch)
+    run(["prove", str(write(LATE.replace("return self.count < 9", "return self.count < 10")))])
+    output = " ".join(capsys.readouterr().out.split())
+    assert "counted: no proof or counterexample found (`evaluation` is not proved" in output
+
+
+OVERDRAFT = """
+class Overdraft(Spec):
+    is_allowed: bool = False
+    entries: list[bool] = []
+
+    @action
+    def append(self):
+        require(not self.entries or (self.is_allowed and {guard}))
+        self.entries.append(True)
+
+    @invariant
+    def all_true(self):
+        return all(self.entries)
+"""
+
+
+@pytest.mark.parametrize("guard", ["len(self.entries) // 5 < 5", "len(self.entries) // 8 != 4"])
+def test_a_list_with_a_computed_limit_gets_its_inductive_bound(write, guard):
+    assert proved(write(OVERDRAFT.format(guard=guard)), k=1) == {"all_true", "evaluation"}
+
+
+WIDE = """
+Wide = Annotated[int, Interval(ge=0, le=99)]
+
+class Pair(Spec):
+    x: Wide = 0
+
+    @action
+    def assign(self, a: Wide, b: Wide):
+        require({guard})
+        require(a != b)
+        self.x = a
+
+    @invariant
+    def small(self):
+        return self.x < 50
+"""
+
+
+@pytest.mark.parametrize(("guard", "status"), [("a < 50", 20), ("a in {self.x, 70}", 12)])
+def test_bmc_does_not_enumerate_states_in_vain(write, monkeypatch, guard, status):
+    monkeypatch.delattr(smt_encoding, "reachable_states")
+    path = write(WIDE.format(guard=guard))
+    assert run(["bmc", str(path), "--max-depth", "1", "--cross-check", "off"]) == status
