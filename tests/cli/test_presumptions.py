@@ -15,7 +15,7 @@ from modelcheck.semantics.results.verdict import Holds, Violated
 pytestmark = pytest.mark.thorough
 
 TEMPLATE: Final = """\
-from typing import Annotated, NamedTuple
+from typing import Annotated, NamedTuple, TypedDict
 from annotated_types import MaxLen
 from modelcheck import *
 
@@ -23,6 +23,10 @@ N = 3
 
 class Message(NamedTuple):
     number: int | None
+
+class Row(TypedDict):
+    a: int
+    b: int
 
 class System(Spec):
     count: int = 0
@@ -48,6 +52,10 @@ OPTIONAL: Final = TEMPLATE.format(
     "self.is_bad = self.count == 11; self.spare = None if self.is_bad else 1\n"
     "        self.last = self.spare"
 )
+NEVER_NONE: Final = TEMPLATE.format(
+    "self.spare = None if self.count == 91 else 1; self.last = self.spare; self.count += 1"
+).replace("N = 3", "N = 100")
+"""The count stays even, which induction does not find."""
 IN_CLAIM: Final = TEMPLATE.format("").replace("not self.is_bad", 'f"v{self.count}" != "v12"')
 HANDLER: Final = (
     TEMPLATE.format("")
@@ -60,6 +68,10 @@ HANDLER: Final = (
         except ZeroDivisionError:
             self.is_bad = True
 """
+)
+KEY: Final = TEMPLATE.format(
+    'self.name = "c" if self.count == 11 else "a"; row: Row = {"a": 0, "b": 0}\n'
+    '        row[self.name] = 1; self.is_bad = row["a"] == row["b"]'
 )
 BAD_FROM_TWELVE: Final = {
     "stored": STORED,
@@ -120,6 +132,35 @@ def test_a_presumption_that_the_solver_refutes_is_no_violation(mc, statement: st
     assert not re.search(r"(?m)^(proved|violated)", text), text
 
 
+def test_a_search_shows_that_a_stored_value_is_never_none(mc) -> None:
+    code, text = mc("prove --property good", NEVER_NONE)
+    assert code == 0, text
+
+
+def test_no_search_within_a_constraint_shows_that_a_value_is_never_none(mc) -> None:
+    spec = OPTIONAL + "    @constraint\n    def few(self): return self.count < 3\n"
+    _, text = mc("prove -p N=12 --property good", spec)
+    assert not re.search(r"(?m)^proved", text), text
+
+
+@pytest.mark.parametrize("spec", [NEVER_NONE, OPTIONAL], ids=["true", "false"])
+def test_a_certificate_that_took_a_stored_none_for_an_error_must_be_right(
+    mc, spec: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with monkeypatch.context() as earlier_release:
+        earlier_release.setattr(
+            "modelcheck.proofs.prove.command.with_presumptions", lambda file, work: work(file)
+        )
+        assert mc("prove -p N=100 --property good --certificate proof.json", spec)[0] == 0
+    code, text = mc("prove --recheck proof.json", spec)
+    assert (code == 0) == ("MC361" not in text) == (spec == NEVER_NONE), text
+
+
+def test_a_spec_that_stores_none_in_a_plain_field_is_exported(mc) -> None:
+    code, text = mc("export -p N=12 -o .", OPTIONAL)
+    assert code == 0, text
+
+
 def test_the_states_beyond_a_constraint_do_not_grow_the_tables(mc) -> None:
     spec = STORED.replace("0 <= self.count < N", "True").replace("self.count == 11", "False")
     _, text = mc("prove", spec + "    @constraint\n    def few(self): return self.count < N\n")
@@ -135,8 +176,8 @@ def test_a_list_beyond_its_bound_is_still_an_error(mc) -> None:
 @needs_tlc
 @pytest.mark.parametrize(
     ("spec", "states"),
-    [(COMPARED, 4), (OPTIONAL, 4), (HANDLER, 4 * 3), (FAIR, 1 + 2 + 4 + 8)],
-    ids=["table", "optional", "handler", "fairness"],
+    [(COMPARED, 4), (OPTIONAL, 4), (KEY, 4), (HANDLER, 4 * 3), (FAIR, 1 + 2 + 4 + 8)],
+    ids=["table", "optional", "key", "handler", "fairness"],
 )
 def test_tlc_agrees_or_stops_with_an_error(mc, spec: str, states: int, tmp_path: Path) -> None:
     code, text = mc("export -o .", spec)
