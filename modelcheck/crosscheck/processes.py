@@ -29,7 +29,6 @@ from modelcheck.lang.processes import (
     ProcessLayout,
     Site,
     Slot,
-    local_queries,
 )
 
 # --- Observe the loops that yield: CPython keeps their iterators on a frame's private stack.
@@ -135,10 +134,6 @@ def _places(layout: ProcessLayout) -> Iterator[_Place]:
         yield _Place(copies, slots, frame)
 
 
-def _named_slots(slots: Iterable[Slot]) -> dict[str, str]:
-    return local_queries(slot.attribute for slot in slots)
-
-
 # --- Instances.
 
 
@@ -171,7 +166,7 @@ class LiveProcess:
 
     def local(self, name: str, cls: type) -> object:
         # A real frame keeps its dead locals, so the layout has to say which are live.
-        if len({_named_slots(location.slots).get(name) for location in self._copies}) > 1:
+        if len({dict(location.queries).get(name) for location in self._copies}) > 1:
             raise Undecidable
         if self._locals.get(name, UNASSIGNED) is UNASSIGNED:
             message = f"`{name}` of `{self._name}` is not live here"
@@ -235,8 +230,9 @@ class LiveProcess:
                 value = _read_slot(frames[slot.depth], slot)
                 object.__setattr__(self.frame, slot.attribute, value)
                 self.is_partial |= value is UNASSIGNED
-            for name, attribute in _named_slots(place.slots).items():
-                self._locals[name] = getattr(self.frame, attribute)
+            for name, attribute in place.copies[0].queries:
+                if attribute in vars(self.frame):
+                    self._locals[name] = getattr(self.frame, attribute)
 
     def __repr__(self) -> str:
         saved = ", ".join(

@@ -195,6 +195,8 @@ class Location:
     """Whether the label is listed in `unfair`."""
     is_idle: bool = False
     """Whether it is among the first `yield`s of an iteration of a server."""
+    queries: tuple[tuple[str, str], ...] = ()
+    """Each name that `local` can read here, with its attribute."""
 
 
 @dataclass(frozen=True)
@@ -221,23 +223,6 @@ class ProcessLayout:
     """The keys of `FAULTS` that its `@process` names."""
     inlined: tuple[Site, ...] = ()
     """The `def` of each inlined function that is no method of the spec, by its qualified name."""
-
-
-def local_queries(attributes: Iterable[str]) -> dict[str, str]:
-    """Return the attributes of a frame by the names that `local` has for them.
-
-    Among helpers or loops with the same variable, the innermost has the name.
-    """
-    named: list[tuple[int, str, str]] = []
-    for attribute in attributes:
-        prefix, _, name = attribute.partition("__")
-        kind = prefix.rstrip("0123456789")
-        if kind == prefix or not name or kind not in {"call", "temp", "next", "index", "rest"}:
-            named.append((0, attribute, attribute))
-        elif kind != "temp":
-            word = "helper" if kind == "call" else "for"
-            named.append((int(prefix.removeprefix(kind)), f"{word} {name}", attribute))
-    return {name: attribute for _, name, attribute in sorted(named)}
 
 
 def expect_method(receiver: object, cls: type, name: str) -> None:
@@ -276,7 +261,7 @@ def declare_layouts(cls: type, seen: tuple[str, ...], *layouts: ProcessLayout) -
 def _add_queries(layout: ProcessLayout, location: Location) -> None:
     """Give a frame `at` and `local`, for code that is not expanded, such as a log's mapping."""
     known = {START, DONE, STOPPED, *(other.label for other in layout.locations)}
-    live = local_queries(slot.attribute for slot in location.slots)
+    live = dict(location.queries)
 
     def at(_frame: object, *labels: str) -> bool:
         if unknown := sorted({*labels} - known):

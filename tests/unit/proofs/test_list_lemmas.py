@@ -76,3 +76,11 @@ def test_the_lemmas_for_one_size_can_be_pasted(target: str, claim: str, text: st
 
 def test_local_names_the_innermost_helper_and_loop() -> None:
     assert run(["check", f"{SPECS}/loops.py::Nested", "--cross-check", "all"]) == 0
+
+
+@pytest.mark.parametrize("name", ["UnsavedParameter", "UnsavedPosition"])
+def test_a_variable_that_is_not_saved_still_hides_an_outer_one(
+    name: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert run(["check", f"{SPECS}/loops.py::{name}", "--engine", "python"]) == 75
+    assert "is not live" in capsys.readouterr().out

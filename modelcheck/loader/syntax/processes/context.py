@@ -44,6 +44,17 @@ class Scope:
     """In a `@contextmanager`, what runs in place of its `yield`."""
     kept: Literal["loop", "try"] | None = None
     """Whether it is within a kept statement, and whether one of those may catch."""
+    loops: tuple[Slot, ...] = ()
+    """The positions of the enclosing `for`s."""
+    unsaved: tuple[tuple[str, int], ...] = ()
+    """The callers' variables that were replaced by their values, each with its depth."""
+
+    def hides(self, slot: Slot) -> bool:
+        """Return whether an inner variable, which a frame may lack, has the name of `slot`."""
+        if slot.loop:
+            innermost = {x.name: x for x in self.loops}.get(slot.name, slot)
+            return (innermost.loop, innermost.depth) != (slot.loop, slot.depth)
+        return any(name == slot.name and 0 < slot.depth < depth for name, depth in self.unsaved)
 
 
 class Flattener(ABC):
@@ -61,6 +72,8 @@ class Flattener(ABC):
         owner, definition = self.cls.processes[name]
         self.function = Function(cast("ast.FunctionDef", definition), owner.editor, owner)
         self.line = definition.lineno if owner.editor is self.editor else self.cls.node.lineno
+        self.scopes: dict[tuple[Site, ...], Scope] = {}
+        """That of each `yield`, by its chain."""
         self.helpers: dict[Function, None] = {}
         self.generators: set[ast.FunctionDef] = set()
         self.options = {x.arg for x in generators.decorator_call(definition, owner.editor).keywords}

@@ -138,6 +138,7 @@ class FlatProcess(Flattener):
             self.editor.reject(node, "a label must be a string", hint, InvalidLabel)
         label = vars(node)["text"]
         chain = (*scope.chain, vars(node)["site"])
+        self.scopes[chain] = scope
         suspension = flat.Suspend(node.lineno, label, chain, hoister.evaluate(value))
         return [*self.block(hoister.code, scope), suspension]
 

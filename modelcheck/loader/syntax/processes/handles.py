@@ -6,7 +6,8 @@ import ast
 from collections.abc import Callable, Iterator, Sequence
 from typing import cast
 
-from modelcheck.lang.processes import DONE, STOPPED, Cancelled, local_queries
+from modelcheck.ir.values import local_query
+from modelcheck.lang.processes import DONE, STOPPED, Cancelled
 from modelcheck.loader.errors.processes import InvalidLabel, InvalidLocal, InvalidProcessUse
 from modelcheck.loader.syntax.processes import control_flow as flow
 from modelcheck.loader.syntax.processes import generators
@@ -28,7 +29,7 @@ def known_labels(versions: Sequence[FlatProcess]) -> list[str]:
 def known_locals(versions: Sequence[FlatProcess]) -> list[str]:
     own = {x for it in versions for x in generators.assigned_names(it.function.node)}
     slots = (x for it in versions for x in it.slots.values() if x.depth or x.loop)
-    return sorted(own.union(local_queries(slot.attribute for slot in slots)))
+    return sorted(own.union(filter(None, (local_query(slot.attribute)[0] for slot in slots))))
 
 
 def thrown_exceptions(process: FlatProcess) -> dict[str, Thrown]:

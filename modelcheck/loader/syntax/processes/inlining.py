@@ -72,7 +72,9 @@ def inline_body(
         process.annotations.setdefault(renamed[local], annotation)
         process.sources[renamed[local]].append(annotation)
     _record_sources(process, code)
-    _forward_paths(process, code, scope)
+    unsaved = {"self", process.identifier, *_forward_paths(process, code, scope)}
+    replaced = (*aliases, *(x for x in renamed if renamed[x] in unsaved))
+    scope = replace(scope, unsaved=(*scope.unsaved, *((x, len(scope.chain)) for x in replaced)))
     _guard_own_ends(process, code)
     if function.node in process.generators and _may_see_stop_iteration(process, code, scope):
         convert = "except $StopIteration: raise $RuntimeError('generator raised StopIteration')"
@@ -132,8 +134,9 @@ def _receivers(code: ast.AST) -> set[str]:
     return {root.id for root in roots if isinstance(root, ast.Name)}
 
 
-def _forward_paths(process: Flattener, code: ast.Module, scope: Scope) -> None:
-    """Replace a local such as `lock = self.locks[k]` by that path: a reference is not compiled."""
+def _forward_paths(process: Flattener, code: ast.Module, scope: Scope) -> list[str]:
+    """Replace locals such as `lock = self.locks[k]`, which do not compile; return their names."""
+    forwarded: list[str] = []
     receivers = _receivers(code) & process.single_stores
     for _, query in process.objects.code if receivers else ():
         match query:
@@ -152,8 +155,10 @@ def _forward_paths(process: Flattener, code: ast.Module, scope: Scope) -> None:
                         path = hoister.pin(path, is_owner=True)
                         paths = {x: _in_place_of(process, x, path) for x in uses}
                         substitute(code, {**paths, node: hoister.code})
+                        forwarded.append(name)
                 case _:
                     pass
+    return forwarded
 
 
 def _record_sources(process: Flattener, code: ast.AST) -> None:

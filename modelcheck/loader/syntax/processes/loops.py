@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Collection
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final, Literal
 
 from modelcheck.lang.processes import Slot
@@ -88,7 +88,8 @@ def flatten_for(process: Flattener, node: ast.For, scope: Scope) -> list[ast.stm
     loop = editor.statement(line, f"while {test}: {advance}", *parts, node.target)
     if not isinstance(node.target, ast.Name):  # unpacking may raise
         loop.body[:1] = process.block(loop.body[:1], scope)
-    loop.body += process.block(node.body, scope)
+    inner = replace(scope, loops=(*scope.loops, process.slots[state]))
+    loop.body += process.block(node.body, inner)
     loop.orelse = process.block(node.orelse, scope)
     vars(loop)["checks"] = checks
     return [*process.block([*hoister.code, *editor.statements(line, setup, *parts)], scope), loop]

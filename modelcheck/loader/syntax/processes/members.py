@@ -12,12 +12,12 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterable, Iterator, Mapping
-from functools import cached_property
 from typing import Final, NamedTuple, cast
 from zlib import crc32
 
 from modelcheck.ir.processes import frame_name, label_identifier
-from modelcheck.lang.processes import DONE, FAULTS, START, STOPPED, Site, Slot, local_queries
+from modelcheck.ir.values import local_query
+from modelcheck.lang.processes import DONE, FAULTS, START, STOPPED, Site, Slot
 from modelcheck.loader.errors.loading import InvalidDecoratorArguments
 from modelcheck.loader.errors.processes import InvalidLabel
 from modelcheck.loader.syntax.processes import control_flow as flow
@@ -61,6 +61,8 @@ class _Frame(NamedTuple):
     chain: tuple[Site, ...] = ()
     throws: Mapping[str, flow.Node] = {}
     name: str = ""
+    queries: Mapping[str, str] = {}
+    """The saved local for each name that `local` can read."""
 
 
 class ProcessEmitter:
@@ -155,7 +157,11 @@ class ProcessEmitter:
 
     def _add_frame(self, key: flow.Node, frame: _Frame) -> None:
         name = self.editor.fresh(frame_name(self.name, frame.label), "__")
-        self._frames[key] = frame._replace(name=name)
+        slots, scopes = self.process.slots, self.process.scopes
+        visible = (x for x in frame.saved if not scopes[frame.chain].hides(slots[x]))
+        named = sorted(((*local_query(slots[x].attribute), x) for x in visible), key=lambda x: x[1])
+        queries = {query: saved for query, _, saved in named if query}  # the innermost is last
+        self._frames[key] = frame._replace(name=name, queries=queries)
 
     def _test(self, value: str, frames: Iterable[_Frame]) -> str:
         names = [frame.name for frame in frames]
@@ -200,7 +206,8 @@ class ProcessEmitter:
             action = action_name(self.name, frame.label) if frame.resume else None
             slots = tuple(process.slots[x] for x in frame.saved)
             flags = frame.label in self._unfair, node in self.graph.idle
-            details = ", ".join(map(_template, (action, frame.chain, slots, *flags)))
+            queries = tuple((x, process.slots[y].attribute) for x, y in frame.queries.items())
+            details = ", ".join(map(_template, (action, frame.chain, slots, *flags, queries)))
             locations += f"$Location({literal(frame.label)}, {frame.name}, {details}), "
         own = [x for x in process.helpers if x.owner in process.cls.mro]
         others = tuple(
@@ -259,19 +266,13 @@ class ProcessEmitter:
         test = self._test(self._place, (x for x in frames if not (has_ended and x.resume)))
         return self._query(["at", label], " -> $bool", f"return {test}")
 
-    @cached_property
-    def _local_queries(self) -> list[tuple[_Frame, dict[str, str]]]:
-        slots, frames = self.process.slots, self._frames.values()
-        return [(it, local_queries(slots[x].attribute for x in it.saved)) for it in frames]
-
     def _local(self, name: str) -> ast.FunctionDef:
-        lines = [f"{self._frame} = {self._place}"]
+        lines, slots = [f"{self._frame} = {self._place}"], self.process.slots
         lines += (
             f"if {self._test(self._frame, [frame])}: "
-            f"return {self._checks.get(saved, '')}({self._frame}.{attribute})"
-            for frame, attributes in self._local_queries
-            for saved in frame.saved
-            if (attribute := self.process.slots[saved].attribute) == attributes.get(name)
+            f"return {self._checks.get(saved, '')}({self._frame}.{slots[saved].attribute})"
+            for frame in self._frames.values()
+            if (saved := frame.queries.get(name))
         )
         returns = "" if lines[1:] else self._expected_type(name)
         message = (

@@ -72,3 +72,37 @@ class Nested(Spec):
         n, k = self.worker.local("helper n", int), self.worker.local("helper k", int)
         seen = (self.worker.local("n", int), n, self.worker.local("for k", int))
         return seen == ((1, 3, k + 1) if self.worker.at("inner") else (1, 2, k // 10))
+
+
+class UnsavedParameter(Spec):
+    total: int = 0
+
+    def inner(self, n: int) -> Steps:
+        yield "inner"
+        self.total = n
+
+    def outer(self, me: int) -> Steps:
+        n = self.total
+        yield from self.inner(me)
+        self.total = n
+
+    @process([7])
+    def worker(self, me: int) -> Steps:
+        yield from self.outer(me)
+
+    @invariant
+    def reads_outer(self) -> bool:
+        return not self.worker[7].at("inner") or self.worker[7].local("helper n", int) == 0
+
+
+class UnsavedPosition(Spec):
+    @process
+    def worker(self) -> Steps:
+        for _ in range(2):
+            for _ in range(5, 7):
+                yield "inner"
+                break
+
+    @invariant
+    def reads_outer(self) -> bool:
+        return not self.worker.at("inner") or self.worker.local("for _", int) < 5
