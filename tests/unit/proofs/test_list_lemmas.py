@@ -14,6 +14,7 @@ from modelcheck.proofs.prove.added_lemmas import add_lemmas
 from modelcheck.proofs.prove.induction import InductionProver
 from modelcheck.proofs.prove.inference import prove_with_inferred_lemmas
 from modelcheck.proofs.prove.lemma_trials import LemmaTrials, Trial
+from modelcheck.proofs.prove.lists.candidates import ListLemmas
 from modelcheck.proofs.prove.lists.search import try_list_lemmas
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.runner.spec_loading import prepare_single_spec
@@ -84,3 +85,13 @@ def test_a_variable_that_is_not_saved_still_hides_an_outer_one(
 ) -> None:
     assert run(["check", f"{SPECS}/loops.py::{name}", "--engine", "python"]) == 75
     assert "is not live" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    "name", ["DequeOrInt", "TwoTuples", "KeywordKey", "SingletonKey", "Unassigned"]
+)
+def test_the_candidates_compile_beside_unusual_types(name: str) -> None:
+    spec = prepare_single_spec(f"{SPECS}/unusual_types.py::{name}", ())
+    lemmas = ListLemmas(spec, 60, Deadline.after(3600)).mine(1, ())
+    assert "len(self.log) <= self.n" in [lemma.condition for lemma in lemmas]
+    add_lemmas(spec, [lemma.method for lemma in lemmas])

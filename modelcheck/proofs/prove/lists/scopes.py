@@ -23,13 +23,14 @@ from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Constant, Local
 from modelcheck.ir.module import Bind
 from modelcheck.ir.processes import local_class_name
-from modelcheck.ir.type_relations import nested_types
+from modelcheck.ir.type_relations import is_unassigned, nested_types
 from modelcheck.ir.values import Atom, format_selector, is_tuple
 from modelcheck.limits import Deadline
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.prove.ranks.samples import snapshot
 from modelcheck.proofs.prove.state_sampling import walk
 from modelcheck.proofs.strengthening.process_queries import frames_by_label, label_tests, query_text
+from modelcheck.proofs.strengthening.separation import set_bits
 from modelcheck.runner.spec_loading import PreparedSpec
 
 Row: TypeAlias = dict[str, Any]
@@ -134,12 +135,15 @@ class Scope:
                 for name, type_ in fields:
                     path = f'["{name}"]' if ty.is_dict_record(term.type) else format_selector(name)
                     inner.append(Term(f"{term}{path}", type_, term.guards))
+            case ty.UnionType(options) if any(map(is_unassigned, options)):
+                return  # no lemma can test whether a local is assigned
             case ty.UnionType(options):
                 present = [option for option in options if option != ty.NONE]
-                for option in present:
-                    name = local_class_name(option)
+                names = [*map(local_class_name, present)]
+                for option, name in zip(present, names, strict=True):
                     test = f"isinstance({term}, {name})" if present[1:] else f"{term} is not None"
-                    inner.append(Term(term.text, option, (*term.guards, test)))
+                    if not present[1:] or (name != "object" and names.count(name) == 1):
+                        inner.append(Term(term.text, option, (*term.guards, test)))
             case ty.MapType(key_type, value_type):
                 for key in values_of(key_type, keys):
                     guards = (*term.guards, *key.guards)
@@ -175,12 +179,8 @@ class Scope:
                         bound.append(Term(f"{term}[{name}]", term.type.value))
                 case _:
                     continue
-            rows = _bind(
-                self.rows,
-                name,
-                f"{items} if {' and '.join(term.guards) or 1} else ()",
-                self.max_rows,
-            )
+            exists = self.where(*term.guards, f"len({term}) > 0")
+            rows = _bind([self.rows[at] for at in set_bits(exists)], name, items, self.max_rows)
             loops = (*self.loops, *term.guards, f"for {name} in {items}")
             inner = replace(
                 self, rows=rows, loops=loops, bound=(*self.bound, *bound), variable=name
@@ -195,8 +195,9 @@ def values_of(type_: ty.Type, keys: Sequence[Term]) -> list[Term]:
     if not isinstance(type_, ty.RecordType):
         return [key for key in keys if key.type == type_]
     name = "" if is_tuple(type_.name) else type_.name
+    comma = "," * (not name and len(type_.fields) == 1)
     return [
-        Term(f"{name}({', '.join(map(str, parts))})", type_, guards_of(parts))
+        Term(f"{name}({', '.join(map(str, parts))}{comma})", type_, guards_of(parts))
         for parts in product(*(values_of(part, keys) for _, part in type_.fields))
     ]
 
