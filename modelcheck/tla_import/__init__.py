@@ -1,0 +1,1 @@
+"""`mc import`: translate a TLA+ model to a Python spec."""

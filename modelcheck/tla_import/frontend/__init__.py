@@ -1,0 +1,1 @@
+"""Parse TLA+ modules and a TLC configuration, and resolve their names."""

@@ -1,0 +1,1 @@
+"""Translate a resolved TLA+ model to Python syntax trees."""
