@@ -32,8 +32,8 @@ Each call has its own copy of the operator's body, whose parameters are bound to
 from __future__ import annotations
 
 from collections.abc import Hashable, Mapping
-from dataclasses import dataclass
-from typing import Literal
+from dataclasses import dataclass, field
+from typing import Any, Literal
 
 from modelcheck.source.span import Span
 
@@ -75,6 +75,8 @@ class Node:
     target: Binding | None = None
     comment: str = ""
     """The comment on an item of a bulleted list."""
+    memo: dict[object, Any] = field(default_factory=dict, init=False)
+    """The results of analyses, each of its own type: subtrees are shared."""
 
 
 @dataclass(frozen=True)

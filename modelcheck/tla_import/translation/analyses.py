@@ -1,0 +1,207 @@
+"""Syntactic analyses of resolved TLA+: levels, free names and strictness."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterable
+from functools import wraps
+from typing import Final, TypeVar
+
+from modelcheck.tla_import.tree import Binding, Node
+
+_T = TypeVar("_T")
+
+_TEMPORAL: Final = frozenset({"always", "eventually", "leads_to", "WF", "SF"})
+_SYMBOLIC_SETS: Final = frozenset(
+    {"Nat", "Int", "STRING", "Seq", "SUBSET", "function_set", "record_set", "product"}
+)
+_TOTAL: Final = frozenset(
+    {"literal", "model_value", "variable", "ref", "call", "prime", "set", "tuple", "record", "not"}
+    | {"and", "or", "implies", "if", "function", "map", "filter", "forall", "exists", ":>"}
+)
+_TOTAL_ON_ONE_KIND: Final = frozenset(
+    {"=", "in", "<", "<=", ">", ">=", "+", "-", "*", "..", "negate", "union", "intersect"}
+    | {"difference", "subseteq", "Cardinality", "DOMAIN", "Len", "Append", "concat"}
+)
+
+
+def memoised(analysis: Callable[[Node], _T]) -> Callable[[Node], _T]:
+    @wraps(analysis)
+    def lookup(node: Node) -> _T:
+        if analysis not in node.memo:
+            node.memo[analysis] = analysis(node)
+        return node.memo[analysis]
+
+    return lookup
+
+
+def make(op: str, *args: Node) -> Node:
+    return Node(op, args[0].span, args)
+
+
+def is_global(binding: Binding) -> bool:
+    return binding.kind in {"constant", "definition"}
+
+
+def is_recursive(node: Node) -> bool:
+    return node.op == "call" and node.target in free_names(node.args[0])
+
+
+@memoised
+def definition(node: Node) -> Node | None:
+    """Return what a name, a call or a derived operator stands for; `None` for any other node."""
+    match node.op, node.args:
+        case "ref", _:
+            return node.target.value if node.target else None
+        case "call", (body,):
+            return None if is_recursive(node) else body
+        case "UNCHANGED", (operand,):
+            parts = tuple(make("=", make("prime", part), part) for part in components(operand))
+            return Node("and", node.span, parts)
+        case "[A]_v", (action, subscript):
+            return make("or", action, make("UNCHANGED", subscript))
+        case "<<A>>_v", (action, subscript):
+            return make("and", action, make("not", make("UNCHANGED", subscript)))
+        case _:
+            return None
+
+
+@memoised
+def fairness_formula(node: Node) -> Node:
+    """Return the definition of a WF or SF node, by ENABLED."""
+    step = make("<<A>>_v", *node.args)
+    outer, inner = ("always", "eventually") if node.op == "WF" else ("eventually", "always")
+    disabled = make(outer, make(inner, make("not", make("ENABLED", step))))
+    return make("or", disabled, make("always", make("eventually", step)))
+
+
+def unfolded(node: Node) -> Node:
+    """Return the first node below any names and calls."""
+    while node.op in {"ref", "call"} and (body := definition(node)):
+        node = body
+    return node
+
+
+def components(node: Node, op: str = "tuple") -> list[Node]:
+    """Return the leaves of nested applications of `op`."""
+    inner = unfolded(node)
+    return [leaf for arg in inner.args for leaf in components(arg, op)] if inner.op == op else [node]
+
+
+def literal(node: Node) -> int | str | None:
+    """Return the value of a literal.  A global name is none, since `-p` can change it."""
+    while node.op == "ref" and node.target and node.target.value and not is_global(node.target):
+        node = node.target.value
+    return node.value if node.op == "literal" else None
+
+
+def children(node: Node) -> tuple[Node, ...]:
+    if node.op != "call" and (body := definition(node)):
+        return (body,)
+    return (*node.args, *(binder.initial for binder in node.binders if binder.initial))
+
+
+def union(sets: Iterable[Iterable[_T]]) -> frozenset[_T]:
+    return frozenset(item for items in sets for item in items)
+
+
+@memoised
+def free_names(node: Node) -> frozenset[Binding]:
+    """Return the free names that have no value, and the enclosing operators that it repeats."""
+    names = union(map(free_names, children(node)))
+    if node.target and node.op != "call" and not node.target.value:
+        return names | {node.target}
+    return names - {node.target} - union((binder, *binder.parts) for binder in node.binders)
+
+
+@memoised
+def reads(node: Node) -> frozenset[str]:
+    """Return the variables that occur unprimed."""
+    if node.op == "variable":
+        return frozenset({str(node.value)})
+    return frozenset() if node.op == "prime" else union(map(reads, children(node)))
+
+
+@memoised
+def primes(node: Node) -> frozenset[str]:
+    """Return the variables that occur primed."""
+    if node.op == "prime":
+        return reads(node.args[0])
+    return frozenset() if node.op == "ENABLED" else union(map(primes, children(node)))
+
+
+def is_constant(node: Node) -> bool:
+    """Check that the value is the same in every state, given the values of its bound names."""
+    is_in_recursion = any(name.kind != "bound" for name in free_names(node))
+    return not (reads(node) or primes(node) or is_in_recursion)
+
+
+@memoised
+def is_temporal(node: Node) -> bool:
+    return node.op in _TEMPORAL or any(map(is_temporal, children(node)))
+
+
+@memoised
+def is_symbolic(node: Node) -> bool:
+    """Check whether a set may be infinite or huge, so that membership is tested by structure."""
+    node = unfolded(node)
+    match node.op:
+        case "union" | "intersect" | "difference" | "if":
+            return any(map(is_symbolic, node.args))
+        case "filter":
+            return is_symbolic(node.args[0])
+        case "UNION":
+            family = unfolded(node.args[0])
+            members = {"set": family.args, "map": family.args[-1:]}.get(family.op, ())
+            return any(map(is_symbolic, members))
+        case _:
+            return node.op in _SYMBOLIC_SETS
+
+
+@memoised
+def signature(node: Node) -> Hashable:
+    """Return a key that two nodes share only if they are equal in every state."""
+    node = unfolded(node)
+    if node.binders or node.target:
+        return node.target if node.op == "ref" else node
+    return node.op, repr(node.value), node.fields, tuple(map(signature, node.args))
+
+
+def strict_operands(node: Node) -> tuple[Node, ...]:
+    """Return the children that every evaluation evaluates, in the same state and scope."""
+    if node.op in {"prime", "ENABLED", "UNCHANGED", *_TEMPORAL}:
+        return ()
+    if node.op in {"in", "subseteq"} and is_symbolic(node.args[1]):
+        return node.args[:1]
+    if node.op in {"except", "fold"}:
+        return node.args[0], node.args[2 if node.op == "except" else 1]
+    if node.op in {"and", "or", "implies", "if"} or (node.binders and node.op != "call"):
+        return node.args[:1]
+    return children(node)
+
+
+@memoised
+def strict_names(node: Node) -> frozenset[Binding]:
+    """Return the local names that an evaluation needs, provided that EXCEPT finds its keys."""
+    if node.target and is_global(node.target):
+        return frozenset()
+    names = union(map(strict_names, node.args if node.op == "except" else strict_operands(node)))
+    if node.op == "if":
+        names |= strict_names(node.args[1]) & strict_names(node.args[2])
+    return names | {node.target} if node.target else names
+
+
+def can_raise(node: Node, is_known: Callable[[Node], bool], is_pure: Callable[[Node], bool]) -> bool:
+    """Check for a partial operation outside the `is_known` nodes.
+
+    `is_pure` says whether all values of an operand are of one kind.
+    """
+    pending, seen = [node], {node}
+    while pending:
+        if is_known(node := pending.pop()):
+            continue
+        is_total = node.op in _TOTAL_ON_ONE_KIND and all(map(is_pure, node.args))
+        if not is_total and node.op not in _TOTAL:
+            return True
+        pending += set(children(node)) - seen
+        seen.update(children(node))
+    return False

@@ -1,0 +1,256 @@
+"""Declare the Python types of inferred values: sorts, enums, dataclasses and annotations."""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from modelcheck.tla_import.translation import syntax as py
+from modelcheck.tla_import.translation.analyses import unfolded, union
+from modelcheck.tla_import.translation.inference import (
+    FUNCTIONS,
+    Inference,
+    Shape,
+    Type,
+    element_type,
+    item_type,
+    key_type,
+    of_kind,
+    tuple_types,
+)
+from modelcheck.tla_import.translation.output import (
+    TYPE_NAMES,
+    Definition,
+    Output,
+    class_def,
+    function_def,
+)
+from modelcheck.tla_import.tree import Binding, Model, Node
+
+_NULL_LIKE: Final = re.compile(r"(?i:nil|null|none|default|undef|bot|empty|no_)|[Nn]ot?[A-Z]")
+_MAX_DEPTH: Final = 8
+
+
+def model_values(node: Node) -> frozenset[str]:
+    """Return the elements of a literal set of model values; none for any other node."""
+    node = unfolded(node)
+    items = [unfolded(item) for item in node.args]
+    is_literal = node.op == "set" and all(item.op == "model_value" for item in items)
+    return frozenset(str(item.value) for item in items if is_literal)
+
+
+class Declarations:
+    """The Python class of each shape.  A class is given as its name or symbol."""
+
+    def __init__(self, model: Model, inference: Inference, output: Output) -> None:
+        self._model, self._inference, self._output = model, inference, output
+        self.sorts: dict[frozenset[str], Definition] = {}
+        self.symmetric = set(map(model_values, model.symmetric_sets))
+        self.positions: dict[str, tuple[str, int] | None] = {}
+        self.values: dict[str, ast.expr] = {}
+        self.attributes: dict[str, str] = {}
+        self._ordered: set[Shape] = set()
+        self._classes: dict[Shape, Definition] = {}
+        self._aliases: dict[tuple[Shape, ...], Definition] = {}
+        self._hints: dict[Shape, str] = {}
+        for name in sorted(union(inference.records)):
+            taken = self.attributes.values()
+            self.attributes[name] = py.fresh_name(py.snake_case(name), taken, TYPE_NAMES)
+        for name in model.variables:
+            for shape, hint in self._nested(inference.type_of(name), name, set()):
+                self._hints.setdefault(shape, hint)
+        sets = [(name, model_values(name.value)) for name in inference.globals if name.value]
+        sets.sort(key=lambda x: (x[1] not in self.symmetric, -len(x[1]), x[0].kind != "constant"))
+        for binding, names in sets:
+            is_sort = binding.kind == "constant" or names in self.symmetric
+            if names and is_sort and names.isdisjoint(self.values):
+                self._declare_sort(binding, names)
+        for shape in of_kind(inference.atoms.values(), "model_value"):
+            if shape.name not in self.values:
+                self._declare_enum(shape)
+
+    def _nested(self, type_: Type, hint: str, seen: set[Shape]) -> Iterator[tuple[Shape, str]]:
+        """Yield the shapes inside a type, each with the name of the nearest field."""
+        for shape in sorted(type_ - seen, key=lambda shape: shape.number):
+            seen.add(shape)
+            yield shape, hint
+            for key, cell in ((None, shape.keys), *shape.parts.items()):
+                inner = key if isinstance(key, str) else hint
+                yield from self._nested(frozenset(cell.shapes), inner, seen)
+
+    def _declare_sort(self, binding: Binding, names: frozenset[str]) -> None:
+        sort = self.sorts[names] = self._output.declare(binding.name, "sort", binding.span)
+        ordered = sorted(names, key=self._model.model_values.index)
+        text = py.docstring(binding.comment or f"The model values {', '.join(ordered)}.")
+        sort.body = [class_def(sort, f"Ordered, size={len(names)}", text)]
+        for position, name in enumerate(ordered):
+            element = self._output.declare(name.upper(), "type")
+            template = "_0: Final = tuple(_1)[_2]"
+            element.body = [py.stmt(template, element.reference, sort.reference, position)]
+            self.values[name], self.positions[name] = element.reference, (sort.symbol, position)
+
+    def _declare_enum(self, shape: Shape) -> None:
+        """Declare the model values that meet this one, and belong to no sort."""
+        group = {member.name for member in self._inference.group(shape)} - set(self.values)
+        names = [name for name in self._model.model_values if name in group]
+        for name in [name for name in names if len(names) == 1 or _NULL_LIKE.match(name)][:1]:
+            self.values[name], self.positions[name] = py.constant(None), None
+            names.remove(name)
+        enum = self._output.declare(py.camel_case(self._hints.get(shape, "ModelValue")), "sort")
+        members: list[str] = []
+        for position, name in enumerate(names):
+            members.append(py.fresh_name(py.snake_case(name).upper(), members, py.BUILTINS))
+            self.values[name] = py.attribute(enum.reference, members[-1])
+            self.positions[name] = enum.symbol, position
+        enum.body = [class_def(enum, "Enum", [py.stmt("_0 = auto()", py.name(x)) for x in members])]
+
+    def require_order(self, type_: Type) -> None:
+        """Keep the sorts inside a type from being symmetric."""
+        self._ordered.update(shape for shape, _ in self._nested(type_, "", set()))
+
+    def declare_symmetry(self) -> None:
+        """Make the sorts of SYMMETRY symmetric, unless the spec tells their elements apart."""
+        used = {definition.symbol for definition in self._output.used()}
+        named = {name for name, value in self.values.items() if ast.unparse(value) in used}
+        named.update(str(shape.name) for shape in of_kind(self._ordered, "model_value"))
+        for node in self._model.symmetric_sets:
+            sort = self.sorts.get(names := model_values(node))
+            if sort and names.isdisjoint(named) and isinstance(sort.body[0], ast.ClassDef):
+                sort.body[0].bases = [py.name("Symmetric")]
+            else:
+                self._output.notes.append(
+                    f"The SYMMETRY of {node.target.name if node.target else 'a set'} is not used, "
+                    "since a constant or a CHOOSE may tell its elements apart: expect more states "
+                    "than in TLC."
+                )
+
+    def class_of(self, shape: Shape) -> str:
+        if shape.kind == "model_value":
+            position = self.positions[str(shape.name)]
+            return position[0] if position else "None"
+        if shape.kind not in FUNCTIONS:
+            return "frozenset" if shape.kind == "set" else shape.kind
+        representation = self._inference.representation(shape)
+        if representation == "record":
+            return (self._classes.get(shape) or self._declare_record(shape)).symbol
+        return "Map" if representation == "map" else "tuple"
+
+    def classes(self, type_: Iterable[Shape]) -> list[str]:
+        found = dict.fromkeys(map(self.class_of, sorted(type_, key=lambda shape: shape.number)))
+        return sorted(found, key=lambda name: name == "None")
+
+    def _declare_record(self, shape: Shape) -> Definition:
+        record = self._classes[shape] = self._output.declare(self._record_name(shape), "type")
+        fields = [
+            py.stmt(
+                "_0: _1",
+                py.name(self.attributes[key]),
+                self.annotation(item_type([shape], key), record.wish + py.camel_case(key)),
+            )
+            for key in map(str, shape.parts)
+        ]
+        node = class_def(record, "", fields)
+        node.decorator_list = [py.expr("dataclass(frozen=True)")]
+        record.body = [node]
+        return record
+
+    def _record_name(self, shape: Shape) -> str:
+        """Name a record after its tag, the definition of its set, or the place that holds it."""
+        hint = py.camel_case(re.sub(r"(?<=\w[^su])s$", "", self._hints.get(shape, "")))
+        for key in shape.parts:
+            tags = of_kind(type_ := item_type([shape], key), "str", "model_value")
+            is_tag = re.search(r"(?i)(type|kind|tag|op)$", str(key))
+            if is_tag and len(tags) == len(type_) and len(tags) in {1, 2}:
+                name = "Or".join(py.camel_case(tag.name or "") for tag in tags)
+                return name if name[:1].isalpha() else (hint or "Record") + name
+        for binding in self._inference.globals:
+            value = binding.value
+            if value and value.op == "record_set" and {*value.fields} == {*shape.parts}:
+                return py.camel_case(binding.name)
+        return hint or py.camel_case("_".join(map(str, [*shape.parts][:3])))
+
+    def annotation(self, type_: Type, hint: str = "", dicts: int = 0, depth: int = 0) -> ast.expr:
+        """Spell a type.  With a hint, strings are a `Literal`; the outer `dicts` Maps are dicts."""
+        if depth > _MAX_DEPTH:  # a recursive type
+            return py.name("Any")
+
+        def inner(part: Type, name: str = hint, dicts: int = 0) -> ast.expr:
+            is_recursive = part >= type_
+            return py.name("Any") if is_recursive else self.annotation(part, name, dicts, depth + 1)
+
+        members: list[ast.expr] = []
+        for class_ in self.classes(type_):
+            shapes = [shape for shape in type_ if self.class_of(shape) == class_]
+            if class_ == "frozenset":
+                members.append(py.expr("frozenset[_0]", inner(element_type(shapes))))
+            elif class_ == "Map":
+                key = inner(key_type(shapes), hint and f"{hint}Key")
+                item = inner(item_type(shapes), dicts=dicts - 1)
+                members.append(py.expr("dict[_0, _1]" if dicts > 0 else "Map[_0, _1]", key, item))
+            elif class_ == "tuple" and {*map(self._inference.representation, shapes)} == {"tuple"}:
+                rows = tuple_types(shapes)
+                members += (py.expr("tuple[_0]", py.tuple_of(map(inner, row))) for row in rows)
+            elif class_ == "tuple":
+                members.append(py.expr("tuple[_0, ...]", inner(item_type(shapes))))
+            elif class_ == "str" and hint and all(shape.name is not None for shape in shapes):
+                members.append(self._literal(tuple(of_kind(shapes, "str")), hint))
+            else:
+                members.append(py.name(class_))
+        return py.alternatives(members or [py.name("int")])  # any type will do for no values
+
+    def _literal(self, strings: tuple[Shape, ...], hint: str) -> ast.expr:
+        if len(strings) == 1:
+            return py.expr("Literal[_0]", strings[0].name)
+        if strings not in self._aliases:
+            alias = self._aliases[strings] = self._output.declare(py.camel_case(hint), "type")
+            items = py.tuple_of(py.constant(shape.name) for shape in strings)
+            alias.body = [py.stmt("_0: TypeAlias = Literal[_1]", alias.reference, items)]
+        return self._aliases[strings].reference
+
+    def annotate_functions(self) -> None:
+        for definition in self._output.used():
+            node = definition.body[-1]
+            if isinstance(node, ast.FunctionDef) and definition.signatures:
+                *types, result = zip(*definition.signatures, strict=True)
+                node.returns = node.returns or self._common_annotation(result)
+                for parameter, copies in zip(node.args.args[::-1], types[::-1], strict=False):
+                    parameter.annotation = self._common_annotation(copies)
+
+    def _common_annotation(self, copies: tuple[Type, ...]) -> ast.expr:
+        """Return `Any` for a polymorphic helper: the compiler then infers the type at each call."""
+        merged = union(copies)
+        spelled = self.annotation(merged)
+        is_uniform = all(py.is_same(self.annotation(copy), spelled) for copy in set(copies))
+        is_complete = all(
+            (shape.kind != "set" or element_type(merged)) and (shape.kind != "tuple" or key_type(merged))
+            for shape in merged
+        )
+        return spelled if merged and is_uniform and is_complete else py.name("Any")
+
+    def instance_test(self, value: ast.expr, type_: Type, wanted: Iterable[str]) -> ast.expr:
+        """Test whether a value of this type has one of the wanted classes."""
+        have, wanted = self.classes(type_), set(wanted)
+        kept = [class_ for class_ in have if class_ in wanted]
+        if len(kept) in {0, len(have)}:
+            return py.constant(bool(kept))
+        if have == [*kept, "None"]:
+            return py.expr("_0 is not None", value)
+        names = [py.name(class_) for class_ in kept if class_ != "None"]
+        tests = [py.call("isinstance", value, py.alternatives(names))] if names else []
+        return py.junction("or", [py.expr("_0 is None", value)] * ("None" in kept) + tests)
+
+    def narrowed(self, value: ast.expr, type_: Type, wanted: Iterable[Shape], what: str) -> ast.expr:
+        """Return the value, and raise unless it has the class of a wanted shape."""
+        classes = self.classes(wanted)
+        test = self.instance_test(py.name("value"), type_, classes)
+        if py.is_literal(test, True):
+            return value
+        if py.is_literal(test, False):
+            return py.expr("fail(_0)", f"expected a value of kind {what}")
+        helper = self._output.declare(f"as_{what}", "global")
+        check = py.stmt("assert _0, _1", test, f"expected a value of kind {what}")
+        helper.body = [function_def(helper, ["value"], [check, py.stmt("return value")])]
+        helper.signatures = [[type_, frozenset(x for x in type_ if self.class_of(x) in classes)]]
+        return py.call(self._output.merged(helper).reference, value)

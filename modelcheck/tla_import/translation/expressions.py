@@ -1,0 +1,221 @@
+"""Translate TLA+ expressions to Python expressions whose values are immutable."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Final
+
+from modelcheck.tla_import.errors import refuse
+from modelcheck.tla_import.translation import syntax as py
+from modelcheck.tla_import.translation.analyses import definition, is_constant, unfolded
+from modelcheck.tla_import.translation.declarations import Declarations
+from modelcheck.tla_import.translation.functions import Functions
+from modelcheck.tla_import.translation.helpers import Helpers
+from modelcheck.tla_import.translation.inference import FUNCTIONS, Inference, Type, of_kind
+from modelcheck.tla_import.translation.output import Output
+from modelcheck.tla_import.translation.scope import SELF, Scope
+from modelcheck.tla_import.translation.sets import Sets
+from modelcheck.tla_import.translation.steps import Step, enabled_steps
+from modelcheck.tla_import.tree import Binding, Model, Node
+
+_ARITHMETIC: Final = {
+    **{op: f"_0 {op} _1" for op in ("<", "<=", ">", ">=", "+", "-", "*", "%")},
+    "div": "_0 // _1",
+    "^": "_0 ** _1",
+    "negate": "-_0",
+    "bit_and": "_0 & _1",
+    "bit_or": "_0 | _1",
+    "bit_xor": "_0 ^ _1",
+}
+_LEAST_RIGHT_OPERAND: Final = {"%": 1, "^": 0}
+
+
+def _kinds(type_: Type) -> set[str]:
+    """Return the kinds of value.  TLC compares different ones only if one is a model value."""
+    return {"function" if shape.kind in FUNCTIONS else shape.kind for shape in type_}
+
+
+class Translator:
+    """Logic, arithmetic and variables; it passes on sets, functions and definitions."""
+
+    def __init__(self, model: Model, inference: Inference, *, chooses_least: bool) -> None:
+        self.model, self.inference, self.output = model, inference, Output()
+        self.type_of = inference.type_of
+        self.types = Declarations(model, inference, self.output)
+        self.helpers, self.functions = Helpers(self), Functions(self)
+        self.sets = Sets(self, chooses_least=chooses_least)
+        self.fields = {x: self.output.declare(py.snake_case(x), "field") for x in model.variables}
+
+    def value(self, node: Node, scope: Scope) -> ast.expr:
+        if node.target:
+            return self.helpers.use(node, node.target, scope)
+        if body := definition(node):
+            return self.value(body, scope)
+        result = (
+            self._leaf(node, scope)
+            or self._logic(node, scope)
+            or self._arithmetic(node, scope)
+            or self.sets.value(node, scope)
+            or self.functions.value(node, scope)
+        )
+        return result or refuse(
+            node.span, "a temporal formula in this place", "list it under PROPERTY in the cfg"
+        )
+
+    def operand(self, node: Node, scope: Scope, *kinds: str) -> ast.expr:
+        """Translate an operand that is an error in TLC unless it is of one of these kinds."""
+        value, type_ = self.value(node, scope), self.type_of(node)
+        wanted = of_kind(type_, *kinds)
+        others = self.types.classes(type_.difference(wanted))
+        if not others or (wanted and others == ["None"] and kinds != ("bool",)):
+            return value  # Python raises for `None` too
+        return self.types.narrowed(value, type_, wanted, kinds[0])
+
+    def condition(self, node: Node, scope: Scope) -> ast.expr:
+        return self.operand(node, scope, "bool")
+
+    def field(self, variable: str, owner: str = "self") -> ast.expr:
+        return py.attribute(py.expr(owner), self.fields[variable].symbol)
+
+    def _leaf(self, node: Node, scope: Scope) -> ast.expr | None:
+        text = str(node.value)
+        match node.op:
+            case "literal":
+                return py.constant(node.value)
+            case "model_value":
+                return self.types.values[text]
+            case "fail":
+                return py.expr("fail(_0)", text)
+            case "variable":
+                place = self.field(text, scope.current.owner)
+                held = scope.current.elsewhere.get(text)
+                return held or self.functions.frozen(place, self.functions.dict_depth(text))
+            case "prime":
+                if not scope.next and not is_constant(node.args[0]):
+                    fix = "state a claim about steps as `[][A]_v`, under PROPERTY"
+                    refuse(node.span, "a prime where there is no next state", fix)
+                return self.value(node.args[0], scope.primed(scope.next or SELF))
+            case "ToString":
+                if _kinds(self.type_of(node.args[0])) != {"int"}:
+                    refuse(node.span, "ToString of anything but an integer", "use the value itself")
+                return py.call("str", self.value(node.args[0], scope))
+            case _:
+                return None
+
+    def _arithmetic(self, node: Node, scope: Scope) -> ast.expr | None:
+        if node.op not in _ARITHMETIC:
+            return None
+        operands = [self.operand(arg, scope, "int") for arg in node.args]
+        if node.op in _LEAST_RIGHT_OPERAND:
+            bound, right = _LEAST_RIGHT_OPERAND[node.op], unfolded(node.args[1])
+            is_valid = isinstance(right.value, int) and right.value >= bound
+            if not is_valid and right.op not in {"Len", "Cardinality"}:
+                operands[1] = py.expr("at_least(_0, _1)", bound, operands[1])
+        return py.expr(_ARITHMETIC[node.op], *operands)
+
+    def _logic(self, node: Node, scope: Scope) -> ast.expr | None:
+        tests = (self.condition(arg, scope) for arg in node.args)
+        match node.op:
+            case "and" | "or":
+                return py.junction(node.op, tests)
+            case "not":
+                return py.negation(*tests)
+            case "implies":
+                return py.junction("or", [py.negation(next(tests)), *tests])
+            case "equivalent":
+                return py.expr("_0 == _1", *tests)
+            case "if":
+                branches = (self.value(arg, scope) for arg in node.args[1:])
+                return py.expr("_1 if _0 else _2", next(tests), *branches)
+            case "=":
+                return self._equality(node, scope)
+            case "forall" | "exists":
+                inner = scope.nested()
+                loops = self.loops(node, inner)
+                return py.quantified(node.op, self.body(node, inner, is_test=True), loops)
+            case "ENABLED":
+                return self._enabled(enabled_steps(node), scope.hypothetical())
+            case _:
+                return None
+
+    def _equality(self, node: Node, scope: Scope) -> ast.expr:
+        types = [self.type_of(arg) for arg in node.args]
+        left, right = (
+            self.comparable(self.value(arg, scope), self.type_of(arg), other)
+            for arg, other in zip(node.args, types[::-1], strict=True)
+        )
+        is_safe = not any(self.helpers.can_raise(arg, scope) for arg in node.args)
+        if set(self.types.classes(types[0])).isdisjoint(self.types.classes(types[1])):
+            is_safe &= len(_kinds(types[0] | types[1]) - {"model_value"}) <= 1
+            return py.constant(False) if is_safe else py.call("never_equal", left, right)
+        if is_safe and py.is_same(left, right):
+            return py.constant(True)
+        if isinstance(left, ast.Constant):
+            left, right = right, left
+        match right:
+            case ast.Constant(None):
+                return py.expr("_0 is None", left)
+            case ast.Constant(bool(truth)) if _kinds(types[0] | types[1]) == {"bool"}:
+                return left if truth else py.negation(left)
+            case _:
+                return py.expr("_0 == _1", *self.functions.compared(left, right))
+
+    def comparable(self, value: ast.expr, type_: Type, other: Type) -> ast.expr:
+        """Return the value, and raise if TLC cannot compare it with any value of the other type."""
+        kinds = _kinds(other)
+        if not type_ or not kinds or "model_value" in kinds:
+            return value
+        wanted = [x for x in type_ if _kinds(frozenset({x})) <= {*kinds, "model_value"}]
+        return self.types.narrowed(value, type_, wanted, "_or_".join(sorted(kinds)))
+
+    def target(self, binder: Binding, scope: Scope) -> ast.expr:
+        """Bind a name, or a tuple of names, to new locals."""
+        if binder.parts and self.types.classes(self.type_of(binder)) == ["tuple"]:
+            return scope.bind(binder, py.tuple_of(map(scope.bind, binder.parts)))
+        return self.alias(binder, scope.fresh(binder.name), scope)
+
+    def alias(self, binder: Binding, value: ast.expr, scope: Scope) -> ast.expr:
+        for position, part in enumerate(binder.parts, 1):
+            scope.bind(part, self.functions.item(value, self.type_of(binder), py.constant(position)))
+        return scope.bind(binder, value)
+
+    def loop(self, binder: Binding, domain: Node, scope: Scope) -> ast.comprehension:
+        items = self.sets.elements(domain, scope)
+        return ast.comprehension(self.target(binder, scope), items, [], 0)
+
+    def loops(self, node: Node, scope: Scope) -> list[ast.comprehension]:
+        return [self.loop(*pair, scope) for pair in zip(node.binders, node.args, strict=False)]
+
+    def body(self, node: Node, scope: Scope, *, is_test: bool = False) -> ast.expr:
+        """Translate the last operand of a node whose names `scope` binds."""
+        body = node.args[-1]
+        if not all(map(self.type_of, node.binders)):
+            return py.constant(True) if is_test else py.expr("fail('the set is always empty')")
+        if is_test and _kinds(self.type_of(body)) != {"bool"}:
+            return self.condition(body, scope)
+        return self.helpers.nested_value(body, scope, f"{scope.title}_for_{node.binders[0].name}")
+
+    def _enabled(self, steps: Sequence[Step], scope: Scope) -> ast.expr:
+        """Test whether some path gets through the steps, substituting the assigned values."""
+        if not steps:
+            return py.constant(True)
+        step, *rest = steps
+        paths = (self._enabled([*branch, *rest], scope) for branch in step.branches)
+        if step.kind == "guard":
+            return py.junction("and", [self.condition(step.node, scope), self._enabled(rest, scope)])
+        if step.kind == "if":
+            test, (yes, no) = self.condition(step.node, scope), paths
+            return yes if py.is_same(yes, no) else py.expr("_1 if _0 else _2", test, yes, no)
+        if step.branches:
+            return py.junction("or", paths)
+        scope, loops = scope.nested(), list[ast.comprehension]()
+        if step.kind in {"bind", "pick"}:
+            binder = step.binder or Binding(step.variable, "bound", step.node.span)
+            loops.append(self.loop(binder, step.node, scope))
+        if any(step.variable in later.primes for later in rest):
+            value = loops[0].target if loops else self.value(step.node, scope)
+            scope = replace(scope, next=(scope.next or SELF).holding(step.variable, value))
+        body = self._enabled(rest, scope)
+        return py.quantified("exists", body, loops) if loops else body

@@ -1,0 +1,335 @@
+"""Translate functions, records, tuples and sequences, each in its inferred representation."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Sequence
+from itertools import groupby
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from modelcheck.tla_import.errors import refuse
+from modelcheck.tla_import.translation import syntax as py
+from modelcheck.tla_import.translation.analyses import (
+    components,
+    free_names,
+    is_constant,
+    literal,
+    signature,
+    unfolded,
+    union,
+)
+from modelcheck.tla_import.translation.declarations import model_values
+from modelcheck.tla_import.translation.inference import (
+    FUNCTIONS,
+    Shape,
+    Type,
+    item_type,
+    key_type,
+    of_kind,
+    starts_at_one,
+)
+from modelcheck.tla_import.translation.scope import Scope
+from modelcheck.tla_import.tree import Node
+
+if TYPE_CHECKING:
+    from modelcheck.tla_import.translation.expressions import Translator
+
+_MAX_DICT_DEPTH: Final = 2
+
+
+class Clause(NamedTuple):
+    """A clause of EXCEPT, with the rest of its path."""
+
+    node: Node
+    path: tuple[Node, ...]
+
+
+def except_clauses(node: Node) -> tuple[Node, list[Clause]]:
+    """Return the function that nested EXCEPTs change, and their clauses in order."""
+    clauses: list[Clause] = []
+    while node.op == "except":
+        clauses.insert(0, Clause(node, node.args[2:]))
+        node = node.args[0]
+    return node, clauses
+
+
+def by_key(clauses: Sequence[Clause]) -> list[tuple[Node, list[Clause]]]:
+    """Group adjacent clauses by their first key, and remove it from their paths."""
+    groups = ([*group] for _, group in groupby(clauses, lambda clause: signature(clause.path[0])))
+    return [(group[0].path[0], [Clause(x.node, x.path[1:]) for x in group]) for group in groups]
+
+
+class Functions:
+    """The translation of the operators on functions."""
+
+    def __init__(self, translator: Translator) -> None:
+        self._translator, self._types = translator, translator.types
+        self._places: dict[ast.expr, tuple[ast.expr, int]] = {}
+
+    def dict_depth(self, variable: str) -> int:
+        """Return how many levels of a field are dicts, which are updated in place."""
+        type_, depth = self._translator.type_of(variable), 0
+        while depth < _MAX_DICT_DEPTH and self._types.classes(type_) == ["Map"]:
+            type_, depth = item_type(type_), depth + 1
+        return depth
+
+    def frozen(self, place: ast.expr, dicts: int) -> ast.expr:
+        """Copy nested dicts to Maps.  `place` undoes this, for uses that need no copy."""
+        if dicts <= 0:
+            return place
+        template = "Map({key: Map(row) for key, row in _0.items()})" if dicts > 1 else "Map(_0)"
+        value = py.expr(template, place)
+        self._places[value] = place, dicts
+        return value
+
+    def place(self, value: ast.expr) -> tuple[ast.expr, int]:
+        return self._places.get(value, (value, 0))
+
+    def thawed(self, value: ast.expr, dicts: int) -> ast.expr:
+        """Copy nested Maps to new dicts."""
+        if dicts <= 0:
+            return value
+        match self._places.get(value, [py.unwrapped(value, "Map")])[0]:
+            case ast.DictComp(key, item, loops):
+                return ast.DictComp(key, self.thawed(item, dicts - 1), loops)
+            case ast.Dict(keys, items) if dicts == 1 or all(keys):
+                return ast.Dict(keys, [self.thawed(item, dicts - 1) for item in items])
+            case source:
+                nested = "{key: dict(row) for key, row in _0.items()}"
+                return py.expr(nested if dicts > 1 else "dict(_0)", source)
+
+    def compared(self, left: ast.expr, right: ast.expr) -> tuple[ast.expr, ast.expr]:
+        """Return the operands of `==`, without needless copies."""
+        (first, depth), (second, other) = self.place(left), self.place(right)
+        return (first, py.any_set(second)) if depth == other else (left, right)
+
+    def _is_map(self, type_: Type) -> bool:
+        return "Map" in self._types.classes(type_)
+
+    def value(self, node: Node, scope: Scope) -> ast.expr | None:
+        translator, args, type_ = self._translator, node.args, self._translator.type_of(node)
+        match node.op:
+            case "tuple" | "record":
+                return self.structure(type_, node.fields, [translator.value(x, scope) for x in args])
+            case "function":
+                (loop,) = translator.loops(node, inner := scope.nested())
+                return self.tabulated(type_, args[0], loop, translator.body(node, inner))
+            case "apply":
+                function, type_ = translator.value(args[0], scope), translator.type_of(args[0])
+                return self.item(function, type_, self.key(type_, args[1], scope))
+            case "except":
+                base, clauses = except_clauses(node)
+                return self.changed(translator.value(base, scope), type_, clauses, scope)
+            case "DOMAIN":
+                function = translator.operand(args[0], scope, *FUNCTIONS)
+                return self.domain(function, translator.type_of(args[0]))
+            case ":>":
+                pair = (translator.value(arg, scope) for arg in args)
+                return self._from_dict(type_, py.expr("{_0: _1}", *pair))
+            case "@@":
+                right, left = (self._entries(arg, scope) for arg in args[::-1])
+                merged = ast.Dict(right.keys + left.keys, right.values + left.values)
+                return self._from_dict(type_, merged)
+            case "Len":
+                return py.call("len", self._sequence(args[0], scope))
+            case "fold":
+                return self._fold(node, scope.nested())
+            case _:
+                sequence = self._new_sequence(node, scope.nested())
+                is_map = sequence and self._is_map(type_)
+                return py.call("Map", _numbered(sequence)) if is_map and sequence else sequence
+
+    def _sequence(self, node: Node, scope: Scope) -> ast.expr:
+        value = self._translator.operand(node, scope, "sequence", "tuple", "function", "str")
+        return py.call("as_sequence", value) if self._is_map(self._translator.type_of(node)) else value
+
+    def _new_sequence(self, node: Node, scope: Scope) -> ast.expr | None:
+        translator, sequences = self._translator, (self._sequence(arg, scope) for arg in node.args)
+        match node.op:
+            case "Append" | "SelectSeq" if of_kind(translator.type_of(node), "str"):
+                what = f"{node.op} on a value that may be a string"
+                return refuse(node.span, what, "use a model value instead of the string")
+            case "Append":
+                return py.expr("(*_0, _1)", next(sequences), translator.value(node.args[1], scope))
+            case "concat":
+                is_text = of_kind(union(map(translator.type_of, node.args)), "str")
+                parts = (x.elts if isinstance(x, ast.Tuple) else [ast.Starred(x, ast.Load())] for x in sequences)
+                return py.expr("_0 + _1", *sequences) if is_text else py.tuple_of(y for x in parts for y in x)
+            case "Tail":
+                return py.call("tail", *sequences)
+            case "SubSeq":
+                bounds = (translator.operand(arg, scope, "int") for arg in node.args[1:])
+                return py.call("sub_seq", next(sequences), *bounds)
+            case "SelectSeq":
+                items, item = next(sequences), scope.bind(node.binders[0])
+                test = translator.body(node, scope, is_test=True)
+                return py.expr("tuple(_0 for _0 in _1 if _2)", item, items, test)
+            case "SetToSeq":
+                return py.call("tuple", translator.sets.listed(node.args[0], scope))
+            case _:
+                return None
+
+    def _fold(self, node: Node, scope: Scope) -> ast.expr:
+        """Translate a fold.  A sum, a product or a union does not depend on the order."""
+        translator, (total, binder) = self._translator, node.binders
+        source, body = unfolded(node.args[0]), unfolded(node.args[2])
+        first = translator.value(node.args[1], scope)
+        terms = [arg for arg in body.args if unfolded(arg).target is not total]
+        is_commutative = len(terms) == 1 and total not in free_names(terms[0])
+        if is_commutative and body.op in {"+", "*", "union"}:
+            if source.op == "SetToSeq":
+                items = translator.sets.elements(source.args[0], scope)
+            else:
+                items = self._sequence(node.args[0], scope)
+            item = scope.bind(binder)
+            term = translator.operand(terms[0], scope, "set" if body.op == "union" else "int")
+            template = {
+                "+": "sum(_0 for _1 in _2)" + " + _3" * (literal(node.args[1]) != 0),
+                "*": "prod(_0 for _1 in _2) * _3",
+                "union": "_3 | {_4 for _1 in _2 for _4 in _0}",
+            }
+            return py.expr(template[body.op], term, item, items, first, scope.fresh("element"))
+        items = self._sequence(node.args[0], scope)
+        names = [ast.arg(ast.unparse(scope.bind(name))) for name in node.binders]
+        parameters = ast.arguments([], names, None, [], [], None, [])
+        return py.call("reduce", ast.Lambda(parameters, translator.body(node, scope)), items, first)
+
+    def _entries(self, node: Node, scope: Scope) -> ast.Dict:
+        value = self._translator.operand(node, scope, *FUNCTIONS)
+        is_map = self._is_map(self._translator.type_of(node))
+        value = py.unwrapped(value, "Map") if is_map else _numbered(value)
+        return value if isinstance(value, ast.Dict) else ast.Dict([None], [value])
+
+    def _from_dict(self, type_: Type, entries: ast.expr) -> ast.expr:
+        return py.call("Map" if self._is_map(type_) else "as_sequence", entries)
+
+    def structure(self, type_: Type, fields: tuple[str, ...], parts: list[ast.expr]) -> ast.expr:
+        """Build a record, or a tuple if there are no fields."""
+        (class_,) = self._types.classes(type_)
+        if class_ == "Map":
+            keys = fields or range(1, len(parts) + 1)
+            return py.call("Map", ast.Dict([*map(py.constant, keys)], parts))
+        if class_ == "tuple":
+            return py.tuple_of(parts)
+        names = (self._types.attributes[name] for name in fields)
+        return py.call(class_, **dict(zip(names, parts, strict=True)))
+
+    def tabulated(self, type_: Type, domain: Node, loop: ast.comprehension, item: ast.expr) -> ast.expr:
+        """Build a function from a loop over its domain."""
+        inner = unfolded(domain)
+        is_indices = inner.op == "DOMAIN" and not self._is_map(self._translator.type_of(inner.args[0]))
+        if self._is_map(type_) or not (is_indices or starts_at_one(domain)):
+            return self._from_dict(type_, ast.DictComp(loop.target, item, [loop]))
+        if inner is not domain:  # a local or a helper holds it as a set
+            loop.iter = py.expr("range(1, len(_0) + 1)", loop.iter)
+        return py.call("tuple", ast.GeneratorExp(item, [loop]))
+
+    def domain(self, function: ast.expr, type_: Type) -> ast.expr:
+        template = "frozenset(_0)" if self._is_map(type_) else "frozenset(range(1, len(_0) + 1))"
+        return py.expr(template, self.place(function)[0])
+
+    def key(self, type_: Type, node: Node, scope: Scope) -> ast.expr:
+        """Translate the argument of a function of this type."""
+        if (value := literal(node)) is not None and (
+            node.op == "literal" or {"record", "tuple"} & self._representations(type_)
+        ):
+            return py.constant(value)
+        key, have = self._translator.value(node, scope), self._translator.type_of(node)
+        if {*self._types.classes(have)} <= {*self._types.classes(key_type(type_)), "None"}:
+            return key
+        return self._types.narrowed(key, have, key_type(type_), "key")
+
+    def _representations(self, type_: Type) -> set[str]:
+        return {*map(self._translator.inference.representation, of_kind(type_, *FUNCTIONS))}
+
+    def has_key(self, type_: Type, key: Node) -> bool:
+        """Check that every value of the type is evidently a function with this key."""
+        bound = unfolded(key).target
+        source = self._translator.inference.domains.get(bound) if bound else None
+        keys = self._translator.type_of(key)
+
+        def covers(shape: Shape) -> bool:
+            domain = shape.domain
+            if not domain or not is_constant(domain) or free_names(domain):
+                return literal(key) is not None and literal(key) in shape.parts
+            parts = components(domain, "union")
+            if source and {*map(signature, components(source, "union"))} <= {*map(signature, parts)}:
+                return True
+            names = union(map(model_values, parts))
+            return all(x.kind == "model_value" and x.name in names for x in keys)
+
+        return bool(type_) and all(map(covers, type_))
+
+    def _indexed(self, function: ast.expr, type_: Type, key: ast.expr) -> tuple[ast.expr, Type]:
+        """Narrow a value to the functions that may have this key, which share a representation."""
+        name = key.value if isinstance(key, ast.Constant) else None
+        functions = of_kind(type_, *FUNCTIONS)
+        records = [x for x in functions if self._translator.inference.representation(x) == "record"]
+        shapes = [x for x in records if name in x.parts] or [x for x in functions if x not in records]
+        harmless = {"None", *self._types.classes(records if {*shapes} & {*records} else shapes)}
+        if not shapes or not harmless.issuperset(self._types.classes(type_)):
+            function = self._types.narrowed(function, type_, shapes, "record" if records else "function")
+        return function, frozenset(shapes)
+
+    def item(self, function: ast.expr, type_: Type, key: ast.expr) -> ast.expr:
+        """Apply a function."""
+        function, type_ = self._indexed(function, type_, key)
+        name = key.value if isinstance(key, ast.Constant) and isinstance(key.value, int | str) else None
+        if not item_type(type_, name):
+            return py.expr("fail('the function has no such key')")
+        if self._representations(type_) == {"record"}:
+            return py.attribute(function, self._types.attributes[str(name)])
+        if self._is_map(type_):
+            place, dicts = self.place(function)
+            value = self.frozen(py.expr("_0[_1]", place, key), dicts - 1)
+        elif isinstance(name, int) and name >= 1:
+            value = py.expr("_0[_1]", function, name - 1)
+        elif py.is_same(key, py.call("len", function)):
+            value = py.expr("_0[-1]", function)
+        else:
+            value = py.call("nth", function, key)
+        if self._representations(type_) == {"tuple"}:
+            return value
+        return self._types.narrowed(value, item_type(type_), item_type(type_, name), "item")
+
+    def changed(self, value: ast.expr, type_: Type, clauses: Sequence[Clause], scope: Scope) -> ast.expr:
+        """Return the value after the clauses of an EXCEPT."""
+        for has_path, run in groupby(clauses, lambda clause: bool(clause.path)):
+            if has_path:
+                for key, rest in by_key([*run]):
+                    value = self._changed_at(value, type_, key, rest, scope)
+                continue
+            for clause in run:
+                inner = scope.nested()
+                inner.bind(clause.node.binders[0], value)
+                value = self._translator.value(clause.node.args[1], inner)
+        return value
+
+    def _changed_at(
+        self, function: ast.expr, type_: Type, node: Node, rest: list[Clause], scope: Scope
+    ) -> ast.expr:
+        key, position = self.key(type_, node, scope), literal(node)
+        earlier: dict[str, ast.expr] = {}
+        name = self._types.attributes.get(str(position), "")
+        match function:  # one `replace` serves for different fields
+            case ast.Call(ast.Name("replace"), [record], named) if all(x.arg != name for x in named):
+                function, earlier = record, {str(x.arg): x.value for x in named}
+            case _:
+                pass
+        function, type_ = self._indexed(function, type_, key)
+        item = self.changed(self.item(function, type_, key), item_type(type_, position), rest, scope)
+        if not type_:
+            return function
+        if self._representations(type_) == {"record"}:
+            return py.call("replace", function, **earlier, **{name: item})
+        lengths = {len(shape.parts) for shape in type_}
+        if self._representations(type_) == {"tuple"} and len(lengths) == 1:
+            kept = (py.expr("_0[_1]", function, index) for index in range(*lengths))
+            return py.tuple_of(item if at == position else old for at, old in enumerate(kept, 1))
+        return py.call("updated" if self._is_map(type_) else "with_nth", function, key, item)
+
+
+def _numbered(sequence: ast.expr) -> ast.expr:
+    if isinstance(sequence, ast.Tuple) and not sequence.elts:
+        return py.expr("{}")
+    return py.expr("{index + 1: item for index, item in enumerate(_0)}", sequence)

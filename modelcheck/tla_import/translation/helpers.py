@@ -1,0 +1,266 @@
+"""Translate definitions to constants, locals and helper functions, by lambda lifting.
+
+TLA+ evaluates a LET or an argument only where it is used.  So it becomes a local, or is passed,
+only if it is certain to be used or cannot raise.  Otherwise it is translated where it is used.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable, Collection, Hashable, Mapping
+from functools import partial
+from typing import TYPE_CHECKING
+
+from modelcheck.tla_import.errors import refuse
+from modelcheck.tla_import.translation import syntax as py
+from modelcheck.tla_import.translation.analyses import (
+    can_raise,
+    definition,
+    free_names,
+    is_constant,
+    is_global,
+    is_recursive,
+    is_symbolic,
+    primes,
+    reads,
+    strict_names,
+    strict_operands,
+    unfolded,
+)
+from modelcheck.tla_import.translation.declarations import model_values
+from modelcheck.tla_import.translation.inference import Type
+from modelcheck.tla_import.translation.output import Definition, function_def
+from modelcheck.tla_import.translation.scope import OLD, SELF, Scope
+from modelcheck.tla_import.tree import Binding, Node
+
+if TYPE_CHECKING:
+    from modelcheck.tla_import.translation.expressions import Translator
+
+Arguments = Mapping[Binding, tuple[ast.expr, Type]]
+
+
+def _is_trivial(node: Node) -> bool:
+    is_name = node.op in {"ref", "variable", "model_value", "literal"}
+    return is_name or (node.op == "prime" and _is_trivial(node.args[0]))
+
+
+class Helpers:
+    """The translation of `ref`, `call` and `recur` nodes."""
+
+    def __init__(self, translator: Translator) -> None:
+        self._translator, self._output = translator, translator.output
+        self._constants: dict[Binding, ast.expr] = {}
+        self._lifted: dict[Hashable, tuple[Definition, list[Binding]]] = {}
+        self._recursions: dict[Binding, tuple[Definition, list[Binding]]] = {}
+
+    def use(self, node: Node, target: Binding, scope: Scope) -> ast.expr:
+        value, body = self._translator.value, definition(node)
+        if target in scope.locals and node.op == "ref":
+            return scope.locals[target]()
+        if node.op == "recur" and target in scope.locals:
+            helper, parameters = self._recursions[target]
+            captured = (scope.locals[name]() for name in parameters[len(node.args) :])
+            return _invocation(helper, "self", [*(value(x, scope) for x in node.args), *captured])
+        if body and is_global(target) and is_constant(body):
+            return self._constant(target, body)
+        if body and not (self._deserves_helper(target, body) and self.can_lift(node, scope)):
+            return value(body, scope)
+        if not body and not (node.op == "call" and self.can_lift(node, scope)):
+            what = f"`{target.name}` under this prime"
+            refuse(node.span, what, "prime the variables themselves, and pass them as arguments")
+        body = body or node.args[0]
+        arguments = self.arguments(node, scope, strict_names(body))
+        return self.lift(target, node, scope, partial(self.returns, body), arguments)
+
+    def _deserves_helper(self, target: Binding, body: Node) -> bool:
+        if target.kind in {"let", "parameter"}:
+            return target.uses > 1 and not _is_trivial(body) and body.op not in {"apply", "call"}
+        return bool(target.name) and unfolded(body).op != "variable"
+
+    def _constant(self, binding: Binding, node: Node) -> ast.expr:
+        if binding not in self._constants:
+            self._constants[binding] = self._declare_constant(binding, node)
+        return self._constants[binding]
+
+    def _declare_constant(self, binding: Binding, node: Node) -> ast.expr:
+        scope, inner = Scope(self._output, title=binding.name), unfolded(node)
+        is_empty = inner.op in {"set", "tuple"} and not inner.args
+        if is_empty or inner.op == "model_value" or model_values(node) in self._translator.types.sorts:
+            return self._translator.value(inner, scope)
+        value = self.nested_value(node, scope, f"compute_{binding.name}")
+        is_declared = binding.kind == "constant"
+        constant = self._output.declare(
+            binding.name if is_declared else py.snake_case(binding.name).upper(),
+            "parameter" if is_declared and node.op == "literal" else "global",
+            binding.span,
+        )
+        stored = py.unwrapped(value, "frozenset") if inner.op == ".." else value
+        assignment = py.stmt("_0: Final = _1", constant.reference, stored)
+        constant.body = [*py.comment(binding.comment), assignment]
+        reference = self._output.merged(constant).reference
+        return reference if stored is value else py.call("frozenset", reference)
+
+    def can_lift(self, node: Node, scope: Scope) -> bool:
+        """Check that a helper can reach the variables that the node reads."""
+        is_next_at_hand = not scope.next or primes(node).isdisjoint(scope.next.elsewhere)
+        return is_next_at_hand and reads(node).isdisjoint(scope.current.elsewhere)
+
+    def can_raise(self, node: Node, scope: Scope) -> bool:
+        translator = self._translator
+
+        def is_known(part: Node) -> bool:
+            if part.op == "apply":
+                is_in_domain = translator.functions.has_key(translator.type_of(part.args[0]), part.args[1])
+                return is_in_domain and not any(self.can_raise(arg, scope) for arg in part.args)
+            if part.op != "ref" or not part.target:
+                return False
+            return part.target in scope.locals or (is_global(part.target) and is_constant(part))
+
+        return can_raise(node, is_known, lambda x: len({y.kind for y in translator.type_of(x)}) == 1)
+
+    def arguments(self, node: Node, scope: Scope, strict: Collection[Binding]) -> Arguments:
+        """Translate the arguments of a call that can be evaluated before it."""
+        passed: dict[Binding, Node] = {}
+        for name in node.binders:
+            if name.initial:
+                passed[name] = name.initial
+            elif name.value and name.uses and self._translator.inference.has_visited(name.value):
+                is_safe = name in strict or not self.can_raise(name.value, scope)
+                if is_safe and not self._is_unevaluated(name.value, scope):
+                    passed[name] = name.value
+        value, type_of = self._translator.value, self._translator.type_of
+        return {name: (value(argument, scope), type_of(name)) for name, argument in passed.items()}
+
+    def _is_unevaluated(self, node: Node, scope: Scope) -> bool:
+        """Check for a set that may be infinite, or a variable that may have no value yet."""
+        return node.target not in scope.locals and (
+            is_symbolic(node) or (scope.current != OLD and not primes(node) <= scope.assigned)
+        )
+
+    def lift(
+        self,
+        name: Binding,
+        node: Node,
+        scope: Scope,
+        build: Callable[[Scope], list[ast.stmt]],
+        arguments: Arguments,
+        returns: str = "",
+    ) -> ast.expr:
+        """Make a helper of the statements that `build` makes for `node`, and return its call."""
+        is_step = bool(primes(node)) or any(x.kind == "operator" for x in free_names(node))
+        states = (scope.current, scope.next) if is_step else (SELF, None)
+        visible = () if is_global(name) else scope.locals
+        key = name, states[0].owner, bool(states[1]), frozenset(visible), tuple(arguments)
+        if key not in self._lifted or returns or any(x.kind == "operator" for x in free_names(node)):
+            section = "method" if reads(node) or primes(node) else "global"
+            helper = self._output.declare(py.snake_case(name.name), section, name.span)
+            parameters = [*arguments]
+            while True:  # a recursive call passes on the captured locals, which are found last
+                inner = scope.callee(*states, name.name)
+                for parameter in parameters:
+                    inner.parameter(parameter)
+                if is_recursive(node):
+                    inner.bind(name, helper.reference)
+                    self._recursions[name] = helper, parameters
+                body = build(inner)
+                if not is_recursive(node) or [*inner.parameters] == parameters:
+                    break
+                parameters = [*inner.parameters]
+            if not is_recursive(node):
+                helper.section = "method" if py.mentions(body, "self") else "global"
+                parameters = [x for x, local in inner.parameters.items() if py.mentions(body, local)]
+            names = [inner.parameters[parameter] for parameter in parameters]
+            function = function_def(helper, names, py.docstring(name.comment) + body)
+            function.returns = py.name(returns) if returns else None
+            type_of = self._translator.type_of
+            types = [arguments[x][1] if x in arguments else type_of(x) for x in parameters]
+            helper.body, helper.signatures = [function], [[*types, type_of(node)]]
+            self._lifted[key] = self._output.merged(helper), parameters
+        helper, parameters = self._lifted[key]
+        values = [arguments[x][0] if x in arguments else scope.locals[x]() for x in parameters]
+        return _invocation(helper, "self" if is_step else scope.current.owner, values)
+
+    def inlined(self, node: Node, scope: Scope) -> Node:
+        """Look through the LETs and parameters that have no local, and through LAMBDA."""
+        while (
+            node.target
+            and node.target not in scope.locals
+            and (node.target.kind in {"let", "parameter"} or not node.target.name)
+            and (body := definition(node))
+        ):
+            node = body
+        return node
+
+    def _unbound(self, node: Node, scope: Scope) -> dict[Binding, Node]:
+        """Return the LETs and arguments that the node is certain to use, dependencies first."""
+        found: dict[Binding, Node] = {}
+
+        def visit(node: Node) -> None:
+            name = node.target
+            if name and (is_global(name) or name in found or name in scope.locals):
+                return
+            operands = strict_operands(node)
+            if node.op == "call" and name and name.name:  # its own LETs stay inside it
+                used = (x for x in node.binders if x.initial or x in strict_names(node))
+                operands = tuple(filter(None, (x.initial or x.value for x in used)))
+            elif node.op == "except":
+                operands = node.args
+            for operand in operands:
+                if not is_symbolic(operand):
+                    visit(operand)
+            if name and name.value and not _is_trivial(name.value) and not is_symbolic(node):
+                if free_names(node) <= scope.locals.keys():
+                    found[name] = name.value
+
+        visit(node)
+        return found
+
+    def bind_locals(self, node: Node, scope: Scope) -> list[ast.stmt]:
+        """Assign locals for the LETs and arguments that the node is certain to use."""
+        statements: list[ast.stmt] = []
+        for name, body in self._unbound(node, scope).items():
+            value = self._translator.value(body, scope)
+            statements += (*py.comment(name.comment), py.stmt("_0 = _1", scope.bind(name), value))
+        return statements
+
+    def _has_shared_local(self, node: Node, scope: Scope) -> bool:
+        if node.op in {"and", "or", "implies", "if"}:
+            return any(self._has_shared_local(operand, scope) for operand in node.args)
+        return any(name.uses > 1 for name in self._unbound(node, scope))
+
+    def nested_value(self, node: Node, scope: Scope, name: str) -> ast.expr:
+        """Translate the body of a quantifier or a constant, by a helper if it needs locals."""
+        if not self._has_shared_local(node, scope) or not self.can_lift(node, scope):
+            return self._translator.value(node, scope)
+        return self.lift(Binding(name, "let", node.span), node, scope, partial(self.returns, node), {})
+
+    def returns(self, node: Node, scope: Scope) -> list[ast.stmt]:
+        """Return statements that return the value of the node."""
+        node, test = self.inlined(node, scope), self._translator.condition
+        body = self.bind_locals(node, scope)
+        if node.op == "if":
+            branch = self.returns(node.args[1], scope.nested())
+            body.append(ast.If(test(node.args[0], scope), branch, []))
+            return body + self.returns(node.args[2], scope)
+        if node.op in {"and", "or", "implies"} and self._has_shared_local(node, scope):
+            *operands, last = node.args
+            for operand in operands:
+                body += (*py.comment(operand.comment), *self.bind_locals(operand, scope))
+                decides = test(operand, scope)
+                decides = decides if node.op == "or" else py.negation(decides)
+                body.append(py.stmt("if _0: return _1", decides, node.op != "and"))
+            return body + self.returns_condition(last, scope)
+        notes = [line for operand in node.args for line in py.comment(operand.comment)]
+        template = "_0" if node.op == "fail" else "return _0"
+        return [*body, *notes, py.stmt(template, self._translator.value(node, scope))]
+
+    def returns_condition(self, node: Node, scope: Scope) -> list[ast.stmt]:
+        if all(shape.kind == "bool" for shape in self._translator.type_of(node)):
+            return self.returns(node, scope)
+        return [ast.Return(self._translator.condition(node, scope))]
+
+
+def _invocation(helper: Definition, owner: str, arguments: list[ast.expr]) -> ast.expr:
+    if helper.section == "method":
+        return py.call(py.attribute(py.expr(owner), helper.symbol), *arguments)
+    return py.call(helper.reference, *arguments)

@@ -1,0 +1,278 @@
+"""Translate a model to a spec: its fields, actions, fairness and claims."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from functools import partial
+from itertools import takewhile
+from pathlib import Path
+
+from modelcheck.tla_import.errors import refuse, skippable
+from modelcheck.tla_import.translation import syntax as py
+from modelcheck.tla_import.translation.analyses import (
+    components,
+    definition,
+    is_constant,
+    is_symbolic,
+    is_temporal,
+    make,
+    primes,
+    signature,
+    unfolded,
+)
+from modelcheck.tla_import.translation.declarations import model_values
+from modelcheck.tla_import.translation.expressions import Translator
+from modelcheck.tla_import.translation.inference import Inference
+from modelcheck.tla_import.translation.output import Definition, function_def
+from modelcheck.tla_import.translation.scope import SELF, Scope
+from modelcheck.tla_import.translation.statements import Statements
+from modelcheck.tla_import.translation.steps import (
+    Action,
+    Step,
+    initial_steps,
+    split_actions,
+    variable_name,
+)
+from modelcheck.tla_import.translation.temporal import Conjunct, check_subscript, conjuncts, formula
+from modelcheck.tla_import.tree import Binding, Model, Node, Translation
+
+
+def translate(model: Model, *, chooses_least: bool) -> Translation:
+    """Return the Python spec.  Raises: `SpecError` for what has no faithful translation."""
+    return _SpecWriter(model, chooses_least=chooses_least).write()
+
+
+def _named(node: Node, default: str) -> Binding:
+    return node.target or Binding(default, "definition", node.span)
+
+
+class _SpecWriter:
+    def __init__(self, model: Model, *, chooses_least: bool) -> None:
+        self._model, spec = model, model.specification
+        parts = [*conjuncts(Conjunct(_named(spec, "Spec"), spec))]
+        initial = [part.closed for part in parts if not is_temporal(part.node)]
+        boxed = [unfolded(x.boxed) if not x.parameters else x.node for x in parts if x.boxed]
+        if not initial or [node.op for node in boxed] != ["[A]_v"]:
+            fix = "write it as `Init /\\ [][Next]_vars /\\ Fairness`, or use INIT and NEXT"
+            refuse(spec.span, "a specification of this form", fix)
+        self._init = replace(_named(initial[0], "Init"), name="start")
+        self._initial = initial_steps(initial, model.variables)
+        self._actions = [*split_actions(boxed[0].args[0], model.variables)]
+        liveness = [part for part in parts if is_temporal(part.node) and not part.boxed]
+        self._fairness = {x: make("<<A>>_v", *x.node.args) for x in liveness if x.node.op in {"WF", "SF"}}
+        self._premises = [part.closed for part in liveness if part not in self._fairness]
+        self._translator = Translator(model, self._infer(), chooses_least=chooses_least)
+        self._output, self._statements = self._translator.output, Statements(self._translator)
+        self._methods: dict[Action, Definition] = {}
+
+    def _infer(self) -> Inference:
+        inference, model = Inference(), self._model
+        for steps in (self._initial, *(action.steps for action in self._actions)):
+            inference.visit_steps(steps)
+        for part, step in self._fairness.items():
+            inference.visit(part._replace(node=step).closed)
+        for node in (*self._premises, *model.constraints, *model.symmetric_sets):
+            inference.visit(node)
+        for node in (*model.assumptions, *model.invariants, *model.properties):
+            with skippable(_named(node, "").name):
+                inference.visit(node)
+        inference.solve()
+        return inference
+
+    def write(self) -> Translation:
+        model, translator, types = self._model, self._translator, self._translator.types
+        for name, field in translator.fields.items():
+            type_ = types.annotation(translator.type_of(name), name, translator.functions.dict_depth(name))
+            field.body = [*py.comment(model.variables[name]), py.stmt("_0: _1", field.reference, type_)]
+            self._output.roots.append(field)
+        invariants = {_named(x, "").name: self._claim(x, "invariant") for x in model.invariants}
+        self._method(self._init, "init", "None", (), partial(self._statements.block, self._initial))
+        for action in self._actions:
+            self._action(action)
+        for part, step in self._fairness.items():
+            self._fair(part, step)
+        for node in model.assumptions:
+            self._claim(node, "assume")
+        for node in model.constraints:
+            self._claim(node, "constraint(within=True)")
+        for node in model.properties:
+            with skippable(_named(node, "").name):
+                self._property(node)
+        if not model.checks_deadlock:
+            name = replace(_named(model.specification, ""), name="may_stop", comment="CHECK_DEADLOCK is FALSE.")
+            self._method(name, "final", "bool", (), lambda _: [py.stmt("return True")])
+        types.annotate_functions()
+        types.declare_symmetry()
+        spec = self._output.declare(py.camel_case(model.name) if model.name[0].islower() else model.name, "global")
+        source, names = self._output.render(spec)
+        return Translation(
+            source,
+            names[spec.symbol],
+            {name: names[field.symbol] for name, field in translator.fields.items()},
+            types.attributes,
+            {name: names[method.symbol] for name, method in invariants.items()},
+            {
+                name: position and (names[position[0]], position[1])
+                for name, position in types.positions.items()
+                if not position or position[0] in names
+            },
+            tuple(dict.fromkeys(self._output.notes)),
+        )
+
+    def _method(
+        self,
+        name: Binding,
+        decorator: str,
+        returns: str,
+        parameters: Sequence[Step],
+        build: Callable[[Scope], list[ast.stmt]],
+    ) -> Definition:
+        translator, scope = self._translator, Scope(self._output, title=name.name)
+        body = py.docstring(name.comment)
+        for step in parameters:
+            domain = py.collection(translator.operand(step.node, scope, "set"))
+            for binder in filter(None, [step.binder]):
+                parameter = translator.alias(binder, scope.parameter(binder), scope)
+                if model_values(step.node) not in translator.types.sorts:
+                    body.append(py.stmt("require(_0 in _1)", parameter, domain))
+        method = self._output.declare(py.snake_case(name.name), "method", name.span)
+        function = function_def(method, [*scope.parameters.values()], body + build(scope))
+        method.body = [function]
+        if decorator == "invariant" and not parameters:
+            self._output.merged(method)  # other definitions call it, not a copy
+        for parameter, binder in zip(function.args.args[1:], scope.parameters, strict=True):
+            parameter.annotation = translator.types.annotation(translator.type_of(binder))
+        function.decorator_list, function.returns = [py.expr(decorator)], py.name(returns)
+        self._output.roots.append(method)
+        return method
+
+    def _parameters(self, action: Action) -> list[Step]:
+        r"""Return the outer `\E`, up to one over a set that is large or always empty."""
+        type_of = self._translator.type_of
+        return [*takewhile(lambda x: x.binder and type_of(x.binder) and not is_symbolic(x.node), action.steps)]
+
+    def _action(self, action: Action) -> None:
+        parameters = self._parameters(action)
+
+        def build(scope: Scope) -> list[ast.stmt]:
+            return self._statements.block(action.steps[len(parameters) :], replace(scope, next=SELF))
+
+        self._methods[action] = self._method(action.name, "action", "None", parameters, build)
+
+    def _predicate(self, part: Conjunct, decorator: str) -> Definition:
+        def build(scope: Scope) -> list[ast.stmt]:
+            is_step = primes(part.node) and decorator not in {"invariant", "assume"}
+            return self._translator.helpers.returns_condition(part.node, scope.on_step() if is_step else scope)
+
+        return self._method(part.name, decorator, "bool", part.parameters, build)
+
+    def _claim(self, node: Node, decorator: str) -> Definition:
+        name = _named(node, decorator)
+        with skippable(name.name):
+            return self._predicate(Conjunct(name, definition(node) or node), decorator)
+
+    def _property(self, node: Node) -> None:
+        """Make a claim of each conjunct.  If there are several, their names say which it is."""
+        name = _named(node, "Property")
+        parts = [*conjuncts(Conjunct(name, node))]
+        for part in parts:
+            boxed = part.boxed
+            if boxed:
+                check_subscript(part.node)
+                decorator, suffix = ("step_invariant", "steps") if primes(boxed) else ("invariant", "always")
+            else:
+                decorator, suffix = "temporal", "liveness" if is_temporal(part.node) else "initially"
+            is_unique = sum(other.name is part.name for other in parts) == 1 and part.name is not name
+            own = replace(name, name=f"{name.name}_{part.name.name if is_unique else suffix}") if parts[1:] else name
+            if boxed:
+                self._predicate(Conjunct(own, boxed, part.parameters), decorator)
+            else:
+                self._method(own, decorator, "Formula", part.parameters, partial(self._temporal, part.node))
+
+    def _temporal(self, node: Node, scope: Scope) -> list[ast.stmt]:
+        if not is_temporal(node):
+            return [py.stmt("return all_of(_0)", formula(self._translator, node, scope))]
+        for premise in self._premises:
+            node = make("implies", premise, node)
+        return [ast.Return(formula(self._translator, node, scope))]
+
+    def _fair(self, part: Conjunct, step: Node) -> None:
+        """Declare WF or SF.  Only steps of Next count as enabled, which assumes no more than TLC."""
+        action, subscript = step.args
+
+        def build(scope: Scope) -> list[ast.stmt]:
+            scope = scope.on_step()
+            if not self._is_part_of_next(action):
+                self._output.notes.append(
+                    f"{Path(action.span.path).name}:{action.span.line}: this fair action is not "
+                    "evidently a part of the next-state relation. If it is not, a temporal claim "
+                    "may be violated here although it holds in TLC."
+                )
+            tests = [self._taken(action, scope)]
+            if not {*map(variable_name, components(subscript))} >= {*self._model.variables}:
+                tests.append(self._translator.condition((definition(step) or step).args[1], scope))
+            return [ast.Return(py.junction("and", tests))]
+
+        name = Binding(f"fair_{_named(action, 'steps').name}", "definition", part.node.span)
+        strength = "weak" if part.node.op == "WF" else "strong"
+        self._method(name, f"fair({strength!r})", "bool", part.parameters, build)
+
+    def _disjuncts(self, node: Node) -> dict[Action, list[Node]]:
+        """Return the actions into which Next splits this call, each with its first arguments."""
+        found: dict[Action, list[Node]] = {}
+        for action in self._actions:
+            for caller, count in action.callers:
+                if not _is_same_operator(caller, node):
+                    continue
+                outer = self._parameters(action)[:count]
+                pairs = [(x.value, y.value) for x, y in zip(caller.binders, node.binders, strict=True) if x.value and y.value]
+                given = {signature(x): y for x, y in pairs if signature(x) != signature(y)}
+                is_instance = len({signature(x) for x, _ in pairs}) == len(node.binders)
+                is_instance &= len(outer) == count and {*given} == {step.binder for step in outer}
+                if is_instance and all(map(is_constant, [*given.values(), *(x.node for x in outer)])):
+                    found[action] = [given[step.binder] for step in outer]
+        return found
+
+    def _is_part_of_next(self, node: Node) -> bool:
+        if any(_is_same_operator(x, node) for action in self._actions for x, _ in action.callers):
+            return True
+        if body := definition(node):
+            return self._is_part_of_next(body)
+        parts = map(self._is_part_of_next, node.args)
+        return all(parts) if node.op == "or" else node.op in {"and", "exists"} and any(parts)
+
+    def _taken(self, node: Node, scope: Scope) -> ast.expr:
+        """Test whether the last step satisfies an action, by `happened` where that is the same."""
+        translator = self._translator
+        if disjuncts := self._disjuncts(node):
+            if len(disjuncts) == len(self._actions) and not any(disjuncts.values()):
+                return py.call("happened")
+            calls = (
+                py.call(
+                    "happened",
+                    py.attribute(py.name("self"), self._methods[action].symbol),
+                    *(translator.value(argument, scope) for argument in arguments),
+                )
+                for action, arguments in disjuncts.items()
+            )
+            return py.junction("or", calls)
+        if self._is_part_of_next(node):
+            if node.op in {"and", "or"}:
+                return py.junction(node.op, (self._taken(arg, scope) for arg in node.args))
+            if node.op == "exists":
+                loops = translator.loops(node, scope := scope.nested())
+                return py.quantified(node.op, self._taken(node.args[-1], scope), loops)
+            if body := definition(node):
+                return self._taken(body, scope)
+        return translator.condition(node, scope)
+
+
+def _is_same_operator(left: Node, right: Node) -> bool:
+    first, second = left.target, right.target
+    if not first or not second:
+        return False
+    if first.kind == "definition":
+        return first is second
+    return first.origin is not None and first.origin == second.origin

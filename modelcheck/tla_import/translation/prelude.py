@@ -1,0 +1,73 @@
+"""The helpers that an imported spec may need.  Those that it uses are copied into it."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from typing import TypeVar
+
+from modelcheck.lang import Map, the
+
+Key = TypeVar("Key")
+Item = TypeVar("Item")
+
+
+def nth(sequence: tuple[Item, ...], position: int) -> Item:
+    """Return the item at a position, counted from 1."""
+    assert 1 <= position <= len(sequence), "the position is outside the sequence"
+    return sequence[position - 1]
+
+
+def tail(sequence: tuple[Item, ...]) -> tuple[Item, ...]:
+    assert len(sequence) > 0, "Tail of an empty sequence"
+    return sequence[1:]
+
+
+def sub_seq(sequence: tuple[Item, ...], first: int, last: int) -> tuple[Item, ...]:
+    """Return the items from one position to another, counted from 1."""
+    assert first > last or (first >= 1 and last <= len(sequence)), "SubSeq is out of range"
+    return sequence[first - 1 : max(last, 0)] if first <= last else sequence[:0]
+
+
+def with_nth(sequence: tuple[Item, ...], position: int, item: Item) -> tuple[Item, ...]:
+    """Replace an item.  Like EXCEPT, ignore a position outside the sequence."""
+    return tuple(item if index == position - 1 else other for index, other in enumerate(sequence))
+
+
+def updated(function: Map[Key, Item], key: Key, item: Item) -> Map[Key, Item]:
+    """Replace a value.  Like EXCEPT, ignore a key outside the domain."""
+    return function | {key: item} if key in function else function
+
+
+def as_sequence(function: Mapping[int, Item]) -> tuple[Item, ...]:
+    """Convert a function on 1..n.  Any other domain raises."""
+    return tuple(function[position] for position in range(1, len(function) + 1))
+
+
+def all_sequences(length: int, items: frozenset[Item]) -> frozenset[tuple[Item, ...]]:
+    found: frozenset[tuple[Item, ...]] = frozenset({()})
+    for _ in range(length):
+        found = frozenset((*start, item) for start in found for item in items)
+    return found
+
+
+def all_functions(keys: list[Key], items: frozenset[Item]) -> frozenset[Map[Key, Item]]:
+    found: frozenset[Map[Key, Item]] = frozenset({Map({})})
+    for key in keys:
+        found = frozenset(start | {key: item} for start in found for item in items)
+    return found
+
+
+def choose(candidates: Collection[Item]) -> Item:
+    """Return the only candidate: which of several TLC takes depends on its internal order."""
+    assert len(candidates) <= 1, "CHOOSE has several candidates: import with `--choose least`"
+    return the(candidates)
+
+
+def at_least(bound: int, operand: int) -> int:
+    assert operand >= bound, "the operator is undefined for this operand"
+    return operand
+
+
+def never_equal(_left: object, _right: object) -> bool:
+    """Compare values of different types.  Evaluating them may still raise."""
+    return False

@@ -1,0 +1,100 @@
+"""What a point of the generated code can name: its locals, and the current and next state."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, replace
+from functools import partial
+from typing import Final
+
+from modelcheck.tla_import.translation import syntax as py
+from modelcheck.tla_import.translation.analyses import is_constant, primes
+from modelcheck.tla_import.translation.output import Output
+from modelcheck.tla_import.tree import Binding
+
+
+@dataclass(frozen=True)
+class State:
+    """An object whose fields are the variables, except for those that are held elsewhere."""
+
+    owner: str
+    elsewhere: Mapping[str, ast.expr] = field(default_factory=dict)
+
+    def holding(self, variable: str, value: ast.expr) -> State:
+        return State(self.owner, {**self.elsewhere, variable: value})
+
+
+SELF: Final = State("self")
+OLD: Final = State("old(self)")
+
+
+@dataclass
+class Scope:
+    """A block of a function.  Use `nested` before binding a name that should not outlive it."""
+
+    output: Output
+    current: State = SELF
+    next: State | None = None
+    locals: dict[Binding, Callable[[], ast.expr]] = field(default_factory=dict)
+    visible_names: set[str] = field(default_factory=set)
+    parameters: dict[Binding, str] = field(default_factory=dict)
+    """Shared by all blocks of the function, like `all_names`."""
+    all_names: set[str] = field(default_factory=set)
+    assigned: frozenset[str] = frozenset()
+    """In an action, the variables that already have their next value."""
+    title: str = ""
+    """The name of the enclosing definition."""
+
+    def on_step(self) -> Scope:
+        """Return the scope of a claim about the last step."""
+        return replace(self.nested(), current=OLD, next=SELF)
+
+    def nested(self) -> Scope:
+        return replace(self, locals=dict(self.locals), visible_names=set(self.visible_names))
+
+    def primed(self, state: State) -> Scope:
+        """Return the scope under a prime, where the locals that depend on the state are stale."""
+        kept = {
+            name: value
+            for name, value in self.locals.items()
+            if name.kind == "bound" and name.name != "@" or (name.value and is_constant(name.value))
+        }
+        return replace(self.nested(), current=state, next=None, locals=kept)
+
+    def hypothetical(self) -> Scope:
+        """Return the scope under ENABLED, which has a next state of its own."""
+        kept = {x: value for x, value in self.locals.items() if not (x.value and primes(x.value))}
+        return replace(self.nested(), next=SELF, locals=kept, assigned=frozenset())
+
+    def callee(self, current: State, next_: State | None, title: str) -> Scope:
+        """Return the scope of a helper.  A local that it uses becomes its parameter."""
+        inner = Scope(self.output, current, next_, assigned=self.assigned, title=title)
+        inner.locals = {binding: partial(inner.parameter, binding) for binding in self.locals}
+        return inner
+
+    def parameter(self, binding: Binding) -> ast.expr:
+        if binding not in self.parameters:
+            self.parameters[binding] = self._allocate(binding.name, self.all_names)
+            self.locals[binding] = partial(self.parameter, binding)
+        return py.name(self.parameters[binding])
+
+    def fresh(self, wish: str) -> ast.expr:
+        return py.name(self._allocate(wish, self.visible_names))
+
+    def unique(self, wish: str) -> ast.expr:
+        """Return a local whose name differs even from those of finished blocks."""
+        return py.name(self._allocate(wish, self.all_names))
+
+    def bind(self, binding: Binding, value: ast.expr | None = None) -> ast.expr:
+        """Let a name stand for an expression, by default for a new local."""
+        result = value or self.fresh(binding.name)
+        self.locals[binding] = lambda: result
+        return result
+
+    def _allocate(self, wish: str, taken: set[str]) -> str:
+        wish = {"self": "pid", "@": "previous"}.get(wish) or py.snake_case(wish) or "item"
+        name = py.fresh_name(wish, taken, self.parameters.values(), self.output.reserved)
+        for names in (self.visible_names, self.all_names, self.output.local_names):
+            names.add(name)
+        return name

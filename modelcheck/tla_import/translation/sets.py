@@ -1,0 +1,295 @@
+"""Translate sets: their values, membership by structure, and nondeterministic choice.
+
+The argument of a generated `frozenset(...)` never has duplicates, so it can stand for the set in
+a loop, a sum or a choice.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections import Counter
+from dataclasses import replace
+from math import comb
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.tla_import.errors import refuse
+from modelcheck.tla_import.translation import syntax as py
+from modelcheck.tla_import.translation.analyses import (
+    definition,
+    is_symbolic,
+    unfolded,
+    union,
+)
+from modelcheck.tla_import.translation.declarations import model_values
+from modelcheck.tla_import.translation.inference import (
+    FUNCTIONS,
+    Type,
+    element_type,
+    item_type,
+    of_kind,
+    starts_at_one,
+)
+from modelcheck.tla_import.translation.output import function_def
+from modelcheck.tla_import.translation.scope import Scope
+from modelcheck.tla_import.tree import Binding, Node
+
+if TYPE_CHECKING:
+    from modelcheck.tla_import.translation.expressions import Translator
+
+_OPERATORS: Final = {"union": "_0 | _1", "intersect": "_0 & _1", "difference": "_0 - _1"}
+_INFINITE: Final = frozenset({"Nat", "Int", "STRING", "Seq"})
+_LEAST_NOTE: Final = (
+    "`least` stands for CHOOSE. Where there are several candidates, TLC may pick another, and so "
+    "reach other states."
+)
+
+
+class Sets:
+    """The translation of the operators on sets."""
+
+    def __init__(self, translator: Translator, *, chooses_least: bool) -> None:
+        self._translator, self._chooses_least = translator, chooses_least
+        self._types, self._functions = translator.types, translator.functions
+
+    def _set(self, node: Node, scope: Scope) -> ast.expr:
+        return self._translator.operand(node, scope, "set")
+
+    def elements(self, node: Node, scope: Scope) -> ast.expr:
+        """Return an iterable of the elements, without duplicates."""
+        return py.unwrapped(self._set(node, scope), "frozenset")
+
+    def value(self, node: Node, scope: Scope) -> ast.expr | None:
+        translator, args, inner = self._translator, node.args, scope.nested()
+        if node.op in _INFINITE:
+            fix = f"replace it by a finite set in the cfg, as in `{node.op} <- Small{node.op}`"
+            refuse(node.span, f"an enumeration of the infinite set `{node.op}`", fix)
+        match node.op:
+            case "in":
+                item = translator.value(args[0], scope)
+                return self._member(item, translator.type_of(args[0]), args[1], scope)
+            case "subseteq":
+                left = self._set(args[0], scope)
+                return self._subset(left, translator.type_of(args[0]), args[1], scope)
+            case "intersect" | "difference" if any(map(is_symbolic, args)):
+                left, right = args[::-1] if node.op == "intersect" and not is_symbolic(args[1]) else args
+                items, item = self.elements(left, scope), inner.fresh("item")
+                test = self._member(item, element_type(translator.type_of(left)), right, inner)
+                test = test if node.op == "intersect" else py.negation(test)
+                return py.expr("frozenset(_0 for _0 in _1 if _2)", item, items, test)
+            case "union" | "intersect" | "difference":
+                left, right = (self._set(arg, scope) for arg in args)
+                return py.expr(_OPERATORS[node.op], left, py.any_set(right))
+            case "Cardinality":
+                return py.call("len", py.collection(self._set(args[0], scope)))
+            case "IsFiniteSet":
+                return py.expr("len(_0) >= 0", py.collection(self._set(args[0], scope)))
+            case "choose":
+                return self._choose(self._filter(node, inner), translator.type_of(node))
+            case "function_set":
+                return self._function_set(node, inner)
+            case "set" if not args:
+                return py.call("frozenset")
+            case _:
+                items = self._enumeration(node, inner)
+                return items and py.call("frozenset", items)
+
+    def _enumeration(self, node: Node, scope: Scope) -> ast.expr | None:
+        translator, args = self._translator, node.args
+        match node.op:
+            case "set":
+                if sort := self._types.sorts.get(model_values(node)):
+                    return sort.reference
+                family = self._symmetric_family(node, scope)
+                return family or ast.Set([translator.value(arg, scope) for arg in args])
+            case "..":
+                low, high = (translator.operand(arg, scope, "int") for arg in args)
+                start = [] if py.is_same(low, py.constant(0)) else [low]
+                return py.call("range", *start, py.plus(high, 1))
+            case "SUBSET":
+                return py.call("subsets", py.collection(self._set(args[0], scope)))
+            case "UNION":
+                family, part, item = self.elements(args[0], scope), *map(scope.fresh, ("part", "item"))
+                type_ = element_type(translator.type_of(args[0]))
+                loops = [ast.comprehension(part, family, [], 0)]
+                if isinstance(family, ast.SetComp):
+                    item, part, loops = scope.unique("item"), family.elt, family.generators
+                part = self._types.narrowed(part, type_, of_kind(type_, "set"), "set")
+                last = ast.comprehension(item, py.unwrapped(part, "frozenset"), [], 0)
+                return ast.SetComp(item, [*loops, last])
+            case "filter":
+                return self._filter(node, scope)
+            case "map":
+                loops = translator.loops(node, scope)
+                return ast.SetComp(translator.body(node, scope), loops)
+            case "record_set" | "product":
+                names = [Binding(name, "bound", node.span) for name in node.fields or "x" * len(args)]
+                loops = [translator.loop(*pair, scope) for pair in zip(names, args, strict=True)]
+                type_, parts = element_type(translator.type_of(node)), [x.target for x in loops]
+                return ast.GeneratorExp(self._functions.structure(type_, node.fields, parts), loops)
+            case _:
+                return None
+
+    def _symmetric_family(self, node: Node, scope: Scope) -> ast.expr | None:
+        """Spell all subsets of some sizes, such as quorums, without naming a symmetric element."""
+        members = set(map(model_values, node.args))
+        names, sizes = union(members), Counter(map(len, members))
+        is_closed = all(size and n == comb(len(names), size) for size, n in sizes.items())
+        if not is_closed or names not in self._types.symmetric or names not in self._types.sorts:
+            return None
+        template, sort = "(_0 for _0 in subsets(_1) if len(_0) in _2)", self._types.sorts[names]
+        allowed = ast.Set([*map(py.constant, sorted(sizes))])
+        return py.expr(template, scope.fresh("group"), sort.reference, allowed)
+
+    def _filter(self, node: Node, scope: Scope) -> ast.expr:
+        (loop,) = self._translator.loops(node, scope)
+        loop.ifs = [self._translator.body(node, scope, is_test=True)]
+        return loop.iter if py.is_literal(loop.ifs[0], True) else ast.GeneratorExp(loop.target, [loop])
+
+    def _choose(self, candidates: ast.expr, type_: Type) -> ast.expr:
+        if self._types.classes(type_) in (["int"], ["bool"]):
+            return py.call("min", candidates)
+        if not self._chooses_least:
+            return py.call("choose", py.any_set(py.call("frozenset", candidates)))
+        self._types.require_order(type_)
+        self._translator.output.notes.append(_LEAST_NOTE)
+        return py.call("least", candidates)
+
+    def listed(self, node: Node, scope: Scope, *, is_any_order: bool = False) -> ast.expr:
+        """Return a list of the elements, in the order in which CHOOSE takes them."""
+        type_, output = element_type(self._translator.type_of(node)), self._translator.output
+        if self._types.classes(type_) in ([], ["int"]):
+            return py.call("sorted", self.elements(node, scope))
+        self._types.require_order(type_)
+        first = py.expr("least(rest)") if is_any_order else self._choose(py.name("rest"), type_)
+        body = [
+            py.stmt("items = []"),
+            py.stmt("while len(rest) > 0: items.append(_0); rest -= {items[-1]}", first),
+            py.stmt("return items"),
+        ]
+        helper = output.declare("in_order", "global")
+        helper.body = [function_def(helper, ["rest"], body)]
+        helper.signatures = [[self._translator.type_of(node), frozenset()]]
+        return py.call(output.merged(helper).reference, self._set(node, scope))
+
+    def _function_set(self, node: Node, scope: Scope) -> ast.expr:
+        domain, items = node.args[0], self._set(node.args[1], scope)
+        is_sequence = self._types.classes(element_type(self._translator.type_of(node))) == ["tuple"]
+        if is_sequence and starts_at_one(domain):
+            length = self._translator.operand(unfolded(domain).args[1], scope, "int")
+            return py.call("all_sequences", length, items)
+        functions = py.call("all_functions", self.listed(domain, scope, is_any_order=True), items)
+        template = "frozenset(as_sequence(_1) for _1 in _0)" if is_sequence else "_0"
+        return py.expr(template, functions, scope.fresh("function"))
+
+    def choice(self, node: Node, scope: Scope) -> ast.expr:
+        """Choose any element, part by part where that avoids building the set."""
+        translator, inner = self._translator, unfolded(node)
+        type_, scope = element_type(translator.type_of(node)), scope.nested()
+        if inner.op in {"record_set", "product"}:
+            parts = [self.choice(arg, scope) for arg in inner.args]
+            return self._functions.structure(type_, inner.fields, parts)
+        if inner.op == "function_set":
+            loop = translator.loop(Binding("key", "bound", node.span), inner.args[0], scope)
+            item = self.choice(inner.args[1], scope)
+            return self._functions.tabulated(type_, inner.args[0], loop, item)
+        return py.call("oneof", self.elements(inner if inner.op == "SUBSET" else node, scope))
+
+    def _subset(self, value: ast.expr, type_: Type, node: Node, scope: Scope) -> ast.expr:
+        left, right = element_type(type_), element_type(self._translator.type_of(node))
+        if not is_symbolic(node) and self._types.classes(left) == self._types.classes(right):
+            whole = py.any_set(self._set(node, scope))
+            if py.collection(whole) is whole:
+                return py.expr("_0 <= _1", py.any_set(value), whole)
+        return self._all_members(py.unwrapped(value, "frozenset"), left, node, scope)
+
+    def _all_members(
+        self, items: ast.expr, type_: Type, node: Node, scope: Scope, dicts: int = 0
+    ) -> ast.expr:
+        if not type_:
+            return py.constant(True)
+        scope = scope.nested()
+        item = scope.fresh("item")
+        test = self._member(self._functions.frozen(item, dicts), type_, node, scope)
+        return py.quantified("forall", test, [ast.comprehension(item, items, [], 0)])
+
+    def _member(self, item: ast.expr, type_: Type, node: Node, scope: Scope) -> ast.expr:
+        translator, args = self._translator, node.args
+        if node.op in {"..", "Nat", "Int"}:
+            bounds = (translator.operand(arg, scope, "int") for arg in args)
+            template = {"..": "_1 <= _0 <= _2", "Nat": "_0 >= 0", "Int": "isinstance(_0, int)"}
+            is_integer = self._types.instance_test(item, type_, ["int"])
+            return py.junction("and", [is_integer, py.expr(template[node.op], item, *bounds)])
+        if node.target in scope.locals or not (is_symbolic(node) or node.op == "union"):
+            classes = self._types.classes(element_type(translator.type_of(node)))
+            if set(classes).isdisjoint(self._types.classes(type_)):
+                return py.constant(False)
+            return py.expr("_0 in _1", item, py.collection(self._set(node, scope)))
+        if node.target and (body := definition(node)):
+            is_named = node.target.name and node.target.kind != "parameter" and body.args
+            if not is_named or not translator.helpers.can_lift(node, scope):
+                return self._member(item, type_, body, scope)
+            value = Binding("value", "bound", node.span)
+            return translator.helpers.lift(
+                replace(node.target, name=f"in_{node.target.name}"),
+                node,
+                scope,
+                lambda inner: [ast.Return(self._member(inner.parameter(value), type_, body, inner))],
+                {value: (item, type_), **translator.helpers.arguments(node, scope, ())},
+                "bool",
+            )
+        return self._structural_member(item, type_, node, scope.nested())
+
+    def _structural_member(self, item: ast.expr, type_: Type, node: Node, scope: Scope) -> ast.expr:
+        translator, args = self._translator, node.args
+
+        def member(part: Node) -> ast.expr:
+            return self._member(item, type_, part, scope)
+
+        match node.op:
+            case "union" | "intersect":
+                return py.junction("or" if node.op == "union" else "and", map(member, args))
+            case "difference":
+                return py.junction("and", [member(args[0]), py.negation(member(args[1]))])
+            case "if":
+                test = translator.condition(args[0], scope)
+                return py.expr("_1 if _0 else _2", test, *map(member, args[1:]))
+            case "filter":
+                translator.alias(node.binders[0], item, scope)
+                return py.junction("and", [member(args[0]), translator.condition(args[1], scope)])
+            case "UNION":
+                family = unfolded(args[0])
+                if loops := translator.loops(family, scope):
+                    return py.quantified("exists", member(family.args[-1]), loops)
+                return py.junction("or", map(member, family.args))
+            case "STRING":
+                return py.expr("isinstance(_0, str)", item)
+            case "SUBSET":
+                is_set = self._types.instance_test(item, type_, ["frozenset"])
+                return py.junction("and", [is_set, self._subset(item, type_, args[0], scope)])
+            case _:
+                (class_,) = self._types.classes(element_type(translator.type_of(node)))
+                shapes = frozenset(x for x in of_kind(type_, *FUNCTIONS) if self._types.class_of(x) == class_)
+                tests = self._function_tests(item, shapes, node, scope) if shapes else []
+                return py.junction("and", [self._types.instance_test(item, type_, [class_]), *tests])
+
+    def _function_tests(self, item: ast.expr, type_: Type, node: Node, scope: Scope) -> list[ast.expr]:
+        """Test the domain and the values of a function that is represented like the set's own."""
+        functions, (class_,) = self._functions, self._types.classes(type_)
+        domain, tests = functions.domain(item, type_), list[ast.expr]()
+        if node.op in {"record_set", "product"}:
+            keys = node.fields or range(1, len(node.args) + 1)
+            if class_ == "Map":
+                tests.append(py.expr("_0 == _1", domain, ast.Set([*map(py.constant, keys)])))
+            elif class_ == "tuple":
+                tests.append(py.expr("len(_0) == _1", item, len(keys)))
+            for key, part in zip(keys, node.args, strict=True):
+                value = functions.item(item, type_, py.constant(key))
+                tests.append(self._member(value, item_type(type_, key), part, scope))
+            return tests
+        place, dicts = functions.place(item)
+        if node.op == "function_set":
+            tests.append(py.expr("_0 == _1", domain, py.any_set(self._set(node.args[0], scope))))
+        elif class_ == "Map":
+            tests.append(py.expr("_0 == frozenset(range(1, len(_1) + 1))", domain, place))
+        values = py.expr("_0.values()", place) if class_ == "Map" else item
+        return [*tests, self._all_members(values, item_type(type_), node.args[-1], scope, dicts - 1)]

@@ -1,0 +1,258 @@
+"""Read TLA+ actions as guarded commands, in the order in which TLC evaluates them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Final, Literal
+
+from modelcheck.tla_import.errors import refuse
+from modelcheck.tla_import.translation.analyses import (
+    definition,
+    make,
+    memoised,
+    primes,
+    reads,
+    unfolded,
+    union,
+)
+from modelcheck.tla_import.tree import Binding, Node
+
+_MAX_CONJUNCTS: Final = 50_000
+
+
+@dataclass(frozen=True, eq=False)
+class Step:
+    r"""A guarded command.
+
+    `assign`, `pick` and `keep` are `x' = node`, `x' \in node` and `x' = x`.  `bind` chooses
+    `binder` from `node`, `either` chooses a branch, and `call` is a named action with one branch.
+    """
+
+    kind: Literal["guard", "assign", "pick", "keep", "bind", "if", "either", "call"]
+    node: Node
+    variable: str = ""
+    binder: Binding | None = None
+    branches: tuple[tuple[Step, ...], ...] = ()
+    comment: str = ""
+
+    def walk(self) -> Iterator[Step]:
+        yield self
+        for branch in self.branches:
+            for step in branch:
+                yield from step.walk()
+
+    @cached_property
+    def expressions(self) -> list[Node]:
+        return [step.node for step in self.walk() if step.kind not in {"keep", "either", "call"}]
+
+    @cached_property
+    def reads(self) -> frozenset[str]:
+        return union(map(reads, self.expressions))
+
+    @cached_property
+    def primes(self) -> frozenset[str]:
+        return union(map(primes, self.expressions))
+
+    @cached_property
+    def writes(self) -> frozenset[str]:
+        return frozenset(step.variable for step in self.walk() if step.kind in {"assign", "pick"})
+
+    @cached_property
+    def can_block(self) -> bool:
+        return any(step.kind in {"guard", "pick", "bind"} for step in self.walk())
+
+
+@dataclass(frozen=True, eq=False)
+class Action:
+    """A disjunct of the next-state relation."""
+
+    name: Binding
+    steps: tuple[Step, ...]
+    callers: tuple[tuple[Node, int], ...]
+    r"""The names and calls of which it is a disjunct, each with the number of `\E` outside it."""
+
+
+class _Reader:
+    """Track the assigned variables along each path of an action, or of an initial predicate."""
+
+    def __init__(self, variables: Collection[str], *, is_initial: bool = False) -> None:
+        self._variables, self._is_initial = variables, is_initial
+        self._targets = reads if is_initial else primes
+        self._count = 0
+
+    def read(self, conjuncts: Sequence[Node | Step], where: Node) -> tuple[Step, ...]:
+        return self._block([*conjuncts, Node("end", where.span)], frozenset())[0]
+
+    def _block(
+        self, conjuncts: Sequence[Node | Step], assigned: frozenset[str]
+    ) -> tuple[tuple[Step, ...], frozenset[frozenset[str]]]:
+        """Return the steps, and the variables that each path which gets through has assigned."""
+        steps: list[Step] = []
+        pending, comment = list(conjuncts), ""
+        while pending:
+            step = pending.pop(0)
+            if isinstance(step, Node):
+                comment = "\n".join(filter(None, (comment, step.comment)))
+                self._count += 1
+                if self._count > _MAX_CONJUNCTS:
+                    fix = "let the branches of each disjunction and IF assign the same variables"
+                    refuse(step.span, "an action with so many paths", fix)
+                step = self._step(step, assigned)
+            if isinstance(step, list):
+                pending[:0] = step
+                continue
+            step, branches = step if isinstance(step, tuple) else (step, ())
+            step, comment = replace(step, comment=comment), ""
+            if early := union(map(self._targets, step.expressions)) - assigned:
+                name = min(early) + ("" if self._is_initial else "'")
+                fix = f"put a conjunct `{name} = ...` or `{name} \\in ...` before this one"
+                refuse(step.node.span, f"a use of `{name}` before it has a value", fix)
+            outcomes = frozenset({assigned | {step.variable} - {""}})
+            if branches:
+                blocks = [self._block([branch], assigned) for branch in branches]
+                if len(union(ends for _, ends in blocks)) > 1 and pending:
+                    # What follows is an assignment on one path, and a test on another.
+                    if step.kind == "call":
+                        pending[:0] = branches
+                        continue
+                    blocks = [self._block([branch, *pending], assigned) for branch in branches]
+                    pending.clear()
+                step = replace(step, branches=tuple(block for block, _ in blocks))
+                outcomes = union(ends for _, ends in blocks)
+            elif step.kind == "guard" and (step.node.op == "fail" or step.node.value is False):
+                outcomes = frozenset[frozenset[str]]()
+            steps.append(step)
+            if len(outcomes) != 1:
+                return tuple(steps), outcomes
+            (assigned,) = outcomes
+        return tuple(steps), frozenset({assigned})
+
+    def _step(
+        self, node: Node, assigned: frozenset[str]
+    ) -> Step | tuple[Step, Sequence[Node]] | list[Node | Step]:
+        """Return a step, a step with its branches, or the conjuncts to read instead."""
+        if node.op == "end":
+            missing = ", ".join(name for name in self._variables if name not in assigned)
+            failure = Node("fail", node.span, value=f"no value is given to {missing}")
+            return [failure] if missing else []
+        if node.op == "and" or node.value is True:
+            return [*node.args]
+        if self._targets(node) <= assigned:
+            return Step("guard", node)
+        if body := definition(node):
+            is_named = node.target and node.target.name and node.target.kind != "parameter"
+            return (Step("call", node), [body]) if is_named and not self._is_initial else [body]
+        match node.op, node.args:
+            case "or", (only,):
+                return [only]
+            case "or", _:
+                return Step("either", node), node.args
+            case "if", (condition, *branches):
+                return Step("if", condition), branches
+            case "implies", (condition, conclusion):
+                return Step("if", condition), [conclusion, Node("and", node.span)]
+            case "exists", (*_, body):
+                return [*bind_steps(node), body]
+            case "=" | "in" | "subseteq", (left, right):
+                name = self._variable(left)
+                if name and name not in assigned:
+                    if node.op != "=":
+                        return Step("pick", right if node.op == "in" else make("SUBSET", right), name)
+                    is_kept = not self._is_initial and variable_name(right) == name
+                    return Step("keep" if is_kept else "assign", right, name)
+            case _:
+                pass
+        return Step("guard", node)
+
+    def _variable(self, node: Node) -> str:
+        if self._is_initial:
+            return variable_name(node)
+        node = unfolded(node)
+        return variable_name(node.args[0]) if node.op == "prime" else ""
+
+
+def variable_name(node: Node) -> str:
+    """Return the variable that the node denotes, or the empty string."""
+    node = unfolded(node)
+    return str(node.value) if node.op == "variable" else ""
+
+
+def bind_steps(quantifier: Node) -> list[Step]:
+    pairs = zip(quantifier.binders, quantifier.args, strict=False)
+    return [Step("bind", domain, binder=binder) for binder, domain in pairs]
+
+
+def initial_steps(conjuncts: Sequence[Node], variables: Collection[str]) -> tuple[Step, ...]:
+    return _Reader(variables, is_initial=True).read(conjuncts, conjuncts[0])
+
+
+@memoised
+def enabled_steps(node: Node) -> tuple[Step, ...]:
+    """Return the steps of the action of an ENABLED node."""
+    return _Reader(()).read(node.args, node)
+
+
+@memoised
+def _named_actions(node: Node) -> int:
+    """Count the disjuncts that are named actions."""
+    if not primes(node):
+        return 0
+    if node.target and (body := definition(node)):
+        return max(1, _named_actions(body))
+    if node.op == "or":
+        return sum(map(_named_actions, node.args))
+    return max(map(_named_actions, node.args)) if node.op in {"and", "exists"} else 0
+
+
+def split_actions(relation: Node, variables: Collection[str]) -> Iterator[Action]:
+    """Yield the disjuncts.  A conjunction is distributed over one choice among named actions."""
+
+    def split(
+        node: Node, found: Action, before: list[Node | Step], after: list[Node]
+    ) -> Iterator[Action]:
+        if body := definition(node):
+            if node.target and node.target.name and node.target.kind != "parameter":
+                found = replace(found, name=node.target)
+                if not after and all(isinstance(step, Step) for step in before):
+                    found = replace(found, callers=(*found.callers, (node, len(before))))
+            yield from split(body, found, before, after)
+        elif node.op == "or":
+            for disjunct in node.args:
+                yield from split(disjunct, found, before, after)
+        elif node.op == "exists":
+            yield from split(node.args[-1], found, [*before, *bind_steps(node)], after)
+        elif node.op == "and" and _named_actions(node) > 1:
+            at = node.args.index(max(node.args, key=_named_actions))
+            before, after = [*before, *node.args[:at]], [*node.args[at + 1 :], *after]
+            yield from split(node.args[at], found, before, after)
+        else:
+            yield replace(found, steps=_Reader(variables).read([*before, node, *after], node))
+
+    return split(relation, Action(Binding("Next", "definition", relation.span), (), ()), [], [])
+
+
+def schedule(steps: Sequence[Step], deferred: Collection[str]) -> tuple[list[Step], list[str]]:
+    """Move each assignment behind the steps that read the old value, unless it is `deferred`.
+
+    Return the steps, and the variables for which that is impossible: they must be stored last.
+    """
+    pending, ordered, late = list(steps), list[Step](), list[str]()
+
+    def conflicts(step: Step) -> frozenset[str]:
+        needed = union(other.reads for other in pending if other is not step)
+        return (step.writes & needed).difference(deferred, late)
+
+    def is_ready(position: int) -> bool:
+        step = pending[position]
+        return not conflicts(step) and not any(
+            earlier.can_block or any(inner.variable in step.primes for inner in earlier.walk())
+            for earlier in pending[:position]
+        )
+
+    while pending:
+        step = pending.pop(next(filter(is_ready, range(len(pending))), 0))
+        late += sorted(conflicts(step))
+        ordered.append(step)
+    return ordered, late

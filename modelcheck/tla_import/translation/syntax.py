@@ -1,0 +1,203 @@
+"""Build Python syntax trees from templates, and spell TLA+ names and comments in Python."""
+
+from __future__ import annotations
+
+import ast
+import builtins
+import keyword
+import re
+import textwrap
+from collections.abc import Container, Iterable, Sequence
+from itertools import count
+from typing import Final, TypeAlias
+
+Argument: TypeAlias = "ast.expr | int | str | None"
+
+_OPPOSITES: Final[dict[type[ast.cmpop], type[ast.cmpop]]] = {
+    ast.Eq: ast.NotEq,
+    ast.NotEq: ast.Eq,
+    ast.In: ast.NotIn,
+    ast.NotIn: ast.In,
+    ast.Is: ast.IsNot,
+    ast.IsNot: ast.Is,
+}
+BUILTINS: Final = frozenset({*dir(builtins), "self", "l", "I", "O"})
+"""With the names that linters call ambiguous."""
+
+
+class _Substitution(ast.NodeTransformer):
+    def __init__(self, arguments: Sequence[Argument]) -> None:
+        self._arguments = arguments
+
+    def visit_Name(self, node: ast.Name) -> ast.expr:
+        if not re.fullmatch(r"_\d", node.id):
+            return node
+        argument = self._arguments[int(node.id[1])]
+        return argument if isinstance(argument, ast.expr) else constant(argument)
+
+
+def expr(template: str, *arguments: Argument) -> ast.expr:
+    """Return the expression with the arguments in place of `_0`, `_1`...  Text is a literal."""
+    return _Substitution(arguments).visit(ast.parse(template, mode="eval").body)
+
+
+def stmt(template: str, *arguments: Argument) -> ast.stmt:
+    return _Substitution(arguments).visit(ast.parse(template).body[0])
+
+
+def constant(value: int | str | None) -> ast.expr:
+    if isinstance(value, int) and value < 0:  # `ast.unparse` would print `-1 ** n`
+        return ast.UnaryOp(ast.USub(), ast.Constant(-value))
+    return ast.Constant(value)
+
+
+def name(identifier: str) -> ast.expr:
+    return ast.Name(identifier, ast.Load())
+
+
+def attribute(owner: ast.expr, identifier: str) -> ast.expr:
+    return ast.Attribute(owner, identifier, ast.Load())
+
+
+def call(function: str | ast.expr, /, *arguments: ast.expr, **keywords: ast.expr) -> ast.expr:
+    callee = name(function) if isinstance(function, str) else function
+    return ast.Call(callee, [*arguments], [ast.keyword(*pair) for pair in keywords.items()])
+
+
+def tuple_of(items: Iterable[ast.expr]) -> ast.expr:
+    return ast.Tuple([*items], ast.Load())
+
+
+def alternatives(types: Sequence[ast.expr]) -> ast.expr:
+    return expr("_0 | _1", alternatives(types[:-1]), types[-1]) if types[1:] else types[0]
+
+
+def is_literal(node: ast.expr, value: bool | None) -> bool:
+    return isinstance(node, ast.Constant) and node.value is value
+
+
+def is_same(left: ast.AST, right: ast.AST) -> bool:
+    return ast.dump(left) == ast.dump(right)
+
+
+def mentions(nodes: Iterable[ast.AST], identifier: str) -> bool:
+    inner = (node for outer in nodes for node in ast.walk(outer))
+    return any(isinstance(node, ast.Name) and node.id == identifier for node in inner)
+
+
+def unwrapped(node: ast.expr, constructor: str) -> ast.expr:
+    """Return the argument of a call to `constructor`, or else the node."""
+    match node:
+        case ast.Call(ast.Name(callee), [argument]) if callee == constructor:
+            return argument
+        case _:
+            return node
+
+
+def any_set(node: ast.expr) -> ast.expr:
+    """Return a frozenset as a set display, if that is shorter."""
+    inner = unwrapped(node, "frozenset")
+    if isinstance(inner, ast.GeneratorExp):
+        return ast.SetComp(inner.elt, inner.generators)
+    return inner if isinstance(inner, ast.Set | ast.SetComp) else node
+
+
+def collection(node: ast.expr) -> ast.expr:
+    """Return a frozenset as anything that has the same `in` and `len`, such as a range."""
+    inner = unwrapped(any_set(node), "frozenset")
+    return node if isinstance(inner, ast.Call) and not mentions([inner.func], "range") else inner
+
+
+def negation(node: ast.expr) -> ast.expr:
+    match node:
+        case ast.Constant(bool(value)):
+            return constant(not value)
+        case ast.UnaryOp(ast.Not(), operand):
+            return operand
+        case ast.Compare(left, [op], rights) if type(op) in _OPPOSITES:
+            return ast.Compare(left, [_OPPOSITES[type(op)]()], rights)
+        case _:
+            return expr("not _0", node)
+
+
+def junction(op: str, operands: Iterable[ast.expr]) -> ast.expr:
+    """Join Booleans by `and` or `or`, leaving out the operands that cannot matter."""
+    kind, neutral = (ast.And, True) if op == "and" else (ast.Or, False)
+    values: list[ast.expr] = []
+    for operand in operands:
+        if isinstance(operand, ast.BoolOp) and isinstance(operand.op, kind):
+            values += operand.values
+        elif not is_literal(operand, neutral):
+            values.append(operand)
+        if is_literal(operand, not neutral):
+            break
+    if len(values) > 1:
+        return ast.BoolOp(kind(), values)
+    return values[0] if values else constant(neutral)
+
+
+def plus(node: ast.expr, amount: int) -> ast.expr:
+    match node:
+        case ast.Constant(int(value)):
+            return constant(value + amount)
+        case ast.BinOp(left, ast.Add() | ast.Sub() as op, ast.Constant(int(value))):
+            return plus(left, amount + (value if isinstance(op, ast.Add) else -value))
+        case _:
+            return expr("_0 + _1" if amount > 0 else "_0 - _1", node, abs(amount)) if amount else node
+
+
+def snake_case(text: str) -> str:
+    words = re.sub(r"(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z]{2})", "_", text)
+    return "_".join(re.findall(r"[a-z0-9]+", words.lower()))
+
+
+def camel_case(text: str) -> str:
+    words = re.findall(r"[A-Za-z0-9]+", text.lower() if text.isupper() else text)
+    return "".join(word[0].upper() + word[1:] for word in words)
+
+
+def fresh_name(wish: str, *taken: Container[str]) -> str:
+    """Return an identifier that resembles `wish`, and is in none of the containers."""
+    base = re.sub(r"[^A-Za-z0-9]+", "_", wish).strip("_")[:60]
+    base = base if base[:1].isalpha() else f"x{base}"
+    is_builtin = keyword.iskeyword(base) or base in BUILTINS
+    suffixes = ("" if n == 1 else "_" if n == 1 + is_builtin else f"_{n}" for n in count(1))
+    return next(
+        candidate
+        for candidate in (base + suffix for suffix in suffixes)
+        if not keyword.iskeyword(candidate) and not any(candidate in names for names in taken)
+    )
+
+
+def _lines(text: str, width: int) -> list[str]:
+    lines = ("".join(filter(str.isprintable, line)) for line in text.expandtabs().splitlines())
+    return [part for line in lines for part in textwrap.wrap(line, width) or [""]]
+
+
+def comment(text: str) -> list[ast.stmt]:
+    """Return statements that print as comments, which no tool takes for a directive."""
+    text = re.sub(r"(?i)\b(fmt|type|ruff|isort|yapf|flake8|coding)\s*:|\b(no)(?=qa)", r"\1\2 -", text)
+    return [ast.Expr(name(f"# {line}".rstrip())) for line in _lines(text, 78)]
+
+
+def docstring(text: str) -> list[ast.stmt]:
+    lines = _lines(text.strip(), 82)
+    return [ast.Expr(constant("\n".join(lines) + "\n" * (len(lines) > 1)))] if lines else []
+
+
+def quantified(op: str, body: ast.expr, loops: list[ast.comprehension]) -> ast.expr:
+    """Return `all` for `forall` and `any` for `exists`, merged with a nested one."""
+    function = "all" if op == "forall" else "any"
+    if isinstance(inner := unwrapped(body, function), ast.GeneratorExp):
+        body, loops = inner.elt, loops + inner.generators
+    return call(function, ast.GeneratorExp(body, loops))
+
+
+def never_completes(body: Sequence[ast.stmt]) -> bool:
+    match body:
+        case [*_, ast.Expr(value)]:
+            return is_literal(unwrapped(value, "require"), False) or unwrapped(value, "fail") is not value
+        case [*_, ast.If(_, yes, no)]:
+            return never_completes(yes) and never_completes(no)
+        case _:
+            return False
