@@ -123,5 +123,6 @@ def read_text(path: Path, *, has_modules: bool) -> Text:
         source = path.read_text("latin-1")
     except OSError as error:
         reject_module(file_span(str(path)), f"cannot read it: {error.strerror}", "check the path")
+    source = re.sub(STRING, lambda string: string[0].replace("\t", r"\t"), source)
     # SANY aligns bullets with tab stops of 8.
     return Text(str(path), source.expandtabs(8), has_modules=has_modules)

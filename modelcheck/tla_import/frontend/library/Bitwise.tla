@@ -1,0 +1,5 @@
+---- MODULE Bitwise ----
+LOCAL INSTANCE Naturals
+
+shiftR(n, places) == n \div 2 ^ places
+====

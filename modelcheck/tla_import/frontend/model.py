@@ -1,0 +1,228 @@
+"""Apply a TLC configuration to a module, and resolve what it reaches."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from difflib import get_close_matches
+from itertools import count
+from pathlib import Path
+from typing import Final
+
+from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.span import Span, file_span
+from modelcheck.tla_import.errors import InvalidConfiguration, refuse, reject_config, skippable
+from modelcheck.tla_import.frontend.config import Config, Override, Token, parse_config
+from modelcheck.tla_import.frontend.resolver import Resolver
+from modelcheck.tla_import.frontend.scopes import Instance, Modules, Scope, Symbol, is_library
+from modelcheck.tla_import.frontend.syntax import Syntax
+from modelcheck.tla_import.tree import Binding, Model, Node
+
+_CONSTRAINTS: Final = ("CONSTRAINT", "ACTION_CONSTRAINT")
+_UNSKIPPABLE: Final = ("SPECIFICATION", "INIT", "NEXT", "CHECK_DEADLOCK", *_CONSTRAINTS)
+
+
+def load_model(
+    path: Path, config: Path, skip: Collection[str] = (), include: Sequence[Path] = ()
+) -> Model:
+    """Return what a configuration reaches, without the entries named in `skip`.
+
+    Modules are found beside `path`, then in the folders `include`, then in the library.
+    Raises: `SpecError` (MC650 to MC652), or `ConfigError` for an unknown name in `skip`.
+    """
+    try:
+        loader = _Loader(Modules(path, include), parse_config(config), file_span(str(config)))
+        return loader.model(skip)
+    except RecursionError:
+        refuse(file_span(str(path)), "a model that is nested so deeply", "simplify it")
+
+
+class _Loader:
+    def __init__(self, modules: Modules, config: Config, span: Span) -> None:
+        self.modules, self.config, self.span = modules, config, span
+        self.root = modules.root
+        self.resolver = Resolver(modules)
+        self.variables = [it for it in self.root.instance.declarations if it.kind == "variable"]
+        self.notes: list[str] = []
+
+    def model(self, skip: Collection[str]) -> Model:
+        entries = self.entries(skip)
+        for override in self.config.overrides:
+            self.override(override)
+        specification = self.specification()
+        constraints = tuple(map(self.formula, self.config.names(*_CONSTRAINTS)))
+        found: dict[str, list[Node]] = {"ASSUME": [], "INVARIANT": [], "PROPERTY": []}
+        symmetric: list[Node] = []
+        for (keyword, name), entry in entries.items():
+            with skippable(name):
+                if name in skip:
+                    self.notes.append(f"{keyword} {name} was skipped.")
+                elif keyword in found:
+                    found[keyword].append(self.formula(entry))
+                elif keyword == "ALIAS":
+                    self.notes.append(f"ALIAS {name} was left out: it only formats traces.")
+                elif keyword == "SYMMETRY":
+                    symmetric = self.symmetry(name, entry)
+                elif keyword != "VIEW" or not self.is_whole_state(self.formula(entry)):
+                    span = entry.span if isinstance(entry, Token) else self.span
+                    refuse(span, f"{keyword} `{name}`", "")
+        claims = [claim for claims in found.values() for claim in claims]
+        _count_uses([specification, *constraints, *claims, *symmetric])
+        return Model(
+            name=self.root.module.text,
+            comment=self.variables[0].scope.module.comment,
+            variables={it.name: it.syntax.comment for it in self.variables},
+            model_values=self.config.model_values,
+            specification=specification,
+            assumptions=tuple(found["ASSUME"]),
+            invariants=tuple(found["INVARIANT"]),
+            properties=tuple(found["PROPERTY"]),
+            constraints=constraints,
+            symmetric_sets=tuple(symmetric),
+            checks_deadlock=all(it.text == "TRUE" for it in self.config.names("CHECK_DEADLOCK")),
+            notes=tuple(self.notes),
+        )
+
+    def entries(self, skip: Collection[str]) -> dict[tuple[str, str], Token | Symbol]:
+        """Return what can be skipped, by keyword and name."""
+        entries: dict[tuple[str, str], Token | Symbol] = {}
+        unused = (name for n in count(1) if (name := f"Assumption{n}") not in self.root.names)
+        for symbol in self.root.instance.assumptions:
+            is_unique = symbol.name and ("ASSUME", symbol.name) not in entries
+            name = symbol.name if is_unique else next(unused)
+            entries["ASSUME", name] = replace(symbol, name=name)
+        for section in self.config.sections:
+            if section.keyword not in _UNSKIPPABLE:
+                entries |= {(section.keyword, token.text): token for token in section.names}
+        names = [name for _, name in entries]
+        if unknown := sorted(set(skip) - set(names)):
+            fix = f"choose from {', '.join(names)}" if names else "remove the option"
+            problem = f"`--skip {unknown[0]}` names nothing that can be skipped"
+            raise ConfigError(InvalidConfiguration(problem, fix, span=self.span))
+        return entries
+
+    def symbol(self, name: Token, scope: Scope) -> Symbol:
+        if isinstance(found := scope.names.get(name.text), Symbol):
+            return found
+        fix = "define it there, or import the module that this cfg is for"
+        if similar := get_close_matches(name.text, scope.names):
+            fix = f"write `{similar[0]}`, {fix}"
+        problem = f"the module `{scope.module.text}` does not define `{name.text}`"
+        return reject_config(name.span, problem, fix)
+
+    def override(self, override: Override) -> None:
+        name, value, scope = override.name, override.value, self.root
+        if module := override.module:
+            syntax = Syntax("name", module.span, text=module.text)
+            scope = self.modules.load(syntax, scope, Instance())
+        elif isinstance(value, Node) and name.text not in scope.names:
+            if value.value != name.text:  # `a = a` only introduces a model value.
+                self.notes.append(f"CONSTANT {name.text} was left out: no module declares it.")
+            return
+        old = self.symbol(name, scope)
+        is_defined = old.kind in {"constant", "definition"}
+        key = (old.syntax, None) if module and is_defined else old.key
+        if old.kind in {"variable", "instance"} or key in self.resolver.overrides:
+            problem = f"`{name.text}` already has a value, or cannot be given one"
+            reject_config(name.span, problem, "remove this entry")
+        new = value if isinstance(value, Node) else self.replacement(value)
+        if old.arity not in {None, new.arity if isinstance(new, Symbol) else 0}:
+            problem = f"`{name.text}` and its replacement take different numbers of arguments"
+            reject_config(name.span, problem, f"use `<-` with an operator that takes {old.arity}")
+        span, comment = (old.syntax.span, old.syntax.comment) if is_defined else (name.span, "")
+        kind = "constant" if old.kind == "constant" else "definition"
+        if isinstance(new, Node):
+            kind = "constant" if new.op == "model_value" else kind
+            new = Binding(name.text, kind, span, new, comment=comment)
+        else:
+            syntax = replace(new.syntax, span=span, comment=comment)
+            new = replace(new, kind=kind, name=name.text, syntax=syntax)
+        self.resolver.overrides[key] = new
+
+    def replacement(self, name: Token) -> Symbol:
+        """Return the right side of a `<-` as a definition."""
+        symbol = self.symbol(name, self.root)
+        is_overridden = any(it.name.text == name.text for it in self.config.overrides)
+        if symbol.kind == "definition" and not is_overridden:
+            return symbol
+        args = tuple(Syntax("name", name.span, text=f"arg{n}") for n in range(symbol.arity or 0))
+        body = Syntax("name", name.span, args, name.text)
+        syntax = Syntax("operator_definition", name.span, (*args, body))
+        return Symbol("definition", name.text, syntax, self.root, len(args))
+
+    def formula(self, entry: Token | Symbol) -> Node:
+        """Return a `ref` to an assumption, or to a definition that the configuration names."""
+        if isinstance(entry, Symbol):
+            return self.resolver.use(entry, (), self.root, entry.syntax, self.root)
+        text, span, _ = entry
+        steps = tuple(Syntax("name", span, text=step) for step in text.split("!"))
+        self.symbol(entry._replace(text=steps[0].text), self.root)
+        node = self.resolver.resolve(Syntax("path", span, steps), self.root)
+        if node.op == "ref":
+            return node
+        return Node("ref", span, target=Binding(text, "definition", span, node))
+
+    def specification(self) -> Node:
+        match [self.config.names(keyword) for keyword in ("SPECIFICATION", "INIT", "NEXT")]:
+            case _ if not self.variables:
+                fix = "import the module that declares them"
+                refuse(file_span(self.root.module.span.path), "a module without variables", fix)
+            case [[name], [], []]:
+                return self.formula(name)
+            case [[], [init], [step]]:
+                span = step.span
+                state = tuple(Node("variable", span, value=it.name) for it in self.variables)
+                action = Node("[A]_v", span, (self.formula(step), Node("tuple", span, state)))
+                return Node("and", span, (self.formula(init), Node("always", span, (action,))))
+        fix = "give either SPECIFICATION, or both INIT and NEXT"
+        return reject_config(self.span, "the configuration does not name one behaviour", fix)
+
+    def symmetry(self, name: str, entry: Token | Symbol) -> list[Node]:
+        if isinstance(entry, Token):
+            self.symbol(entry, self.root)
+        with suppress(SpecError):
+            parts = _leaves(self.formula(entry), "union")
+            sets = [permuted for part in parts if (permuted := _permuted_set(part))]
+            if len(sets) == len(parts):
+                return sets
+        self.notes.append(f"SYMMETRY {name} was left out: it is not a union of Permutations.")
+        return []
+
+    def is_whole_state(self, view: Node) -> bool:
+        found = {(leaf.op, leaf.value) for leaf in _leaves(view, "tuple")}
+        return found == {("variable", it.name) for it in self.variables}
+
+
+def _leaves(root: Node, op: str) -> list[Node]:
+    """Return the distinct operands of nested `op` nodes, looking through names."""
+    stack, seen, leaves = [root], set(), []
+    while stack:
+        if (node := stack.pop()) in seen:
+            continue
+        seen.add(node)
+        if node.op == "ref" and node.target and node.target.value:
+            stack.append(node.target.value)
+        elif node.op == op:
+            stack += reversed(node.args)
+        else:
+            leaves.append(node)
+    return leaves
+
+
+def _permuted_set(node: Node) -> Node | None:
+    if node.target and node.target.name == "Permutations" and is_library(node.target.span):
+        return node.binders[0].value
+    return None
+
+
+def _count_uses(roots: Iterable[Node]) -> None:
+    stack = list(roots)
+    while stack:
+        node = stack.pop()
+        stack += node.args
+        stack += filter(None, (binder.value or binder.initial for binder in node.binders))
+        if node.op == "ref" and (target := node.target):
+            target.uses += 1
+            if target.uses == 1 and target.value and target.kind != "parameter":
+                stack.append(target.value)

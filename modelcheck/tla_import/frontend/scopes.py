@@ -1,0 +1,263 @@
+"""Symbol tables for TLA+ modules: EXTENDS, INSTANCE, LOCAL and LET."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from difflib import get_close_matches
+from pathlib import Path
+from typing import Final, Literal
+
+from modelcheck.source.span import Span, file_span
+from modelcheck.tla_import.errors import refuse, reject_module
+from modelcheck.tla_import.frontend.standard import BUILT_IN, EXTENDS, LIBRARY, REFUSED, STANDARD
+from modelcheck.tla_import.frontend.syntax import Syntax, parse_modules
+from modelcheck.tla_import.tree import Binding
+
+MAX_NODES: Final = 300_000
+
+
+@dataclass(frozen=True, eq=False, repr=False)
+class Symbol:
+    """A declaration with its scope.  An `alias` stands for the name that is its `syntax`."""
+
+    kind: Literal["variable", "constant", "definition", "instance", "alias", "built-in", "refused"]
+    name: str
+    syntax: Syntax
+    scope: Scope
+    arity: int | None = 0
+    key: Hashable = None
+    """What an override in the configuration applies to."""
+
+
+@dataclass(eq=False, repr=False)
+class Instance:
+    """A root module or an INSTANCE, with the modules that it extends."""
+
+    outer: Scope | None = None
+    """Where the INSTANCE stands."""
+    statement: Syntax | None = None
+    prefix: str = ""
+    scopes: dict[Syntax, Scope] = field(default_factory=dict)
+    declarations: list[Symbol] = field(default_factory=list)
+    assumptions: list[Symbol] = field(default_factory=list)
+
+    @property
+    def substitutions(self) -> dict[str, Syntax]:
+        clauses = self.statement.children[1:] if self.statement else ()
+        return {clause.children[0].text: clause.children[1] for clause in clauses}
+
+
+@dataclass(eq=False, repr=False)
+class Scope:
+    """The names of a module, a LET, an operator or a quantifier."""
+
+    module: Syntax
+    instance: Instance
+    parent: Scope | None = None
+    is_closed: bool = True
+    """Whether it is outside every expression."""
+    calls: Mapping[Hashable, Binding] = field(default_factory=dict)
+    """The operators whose bodies enclose it: a call of one of them is recursive."""
+    names: dict[str, Symbol | Binding] = field(default_factory=dict)
+    exports: dict[str, Symbol] = field(default_factory=dict)
+    modules: dict[str, tuple[Syntax, Scope]] = field(default_factory=dict)
+    has_parameters: bool = False
+
+    def child(self, calls: Mapping[Hashable, Binding] | None = None) -> Scope:
+        calls = calls or self.calls
+        return Scope(self.module, self.instance, self, False, calls, modules=self.modules)
+
+    def lookup(self, name: Syntax) -> Symbol | Binding:
+        """Return the meaning of a name.  Raises: `SpecError` if it has none."""
+        scope, searched = self, []
+        while scope:
+            if found := scope.names.get(name.text):
+                return found
+            searched.append(scope.names)
+            scope = scope.parent
+        homes = [module for module in STANDARD if f" {name.text}/" in f" {BUILT_IN.get(module)}"]
+        similar = get_close_matches(name.text, [other for names in searched for other in names])
+        fix = "define it, or copy the module that defines it next to the spec"
+        if homes or similar:
+            fix = f"add `EXTENDS {homes[0]}`" if homes else f"write `{similar[0]}`, {fix}"
+        return reject_module(name.span, f"`{name.spelling or name.text}` is not defined", fix)
+
+
+def is_library(span: Span) -> bool:
+    return span.path.startswith(str(LIBRARY))
+
+
+def substitute(name: str, value: Syntax, scope: Scope, arity: int) -> Symbol:
+    """Return a symbol that stands for an expression or an operator."""
+    if value.kind == "lambda":
+        return Symbol("definition", "", value, scope, len(value.children) - 1)
+    if arity or (value.kind == "name" and not value.children):
+        return Symbol("alias", name, value, scope, arity)
+    return Symbol("definition", name, Syntax("operator_definition", value.span, (value,)), scope)
+
+
+class Modules:
+    """Finds, parses and instantiates modules."""
+
+    def __init__(self, path: Path, include: Sequence[Path]) -> None:
+        self._folders = [path.parent, *include]
+        self._parsed: dict[Path, Syntax] = {}
+        self._loading: list[Syntax] = []
+        self._library = Instance()
+        self._size = 0
+        self._language = Scope(Syntax("module", file_span(str(LIBRARY))), self._library)
+        self._add_built_ins(self._language)
+        modules = parse_modules(path)
+        self._siblings = {module.text: module for module in modules}
+        self.root = self._scope(self._siblings.get(path.stem, modules[0]), Instance(), None)
+
+    def count(self, span: Span) -> None:
+        """Count one node or symbol against the limit on expansion."""
+        self._size += 1
+        if self._size > MAX_NODES:
+            what = f"a model whose definitions expand to over {MAX_NODES:,} nodes"
+            refuse(span, what, "name repeated calls with LET")
+
+    def _find(self, name: Syntax) -> Syntax:
+        folders = [LIBRARY]
+        if name.text not in STANDARD and not is_library(name.span):
+            if name.text in self._siblings:
+                return self._siblings[name.text]
+            folders = [*self._folders, LIBRARY]
+        paths = [folder / f"{name.text}.tla" for folder in folders]
+        path = next(filter(Path.is_file, paths), paths[-1])
+        if path in self._parsed:
+            return self._parsed[path]
+        if path.is_file():
+            module, *others = parse_modules(path)
+            self._siblings = {other.text: other for other in others} | self._siblings
+        elif name.text in BUILT_IN | REFUSED | EXTENDS:
+            span = file_span(str(path))
+            bases = [Syntax("name", span, text=base) for base in EXTENDS.get(name.text, "").split()]
+            module = Syntax("module", span, (Syntax("extends", span, tuple(bases)),), name.text)
+        else:
+            fix = f"copy `{path.name}` next to the spec"
+            reject_module(name.span, f"cannot find the module `{name.text}`", fix)
+        return self._parsed.setdefault(path, module)
+
+    def load(self, name: Syntax, scope: Scope, instance: Instance) -> Scope:
+        """Return the scope, within `instance`, of the module that `scope` calls `name`."""
+        module, parent = scope.modules.get(name.text) or (self._find(name), None)
+        if module in self._loading:
+            cycle = " -> ".join(it.text for it in self._loading[self._loading.index(module) :])
+            problem = f"the modules form a cycle: {cycle} -> {name.text}"
+            reject_module(name.span, problem, "move what they share to another module")
+        instance = self._library if is_library(module.span) else instance
+        return instance.scopes.get(module) or self._scope(module, instance, parent)
+
+    def instantiate(self, statement: Syntax, outer: Scope, prefix: str) -> Scope:
+        """Return the scope of the module of an INSTANCE."""
+        name, *clauses = statement.children
+        instance = Instance(outer, statement, prefix)
+        scope = self.load(name, outer, instance)
+        declared = [symbol.name for symbol in instance.declarations]
+        for clause in clauses:
+            if (target := clause.children[0].text) not in declared:
+                problem = f"`{name.text}` has no constant or variable `{target}` left to substitute"
+                reject_module(clause.span, problem, "correct or remove this substitution")
+            declared.remove(target)
+        return scope
+
+    def _scope(self, module: Syntax, instance: Instance, parent: Scope | None) -> Scope:
+        parent, outer = parent or self._language, instance.outer or self._language
+        scope = Scope(module, instance, parent, outer.is_closed, outer.calls)
+        scope.modules |= parent.modules
+        self._loading.append(module)
+        for unit in module.children:
+            self.declare(unit, scope)
+        self._loading.pop()
+        self._add_built_ins(scope)
+        if module.text.endswith("Ext") and is_library(module.span):
+            # Some versions of these modules re-export their imports, so use those as a last resort.
+            self._language.names = scope.names | self._language.names
+        return instance.scopes.setdefault(module, scope)
+
+    def _add_built_ins(self, scope: Scope) -> None:
+        module, symbols = scope.module, {}
+        for entry in BUILT_IN.get(module.text, "").split() if is_library(module.span) else ():
+            name, count, op = f"{entry}/{entry}".split("/")[:3]
+            arity = None if count == "*" else int(count)
+            symbols[name] = Symbol("built-in", op, module, scope, arity, name)
+        for name in REFUSED.get(module.text, "").split():
+            if is_library(module.span) or name in scope.names:
+                symbols[name] = Symbol("refused", name, module, scope, None, name)
+        scope.names |= symbols
+        scope.exports |= symbols
+
+    def declare(self, unit: Syntax, scope: Scope, *, is_local: bool = False) -> None:
+        """Add the names that a unit of a module or a LET introduces."""
+        instance = scope.instance
+        prefix = instance.prefix if instance.outer and unit in scope.module.children else ""
+        match unit.kind:
+            case "local_definition":
+                self.declare(unit.children[0], scope, is_local=True)
+            case "module":
+                scope.modules[unit.text] = unit, scope
+            case "extends":
+                for module in unit.children:
+                    base = self.load(module, scope, instance)
+                    scope.modules |= base.modules
+                    scope.has_parameters |= base.has_parameters
+                    for name, symbol in base.exports.items():
+                        self._add(scope, name, symbol, module, is_local)
+            case "instance":
+                for name, symbol in definitions(self.instantiate(unit, scope, prefix)).items():
+                    self._add(scope, name, symbol, unit, is_local)
+            case "variable_declaration" | "constant_declaration":
+                scope.has_parameters = True
+                kind = "variable" if unit.kind == "variable_declaration" else "constant"
+                for item in unit.children:
+                    symbol = Symbol(kind, item.text, item, scope, len(item.children), item)
+                    instance.declarations.append(symbol)
+                    if instance.outer and instance.statement:
+                        implicit = Syntax("name", instance.statement.span, text=item.text)
+                        value = instance.substitutions.get(item.text, implicit)
+                        arity = len(item.children)
+                        symbol = substitute(prefix + item.text, value, instance.outer, arity)
+                    self._add(scope, item.text, symbol, item, is_local)
+            case _:
+                arity = 0 if unit.kind == "function_definition" else len(unit.children) - 1
+                kind = "instance" if unit.kind == "module_definition" else "definition"
+                symbol = Symbol(kind, prefix + unit.text.lstrip("\\"), unit, scope, arity, unit)
+                if unit.kind == "assumption":
+                    instance.assumptions.append(symbol)
+                if unit.text:
+                    self._add(scope, unit.text, symbol, unit, is_local)
+
+    def _add(self, scope: Scope, name: str, symbol: Symbol, unit: Syntax, is_local: bool) -> None:
+        self.count(unit.span)
+        if isinstance(old := scope.names.get(name), Symbol):
+            # The spec may be written for a version of a community module that lacks the name.
+            old_yields, new_yields = (
+                is_library(it.syntax.span) and it.scope.module.text not in STANDARD
+                for it in (old, symbol)
+            )
+            is_alike = old.arity == symbol.arity and old.kind == symbol.kind
+            if new_yields or (is_alike and symbol.syntax is not unit):
+                symbol = old  # Of two imported definitions, SANY keeps the first.
+            elif not old_yields:
+                problem = f"`{name}` is already defined in the module `{old.scope.module.text}`"
+                reject_module(unit.span, problem, "rename one of the two")
+        scope.names[name] = symbol
+        if not is_local:
+            scope.exports[name] = symbol
+
+
+def definitions(scope: Scope) -> dict[str, Symbol]:
+    """Return what an INSTANCE takes from a module.
+
+    SANY copies the definitions of a module with parameters, and TLC overrides a copy separately.
+    """
+    declared = {symbol.name for symbol in scope.instance.declarations}
+    statement = scope.instance.statement
+    return {
+        name: replace(it, key=(statement, it.key)) if it.scope.has_parameters else it
+        for name, it in scope.exports.items()
+        if name not in declared
+    }

@@ -1,0 +1,63 @@
+"""The operators that are built in or refused, by module.  The others are in `library/`."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Final
+
+LIBRARY: Final = Path(__file__).with_name("library")
+STANDARD: Final = ("Naturals", "Integers", "Reals", "Sequences", "FiniteSets", "TLC", "Bags")
+"""TLC implements these in Java, so a file with such a name does not count."""
+
+BUILT_IN: Final = {
+    "": r"""\land/*/and \lor/*/or \times/*/product \lnot/1/not \implies/2/implies \eq/2/=
+        \equiv/2/equivalent \neq/2 \in/2/in \notin/2 \subseteq/2/subseteq \cup/2/union
+        \cap/2/intersect \setminus/2/difference \powerset/1/SUBSET \union/1/UNION \domain/1/DOMAIN
+        \prime/1/prime \unchanged/1/UNCHANGED \enabled/1/ENABLED \always/1/always
+        \eventually/1/eventually \leads_to/2/leads_to""",
+    "Naturals": r"""Nat/0 \plus/2/+ \minus/2/- \mul/2/* \div/2/div \mod/2/% \pow/2/^ \lt/2/<
+        \leq/2/<= \gt/2/> \geq/2/>= \dots_2/2/..""",
+    "Integers": r"Int/0 \negative/1/negate",
+    "Sequences": r"Seq/1 Len/1 Append/2 Head/1 Tail/1 SubSeq/3 SelectSeq/2 \circ/2/concat",
+    "FiniteSets": "Cardinality/1 IsFiniteSet/1",
+    "TLC": r"\map_to/2/:> \compose/2/@@ Assert/2 Print/2 PrintT/1 TLCEval/1 ToString/1",
+    "Bitwise": r"\amp/2/bit_and \vert/2/bit_or \powpow/2/bit_xor",
+    "SequencesExt": "SetToSeq/1 FoldLeft/3/fold",
+    "Primitives": "Listed/1/SetToSeq Fold/3/fold",
+}
+"""Entries are `name/arity`, or `name/arity/op` if the node has another name."""
+
+REFUSED: Final = {
+    "": r"\cdot \plus_arrow",
+    "Reals": r"Real Infinity \slash",
+    "TLC": "TLCGet TLCSet JavaTime RandomElement Any",
+    "Randomization": "RandomSubset RandomSetOfSubsets RandomSubsetSet TestRandomSetOfSubsets",
+    "TLCExt": """AssertEq AssertError Trace CounterExample ToTrace TLCDefer TLCNoOp TLCModelValue
+        PickSuccessor TLCCache TLCFP TLCGetOrDefault TLCGetAndSet TLCEvalDefinition""",
+    "Json": """ToJson ToJsonArray ToJsonObject JsonSerialize JsonDeserialize ndJsonSerialize
+        ndJsonDeserialize""",
+    "IOUtils": """IOSerialize IODeserialize Serialize Deserialize IOExec IOEnvExec IOExecTemplate
+        IOEnvExecTemplate IOEnv atoi zeroPadN""",
+    "CSV": "CSVWrite CSVWriteRecord CSVRead CSVRecords",
+    "SVG": "SVGElemToString NodeOfRingNetwork NodesOfDirectedMultiGraph PointOnLine",
+    "GraphViz": "DotDiGraph",
+    "Toolbox": "_TETrace _TEPosition",
+}
+"""Even in a module of the user's, whose definitions are then placeholders for Java code."""
+
+EXTENDS: Final = {
+    "Integers": "Naturals",
+    "Reals": "Integers",
+    "TLAPS": "",
+    "NaturalsInduction": "Integers",
+    "WellFoundedInduction": "NaturalsInduction",
+    "FunctionTheorems": "Functions Integers",
+    "FiniteSetTheorems": "FiniteSets Functions WellFoundedInduction Sequences",
+    "SequenceTheorems": "Sequences Functions WellFoundedInduction",
+    "SequencesExtTheorems": "SequencesExt SequenceTheorems FiniteSets",
+    "FiniteSetsExtTheorems": "FiniteSetsExt FiniteSets Integers",
+    "FoldsTheorems": "Folds FiniteSets",
+    "BagsTheorems": "Bags FiniteSets Integers",
+    "GraphTheorems": "Graphs FiniteSets Sequences Integers",
+}
+"""What the modules without a file re-export."""
