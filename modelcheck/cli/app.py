@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from importlib import import_module
 from io import TextIOWrapper
+from keyword import iskeyword
 from typing import Final, NamedTuple
 
 import click
@@ -37,6 +38,7 @@ _COMMANDS: Final = {
     "dump": "Print an intermediate representation of a spec.",
     "doc": "Generate Markdown documentation for a spec.",
     "export": "Export a spec as a TLA+ module.",
+    "import": "Import a TLA+ module as a spec.",
     "completion": "Print a shell completion script.",
 }
 """The subcommands and their summaries, in the order of `--help`."""
@@ -65,7 +67,8 @@ class _LazyGroup(click.Group):
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         if cmd_name not in _COMMANDS:
             return None
-        return import_module(f"modelcheck.cli.subcommands.{cmd_name}").command
+        module = f"{cmd_name}_" if iskeyword(cmd_name) else cmd_name
+        return import_module(f"modelcheck.cli.subcommands.{module}").command
 
 
 @click.group(

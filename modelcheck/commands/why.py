@@ -28,7 +28,7 @@ def load_counterexample(
     If `source` is itself a spec, check it and return the resulting trace.
     Raises: `SpecError` and `ConfigError`, as `load_saved_trace` and `find_trace` do.
     """
-    if "::" in source or source.endswith(".py") or Path(source).is_dir():
+    if "::" in source or source.endswith((".py", ".tla")) or Path(source).is_dir():
         return command.find_trace(source, parameters, name, limits=limits)
     path = Path(source)
     return command.load_saved_trace(

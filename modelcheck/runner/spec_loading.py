@@ -146,11 +146,13 @@ def read_diagnostic_sources(diagnostics: tuple[Diagnostic, ...]) -> dict[str, So
     """Read the source files that the diagnostics point into, skipping unreadable ones."""
     sources: dict[str, SourceFile] = {}
     for path in sorted({error.span.path for error in diagnostics if error.span.line}):
-        with suppress(ConfigError, SpecError):
+        with suppress(ConfigError, SpecError, OSError):
             if path.endswith(".toml"):
                 from modelcheck.manifests.parser import read_manifest_source  # seldom needed
 
                 sources[path] = read_manifest_source(Path(path)) or SourceFile(path, "")
+            elif path.endswith((".tla", ".cfg")):
+                sources[path] = SourceFile(path, Path(path).read_text("utf-8-sig", "replace"))
             else:
                 sources[path] = read_source(Path(path), path)
     return sources

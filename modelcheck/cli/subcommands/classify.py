@@ -186,7 +186,7 @@ def command(*, logs: tuple[str, ...], writer: ReportWriter, **flags: options.Fla
 def _is_log(argument: str, *, prefers_logs: bool) -> bool:
     """Return whether a path is a log.  A folder that also has specs is one if `prefers_logs`."""
     path = Path(argument)
-    if "::" in argument or path.suffix.lower() == ".py":
+    if "::" in argument or path.suffix.lower() in {".py", ".tla"}:
         return False
     from modelcheck.conformance.logs.files import is_named_like_a_log, list_folder  # slow to load
     from modelcheck.loader.errors.loading import FolderWithoutSpecs

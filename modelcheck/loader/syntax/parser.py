@@ -15,7 +15,7 @@ from types import CodeType
 from modelcheck.loader.errors.loading import InvalidSyntax, UnreadableFile
 from modelcheck.loader.syntax.exception_handlers import protect_guards
 from modelcheck.source.diagnostic import ConfigError, SpecError
-from modelcheck.source.quoting import did_you_mean
+from modelcheck.source.quoting import did_you_mean, shell_quote
 from modelcheck.source.span import SourceFile, Span, char_column, file_span, is_generated
 
 _TOO_DEEP = "it is nested too deeply"
@@ -120,6 +120,9 @@ def _read_bytes(path: Path, display_path: str) -> bytes:
         if path.is_dir():
             next(path.iterdir(), None)  # raises if the folder is unreadable
             problem, hint = "is a folder", "name one of its files, `path.py`"
+        elif path.suffix == ".tla" and path.exists():
+            problem = "is not a Python file"
+            hint = f"translate it to a spec with `mc import {shell_quote(display_path)}`"
         elif path.suffix != ".py" and path.exists():
             problem, hint = "is not a Python file", "name a file that ends in `.py`"
         elif path.exists() and not path.is_file():  # reading a pipe could block
