@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Generator
 from contextlib import contextmanager
 from dataclasses import replace
 from typing import NoReturn
@@ -57,7 +57,7 @@ def reject_config(span: Span, problem: str, fix: str) -> NoReturn:
 
 
 @contextmanager
-def skippable(name: str) -> Iterator[None]:
+def skippable(name: str) -> Generator[None]:
     """Add `--skip name` to the help of a refusal in the block."""
     try:
         yield

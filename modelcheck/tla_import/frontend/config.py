@@ -100,7 +100,8 @@ class _Parser:
         return token
 
     def config(self) -> Config:
-        sections, overrides = [], []
+        sections: list[Section] = []
+        overrides: list[Override] = []
         while (first := self.tokens.popleft()).text:
             if not (keyword := _KEYWORDS.get(first.text)):
                 fix = "start a section with CONSTANT, SPECIFICATION, INVARIANT or the like"

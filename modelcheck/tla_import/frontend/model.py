@@ -167,7 +167,9 @@ class _Loader:
         match [self.config.names(keyword) for keyword in ("SPECIFICATION", "INIT", "NEXT")]:
             case _ if not self.variables:
                 fix = "import the module that declares them"
-                refuse(file_span(self.root.module.span.path), "a module without variables", fix)
+                return refuse(
+                    file_span(self.root.module.span.path), "a module without variables", fix
+                )
             case [[name], [], []]:
                 return self.formula(name)
             case [[], [init], [step]]:
@@ -175,8 +177,11 @@ class _Loader:
                 state = tuple(Node("variable", span, value=it.name) for it in self.variables)
                 action = Node("[A]_v", span, (self.formula(step), Node("tuple", span, state)))
                 return Node("and", span, (self.formula(init), Node("always", span, (action,))))
-        fix = "give either SPECIFICATION, or both INIT and NEXT"
-        return reject_config(self.span, "the configuration does not name one behaviour", fix)
+            case _:
+                fix = "give either SPECIFICATION, or both INIT and NEXT"
+                return reject_config(
+                    self.span, "the configuration does not name one behaviour", fix
+                )
 
     def symmetry(self, name: str, entry: Token | Symbol) -> list[Node]:
         if isinstance(entry, Token):
@@ -196,7 +201,7 @@ class _Loader:
 
 def _leaves(root: Node, op: str) -> list[Node]:
     """Return the distinct operands of nested `op` nodes, looking through names."""
-    stack, seen, leaves = [root], set(), []
+    stack, seen, leaves = [root], set[Node](), list[Node]()
     while stack:
         if (node := stack.pop()) in seen:
             continue

@@ -103,19 +103,17 @@ class Resolver:
                 return self._quantify("choose", span, [bound], children[2], scope)
             case "choose":
                 fix = "override its definition by a model value in the cfg: `CONSTANT Name = Name`"
-                refuse(span, "CHOOSE without a set", fix)
+                return refuse(span, "CHOOSE without a set", fix)
             case "unbounded_quantification" if children[0].kind.startswith("temporal"):
-                refuse(span, r"`\EE` or `\AA`", "give the hidden variables a refinement mapping")
+                return refuse(
+                    span, r"`\EE` or `\AA`", "give the hidden variables a refinement mapping"
+                )
             case "unbounded_quantification":
-                refuse(span, "a quantifier without a set", r"give it one, as in `\A x \in S`")
+                return refuse(
+                    span, "a quantifier without a set", r"give it one, as in `\A x \in S`"
+                )
             case "function_evaluation":
-                head, key = children[0], self._key(children[1:], scope)
-                if head.kind not in {"name", "path"}:
-                    return Node("apply", span, (self.resolve(head, scope), key))
-                found, args, caller = self._find(head, scope)
-                if isinstance(found, Symbol) and not args and self._is_lazy_function(found):
-                    return self._call_function(found, key, span, caller)
-                return Node("apply", span, (self.use(found, args, caller, head, scope), key))
+                return self._apply(children, span, scope)
             case "except" if len(children) <= MAX_DEPTH:
                 node = self.resolve(children[0], scope)
                 for path, value in (clause.children for clause in children[1:]):
@@ -125,8 +123,18 @@ class Resolver:
                     node = Node("except", span, (node, self.resolve(value, inner), *keys), (old,))
                 return node
             case "real_number":
-                refuse(span, "a real number", "scale it to an integer")
-        return refuse(span, f"this {kind.replace('_', ' ')}", "write a simpler expression")
+                return refuse(span, "a real number", "scale it to an integer")
+            case _:
+                return refuse(span, f"this {kind.replace('_', ' ')}", "write a simpler expression")
+
+    def _apply(self, children: Sequence[Syntax], span: Span, scope: Scope) -> Node:
+        head, key = children[0], self._key(children[1:], scope)
+        if head.kind not in {"name", "path"}:
+            return Node("apply", span, (self.resolve(head, scope), key))
+        found, args, caller = self._find(head, scope)
+        if isinstance(found, Symbol) and not args and self._is_lazy_function(found):
+            return self._call_function(found, key, span, caller)
+        return Node("apply", span, (self.use(found, args, caller, head, scope), key))
 
     def _key(self, items: Sequence[Syntax], scope: Scope) -> Node:
         keys = self._all(items, scope)
@@ -187,7 +195,7 @@ class Resolver:
             outer.names[parameter.text] = substitute(parameter.text, arg, scope, arity)
         if (statement, outer) not in self._instances:
             inner = self.modules.instantiate(statement, outer, f"{symbol.name}_")
-            self._instances[statement, outer] = inner, definitions(inner)
+            self._instances[statement, outer] = inner, definitions(inner, copies_all=True)
         inner, members = self._instances[statement, outer]
         if name.text not in members:
             problem = f"the module `{inner.module.text}` does not export `{name.text}`"
@@ -220,8 +228,10 @@ class Resolver:
             case "constant" if found.syntax.kind == "name":
                 fix = f"add `CONSTANT {found.name} {'<-' if args else '='} ...` to the cfg"
                 reject_config(found.syntax.span, f"the constant `{found.name}` has no value", fix)
-        if args:
-            return self._call_operator(found, args, span, caller, scope)
+            case _ if args:
+                return self._call_operator(found, args, span, caller, scope)
+            case _:
+                pass
         if self._is_lazy_function(found):
             patterns, domains = _split_bounds(found.syntax.children[:-1])
             key = Binding((len(patterns) == 1 and patterns[0].text) or "key", "bound", span)
@@ -296,7 +306,7 @@ class Resolver:
             self._recursive.add(target)
             return Node("recur", span, args, target=target)
         target, inner = _enter(symbol, caller, True)
-        parameters, tests = [], []
+        parameters, tests = list[Binding](), list[Node]()
         for pattern, domain, arg in zip(patterns, domains, args, strict=True):
             parameters.append(Binding(pattern.text or "key", "parameter", pattern.span, arg))
             ref = Node("ref", pattern.span, target=parameters[-1])
@@ -327,7 +337,8 @@ class Resolver:
             case "fold":
                 body, binders = self._apply_to_bound(args[0], ["result", "item"], scope)
                 return Node(op, span, (*self._all([args[2], args[1]], scope), body), binders)
-        operands = self._all(args, scope)
+            case _:
+                operands = self._all(args, scope)
         match op, operands:
             case r"\neq" | r"\notin", _:
                 return Node("not", span, (Node("=" if op == r"\neq" else "in", span, operands),))
@@ -408,7 +419,8 @@ def _is_infinite(node: Node, seen: set[Node]) -> bool:
             return _is_infinite(node.args[0], seen)
         case "union" | "product" | "SUBSET" | "function_set" | "record_set":
             return any(_is_infinite(arg, seen) for arg in node.args)
-    return node.op in {"Nat", "Int", "STRING", "Seq"}
+        case _:
+            return node.op in {"Nat", "Int", "STRING", "Seq"}
 
 
 def _subexpression(found: Symbol | Binding, step: Syntax) -> Symbol:

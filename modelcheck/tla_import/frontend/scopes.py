@@ -70,7 +70,7 @@ class Scope:
 
     def lookup(self, name: Syntax) -> Symbol | Binding:
         """Return the meaning of a name.  Raises: `SpecError` if it has none."""
-        scope, searched = self, []
+        scope, searched = self, list[Mapping[str, object]]()
         while scope:
             if found := scope.names.get(name.text):
                 return found
@@ -137,7 +137,7 @@ class Modules:
             bases = [Syntax("name", span, text=base) for base in EXTENDS.get(name.text, "").split()]
             module = Syntax("module", span, (Syntax("extends", span, tuple(bases)),), name.text)
         else:
-            fix = f"copy `{path.name}` next to the spec"
+            fix = f"copy `{path.name}` next to the spec, or name its folder with `--include`"
             reject_module(name.span, f"cannot find the module `{name.text}`", fix)
         return self._parsed.setdefault(path, module)
 
@@ -179,7 +179,7 @@ class Modules:
         return instance.scopes.setdefault(module, scope)
 
     def _add_built_ins(self, scope: Scope) -> None:
-        module, symbols = scope.module, {}
+        module, symbols = scope.module, dict[str, Symbol]()
         for entry in BUILT_IN.get(module.text, "").split() if is_library(module.span) else ():
             name, count, op = f"{entry}/{entry}".split("/")[:3]
             arity = None if count == "*" else int(count)
@@ -207,7 +207,8 @@ class Modules:
                     for name, symbol in base.exports.items():
                         self._add(scope, name, symbol, module, is_local)
             case "instance":
-                for name, symbol in definitions(self.instantiate(unit, scope, prefix)).items():
+                inner = self.instantiate(unit, scope, prefix)
+                for name, symbol in definitions(inner, copies_all=is_local).items():
                     self._add(scope, name, symbol, unit, is_local)
             case "variable_declaration" | "constant_declaration":
                 scope.has_parameters = True
@@ -249,15 +250,16 @@ class Modules:
             scope.exports[name] = symbol
 
 
-def definitions(scope: Scope) -> dict[str, Symbol]:
+def definitions(scope: Scope, *, copies_all: bool) -> dict[str, Symbol]:
     """Return what an INSTANCE takes from a module.
 
-    SANY copies the definitions of a module with parameters, and TLC overrides a copy separately.
+    SANY copies the definitions of a module with parameters, and all those of a named or LOCAL
+    instance.  TLC overrides a copy separately.
     """
     declared = {symbol.name for symbol in scope.instance.declarations}
     statement = scope.instance.statement
     return {
-        name: replace(it, key=(statement, it.key)) if it.scope.has_parameters else it
+        name: replace(it, key=(statement, it.key)) if copies_all or it.scope.has_parameters else it
         for name, it in scope.exports.items()
         if name not in declared
     }

@@ -1,4 +1,4 @@
-"""Parse TLA+ with tree-sitter, and regroup operators by SANY's precedence ranges (shunting yard)."""
+"""Parse TLA+ with tree-sitter; regroup operators by SANY's precedence ranges (shunting yard)."""
 
 from __future__ import annotations
 
@@ -98,7 +98,7 @@ def parse_modules(path: Path) -> list[Syntax]:
         if len(columns) > _MAX_BULLET_COLUMNS:
             refuse(span, "lists that are nested so deeply", "split them into definitions")
     with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
-        language = tree_sitter.Language(tree_sitter_tlaplus.language())
+        language = tree_sitter.Language(tree_sitter_tlaplus.language())  # pyrefly: ignore[deprecated]
     root = tree_sitter.Parser(language).parse(text.code.encode()).root_node
     converter = _Converter(text)
     if root.has_error:
@@ -182,18 +182,24 @@ class _Converter:
                     for it in children
                 ]
             case "operator_definition" | "function_definition":
-                sign = self.span(next(child for child in node.children if child.type == "def_eq"))
-                after = text.comment_beside(sign) or text.comment_below(sign)
-                bullets = children[-1].children
-                if bullets and after == bullets[0].comment:
-                    after = ""
-                comment = text.comment_above(span) or after or text.comment_beside(span)
+                comment = self.definition_comment(node, children[-1])
             case "assumption":
                 kind = "theorem" if _source(node).startswith("AXIOM") else kind
                 comment = text.comment_above(span)
             case "module":
                 comment = text.comment_below(self.span(named or node), gap=3)
+            case _:
+                pass
         return Syntax(kind, span, tuple(children), name, comment)
+
+    def definition_comment(self, node: tree_sitter.Node, body: Syntax) -> str:
+        text, span = self.text, self.span(node)
+        sign = self.span(next(child for child in node.children if child.type == "def_eq"))
+        after = text.comment_beside(sign) or text.comment_below(sign)
+        bullets = body.children
+        if bullets and after == bullets[0].comment:
+            after = ""
+        return text.comment_above(span) or after or text.comment_beside(span)
 
     def regroup(self, root: tree_sitter.Node, depth: int) -> Syntax:
         """Parse a chain of operators again, since the grammar has no precedence ranges."""

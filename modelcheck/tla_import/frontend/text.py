@@ -30,7 +30,8 @@ class Text:
         self.path = path
         self._starts = [0, *(match.end() for match in re.finditer("\n", source))]
         self._comments: dict[int, tuple[int, str]] = {}  # by line: the column and the text
-        pieces, position = [], 0
+        pieces: list[str] = []
+        position = 0
         for start, end, is_comment in self._gaps(source, has_modules):
             pieces += [source[position:start], re.sub(r"[^\n]", " ", source[start:end])]
             position, span = end, self.span(start, end)
