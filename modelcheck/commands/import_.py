@@ -82,7 +82,8 @@ class ImportedModel:
         from modelcheck.tla_import.comparison.differences import compare
         from modelcheck.tla_import.comparison.tlc import Tlc
 
-        tlc = Tlc(request.jar, request.module, request.config, request.include, request.skip)
+        files = request.jar, request.module, request.config
+        tlc = Tlc(*files, request.include, request.skip, [*self.translation.variables])
         return compare(self.model, self.translation, spec.program, tlc)
 
 

@@ -24,6 +24,7 @@ from types import SimpleNamespace
 
 import pytest
 from support.behaviour import behaviour
+from support.oracles.tlc import JAVA
 
 import modelcheck
 from modelcheck.cli.main import run
@@ -155,6 +156,10 @@ def test_a_page_matches_the_actual_output(
             monotonic=lambda: 5 * time.monotonic(), process_time=lambda: 5 * time.process_time()
         )
         monkeypatch.setattr(import_hooks, "time", fast_clock)
+    if code == "MC655":
+        monkeypatch.setenv("PATH", "")
+    if code == "MC656" and JAVA is None:
+        pytest.skip("needs Java")
     with ExitStack() as other_search:
         if code == "MC702":
             Path("states").mkdir()

@@ -17,8 +17,10 @@ from modelcheck.source.quoting import shell_quote
 
 _EPILOG = """\b
 Examples:
-  mc import TwoPhase.tla                   with TwoPhase.cfg, to two_phase.py
-  mc import TwoPhase.tla --config Small.cfg -o small.py
+  echo "---- MODULE Bit ---- VARIABLE b I == b=0 N == b'=1 ====" > Bit.tla
+  echo "INIT I NEXT N" > Bit.cfg
+  mc import Bit.tla                               with Bit.cfg, to bit.py
+  mc import Bit.tla --config Bit.cfg -o spec.py   name both files
 
 Exit codes: 0 imported, 2 usage error, 20 the comparison with TLC found a difference or compared
 nothing, 150 the model cannot be imported.
@@ -78,7 +80,7 @@ def command(
     from modelcheck.runner.spec_loading import prepare_single_spec
 
     config = config or module.with_suffix(".cfg")
-    words = re.findall(r"[A-Z]+(?![a-z])\d*|[A-Z]?[^\W_A-Z]+", module.stem)
+    words: list[str] = re.findall(r"[A-Z]+(?![a-z])\d*|[A-Z]?[^\W_A-Z]+", module.stem)
     path = path or module.with_name(f"{'_'.join(words).lower() or 'spec'}.py")
     _check_output(path, (module, config), force=force)
     imported = import_model(ImportRequest(module, config, skip, include, choose == "least", jar))

@@ -27,6 +27,7 @@ CALLS = {
     "explain": (["MC119"], 0, "timed out"),
     "export": (["room.py"], 0, "MODULE Room"),
     "gate": (["room.py", "--workers", "1"], 0, "all as declared"),
+    "import": (["Bit.tla"], 0, "bit.py"),
     "init": (["mine"], 0, "mine.py"),
     "mutate": (["room.py", "--workers", "1"], 0, "killed"),
     "prove": (["room.py"], 0, "proved"),
@@ -49,6 +50,8 @@ def test_a_command_works_in_a_fresh_process(
     monkeypatch.chdir(tmp_path)
     write_room_spec(tmp_path)
     Path("log.jsonl").write_text('{"event": "switch_on"}\n', encoding="utf-8")
+    Path("Bit.tla").write_text("---- MODULE Bit ----\nVARIABLE b\nI == b = 0\nN == b' = 1\n====")
+    Path("Bit.cfg").write_text("INIT I NEXT N")
     if "run.json" in words:
         assert run(["check", "room.py::Bright", "--report", "json", "-o", "run.json"]) == 12
     done = subprocess.run(

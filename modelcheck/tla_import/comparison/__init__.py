@@ -1,0 +1,1 @@
+"""Differential testing of an imported spec against TLC on the original text."""
