@@ -89,6 +89,13 @@ def test_an_input_is_never_overwritten(mc_import, name):
     assert Path("MCHourClock.tla").read_text() == MODULE
 
 
+def test_a_missing_configuration_names_the_option(mc_import):
+    Path("MCHourClock.cfg").unlink()
+    code, output = mc_import()
+    assert code == 2
+    assert "`--config`" in output
+
+
 def test_the_lines_that_do_not_compile_are_listed(mc_import):
     code, output = mc_import(source=SOURCE.replace("% 12", '% int(f"{self.hour / 7:.0f}9")'))
     assert code == 0

@@ -80,6 +80,9 @@ def command(
     from modelcheck.runner.spec_loading import prepare_single_spec
 
     config = config or module.with_suffix(".cfg")
+    if not config.exists():
+        message = f"`{config}` does not exist; name TLC's configuration with `--config`"
+        raise click.UsageError(message)
     words: list[str] = re.findall(r"[A-Z]+(?![a-z])\d*|[A-Z]?[^\W_A-Z]+", module.stem)
     path = path or module.with_name(f"{'_'.join(words).lower() or 'spec'}.py")
     _check_output(path, (module, config), force=force)

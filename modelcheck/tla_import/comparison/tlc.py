@@ -203,5 +203,5 @@ def _printed(output: str) -> list[tuple[int, str]]:
 
 def _first_error(output: str) -> str:
     errors = (text for _, severity, text in _MESSAGE.findall(output) if severity in "12")
-    noise = r"(?s)@!@!@.*?@!@!@|TLC threw an unexpected.*?Exception\s*:"
+    noise = r"(?s)@!@!@.*?@!@!@|McCheck |TLC threw an unexpected.*?Exception\s*:"
     return shorten(re.sub(noise, "", next(errors, "")), 300)

@@ -196,7 +196,6 @@ def test_a_large_model_is_compared_to_a_depth_and_a_later_error_is_ignored(repor
         ("log[-1]", "log[0]", "Only Python finds `Last` false in the reachable"),
         ("log[-1]", "log[1]", "Only Python fails at depth 1"),
         (*PYTHON_RAISES, "Only Python fails at depth 5"),
-        ("all(", "any(", "Only TLC finds `Owned` false in the constructed"),
     ],
 )
 def test_a_mistranslation_is_reported(report, old, new, expected):
@@ -230,3 +229,9 @@ def test_an_error_of_tlc_on_a_constructed_state_does_not_hide_later_invariants(r
 def test_a_module_that_tlc_cannot_find_is_named(report):
     with pytest.raises(ConfigError, match="TLC cannot find the module `Absent`"):
         report(tla=("Naturals", "Naturals, Absent"))
+
+
+@runs_tlc
+def test_a_spec_that_is_not_compiled_is_compared_too(report):
+    text = report(("all(", 'f"{len(self.log) / 7:.1f}" != "" and any('))
+    assert "Only TLC finds `Owned` false in the constructed" in text
