@@ -19,6 +19,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
+COLUMNS = ("module", "config", "result", "distinct")
 RESULTS = {
     0: "success",
     10: "assumption failure",
@@ -98,7 +99,8 @@ def main() -> int:
     parser.add_argument("--time", type=float, default=60, metavar="S", help="limit for each check")
     parser.add_argument("--keep", type=Path, metavar="DIR", help="write the specs to this folder")
     args = parser.parse_args()
-    table = csv.DictReader(args.table.read_text("utf-8").splitlines(), delimiter="\t", restval="")
+    text = args.table.read_text("utf-8").removeprefix("\t".join(COLUMNS))  # an optional header
+    table = csv.DictReader(text.splitlines(), COLUMNS, delimiter="\t", restval="")
     rows = [row for row in table if re.search(args.only, f"{row['module']} {row['config']}")]
 
     def measure(row: dict[str, str]) -> Outcome:
