@@ -84,7 +84,9 @@ def unfolded(node: Node) -> Node:
 def components(node: Node, op: str = "tuple") -> list[Node]:
     """Return the leaves of nested applications of `op`."""
     inner = unfolded(node)
-    return [leaf for arg in inner.args for leaf in components(arg, op)] if inner.op == op else [node]
+    return (
+        [leaf for arg in inner.args for leaf in components(arg, op)] if inner.op == op else [node]
+    )
 
 
 def literal(node: Node) -> int | str | None:
@@ -190,7 +192,9 @@ def strict_names(node: Node) -> frozenset[Binding]:
     return names | {node.target} if node.target else names
 
 
-def can_raise(node: Node, is_known: Callable[[Node], bool], is_pure: Callable[[Node], bool]) -> bool:
+def can_raise(
+    node: Node, is_known: Callable[[Node], bool], is_pure: Callable[[Node], bool]
+) -> bool:
     """Check for a partial operation outside the `is_known` nodes.
 
     `is_pure` says whether all values of an operand are of one kind.

@@ -224,7 +224,8 @@ class Declarations:
         spelled = self.annotation(merged)
         is_uniform = all(py.is_same(self.annotation(copy), spelled) for copy in set(copies))
         is_complete = all(
-            (shape.kind != "set" or element_type(merged)) and (shape.kind != "tuple" or key_type(merged))
+            (shape.kind != "set" or element_type(merged))
+            and (shape.kind != "tuple" or key_type(merged))
             for shape in merged
         )
         return spelled if merged and is_uniform and is_complete else py.name("Any")
@@ -241,7 +242,9 @@ class Declarations:
         tests = [py.call("isinstance", value, py.alternatives(names))] if names else []
         return py.junction("or", [py.expr("_0 is None", value)] * ("None" in kept) + tests)
 
-    def narrowed(self, value: ast.expr, type_: Type, wanted: Iterable[Shape], what: str) -> ast.expr:
+    def narrowed(
+        self, value: ast.expr, type_: Type, wanted: Iterable[Shape], what: str
+    ) -> ast.expr:
         """Return the value, and raise unless it has the class of a wanted shape."""
         classes = self.classes(wanted)
         test = self.instance_test(py.name("value"), type_, classes)

@@ -178,7 +178,9 @@ class Translator:
 
     def alias(self, binder: Binding, value: ast.expr, scope: Scope) -> ast.expr:
         for position, part in enumerate(binder.parts, 1):
-            scope.bind(part, self.functions.item(value, self.type_of(binder), py.constant(position)))
+            scope.bind(
+                part, self.functions.item(value, self.type_of(binder), py.constant(position))
+            )
         return scope.bind(binder, value)
 
     def loop(self, binder: Binding, domain: Node, scope: Scope) -> ast.comprehension:
@@ -204,7 +206,9 @@ class Translator:
         step, *rest = steps
         paths = (self._enabled([*branch, *rest], scope) for branch in step.branches)
         if step.kind == "guard":
-            return py.junction("and", [self.condition(step.node, scope), self._enabled(rest, scope)])
+            return py.junction(
+                "and", [self.condition(step.node, scope), self._enabled(rest, scope)]
+            )
         if step.kind == "if":
             test, (yes, no) = self.condition(step.node, scope), paths
             return yes if py.is_same(yes, no) else py.expr("_1 if _0 else _2", test, yes, no)

@@ -110,7 +110,9 @@ class Functions:
         translator, args, type_ = self._translator, node.args, self._translator.type_of(node)
         match node.op:
             case "tuple" | "record":
-                return self.structure(type_, node.fields, [translator.value(x, scope) for x in args])
+                return self.structure(
+                    type_, node.fields, [translator.value(x, scope) for x in args]
+                )
             case "function":
                 (loop,) = translator.loops(node, inner := scope.nested())
                 return self.tabulated(type_, args[0], loop, translator.body(node, inner))
@@ -141,7 +143,9 @@ class Functions:
 
     def _sequence(self, node: Node, scope: Scope) -> ast.expr:
         value = self._translator.operand(node, scope, "sequence", "tuple", "function", "str")
-        return py.call("as_sequence", value) if self._is_map(self._translator.type_of(node)) else value
+        return (
+            py.call("as_sequence", value) if self._is_map(self._translator.type_of(node)) else value
+        )
 
     def _new_sequence(self, node: Node, scope: Scope) -> ast.expr | None:
         translator, sequences = self._translator, (self._sequence(arg, scope) for arg in node.args)
@@ -153,8 +157,15 @@ class Functions:
                 return py.expr("(*_0, _1)", next(sequences), translator.value(node.args[1], scope))
             case "concat":
                 is_text = of_kind(union(map(translator.type_of, node.args)), "str")
-                parts = (x.elts if isinstance(x, ast.Tuple) else [ast.Starred(x, ast.Load())] for x in sequences)
-                return py.expr("_0 + _1", *sequences) if is_text else py.tuple_of(y for x in parts for y in x)
+                parts = (
+                    x.elts if isinstance(x, ast.Tuple) else [ast.Starred(x, ast.Load())]
+                    for x in sequences
+                )
+                return (
+                    py.expr("_0 + _1", *sequences)
+                    if is_text
+                    else py.tuple_of(y for x in parts for y in x)
+                )
             case "Tail":
                 return py.call("tail", *sequences)
             case "SubSeq":
@@ -214,10 +225,14 @@ class Functions:
         names = (self._types.attributes[name] for name in fields)
         return py.call(class_, **dict(zip(names, parts, strict=True)))
 
-    def tabulated(self, type_: Type, domain: Node, loop: ast.comprehension, item: ast.expr) -> ast.expr:
+    def tabulated(
+        self, type_: Type, domain: Node, loop: ast.comprehension, item: ast.expr
+    ) -> ast.expr:
         """Build a function from a loop over its domain."""
         inner = unfolded(domain)
-        is_indices = inner.op == "DOMAIN" and not self._is_map(self._translator.type_of(inner.args[0]))
+        is_indices = inner.op == "DOMAIN" and not self._is_map(
+            self._translator.type_of(inner.args[0])
+        )
         if self._is_map(type_) or not (is_indices or starts_at_one(domain)):
             return self._from_dict(type_, ast.DictComp(loop.target, item, [loop]))
         if inner is not domain:  # a local or a helper holds it as a set
@@ -253,7 +268,9 @@ class Functions:
             if not domain or not is_constant(domain) or free_names(domain):
                 return literal(key) is not None and literal(key) in shape.parts
             parts = components(domain, "union")
-            if source and {*map(signature, components(source, "union"))} <= {*map(signature, parts)}:
+            if source and {*map(signature, components(source, "union"))} <= {
+                *map(signature, parts)
+            }:
                 return True
             names = union(map(model_values, parts))
             return all(x.kind == "model_value" and x.name in names for x in keys)
@@ -265,16 +282,24 @@ class Functions:
         name = key.value if isinstance(key, ast.Constant) else None
         functions = of_kind(type_, *FUNCTIONS)
         records = [x for x in functions if self._translator.inference.representation(x) == "record"]
-        shapes = [x for x in records if name in x.parts] or [x for x in functions if x not in records]
+        shapes = [x for x in records if name in x.parts] or [
+            x for x in functions if x not in records
+        ]
         harmless = {"None", *self._types.classes(records if {*shapes} & {*records} else shapes)}
         if not shapes or not harmless.issuperset(self._types.classes(type_)):
-            function = self._types.narrowed(function, type_, shapes, "record" if records else "function")
+            function = self._types.narrowed(
+                function, type_, shapes, "record" if records else "function"
+            )
         return function, frozenset(shapes)
 
     def item(self, function: ast.expr, type_: Type, key: ast.expr) -> ast.expr:
         """Apply a function."""
         function, type_ = self._indexed(function, type_, key)
-        name = key.value if isinstance(key, ast.Constant) and isinstance(key.value, int | str) else None
+        name = (
+            key.value
+            if isinstance(key, ast.Constant) and isinstance(key.value, int | str)
+            else None
+        )
         if not item_type(type_, name):
             return py.expr("fail('the function has no such key')")
         if self._representations(type_) == {"record"}:
@@ -292,7 +317,9 @@ class Functions:
             return value
         return self._types.narrowed(value, item_type(type_), item_type(type_, name), "item")
 
-    def changed(self, value: ast.expr, type_: Type, clauses: Sequence[Clause], scope: Scope) -> ast.expr:
+    def changed(
+        self, value: ast.expr, type_: Type, clauses: Sequence[Clause], scope: Scope
+    ) -> ast.expr:
         """Return the value after the clauses of an EXCEPT."""
         for has_path, run in groupby(clauses, lambda clause: bool(clause.path)):
             if has_path:
@@ -312,12 +339,16 @@ class Functions:
         earlier: dict[str, ast.expr] = {}
         name = self._types.attributes.get(str(position), "")
         match function:  # one `replace` serves for different fields
-            case ast.Call(ast.Name("replace"), [record], named) if all(x.arg != name for x in named):
+            case ast.Call(ast.Name("replace"), [record], named) if all(
+                x.arg != name for x in named
+            ):
                 function, earlier = record, {str(x.arg): x.value for x in named}
             case _:
                 pass
         function, type_ = self._indexed(function, type_, key)
-        item = self.changed(self.item(function, type_, key), item_type(type_, position), rest, scope)
+        item = self.changed(
+            self.item(function, type_, key), item_type(type_, position), rest, scope
+        )
         if not type_:
             return function
         if self._representations(type_) == {"record"}:

@@ -85,7 +85,11 @@ class Helpers:
     def _declare_constant(self, binding: Binding, node: Node) -> ast.expr:
         scope, inner = Scope(self._output, title=binding.name), unfolded(node)
         is_empty = inner.op in {"set", "tuple"} and not inner.args
-        if is_empty or inner.op == "model_value" or model_values(node) in self._translator.types.sorts:
+        if (
+            is_empty
+            or inner.op == "model_value"
+            or model_values(node) in self._translator.types.sorts
+        ):
             return self._translator.value(inner, scope)
         value = self.nested_value(node, scope, f"compute_{binding.name}")
         is_declared = binding.kind == "constant"
@@ -110,13 +114,17 @@ class Helpers:
 
         def is_known(part: Node) -> bool:
             if part.op == "apply":
-                is_in_domain = translator.functions.has_key(translator.type_of(part.args[0]), part.args[1])
+                is_in_domain = translator.functions.has_key(
+                    translator.type_of(part.args[0]), part.args[1]
+                )
                 return is_in_domain and not any(self.can_raise(arg, scope) for arg in part.args)
             if part.op != "ref" or not part.target:
                 return False
             return part.target in scope.locals or (is_global(part.target) and is_constant(part))
 
-        return can_raise(node, is_known, lambda x: len({y.kind for y in translator.type_of(x)}) == 1)
+        return can_raise(
+            node, is_known, lambda x: len({y.kind for y in translator.type_of(x)}) == 1
+        )
 
     def arguments(self, node: Node, scope: Scope, strict: Collection[Binding]) -> Arguments:
         """Translate the arguments of a call that can be evaluated before it."""
@@ -151,7 +159,11 @@ class Helpers:
         states = (scope.current, scope.next) if is_step else (SELF, None)
         visible = () if is_global(name) else scope.locals
         key = name, states[0].owner, bool(states[1]), frozenset(visible), tuple(arguments)
-        if key not in self._lifted or returns or any(x.kind == "operator" for x in free_names(node)):
+        if (
+            key not in self._lifted
+            or returns
+            or any(x.kind == "operator" for x in free_names(node))
+        ):
             section = "method" if reads(node) or primes(node) else "global"
             helper = self._output.declare(py.snake_case(name.name), section, name.span)
             parameters = [*arguments]
@@ -168,7 +180,9 @@ class Helpers:
                 parameters = [*inner.parameters]
             if not is_recursive(node):
                 helper.section = "method" if py.mentions(body, "self") else "global"
-                parameters = [x for x, local in inner.parameters.items() if py.mentions(body, local)]
+                parameters = [
+                    x for x, local in inner.parameters.items() if py.mentions(body, local)
+                ]
             names = [inner.parameters[parameter] for parameter in parameters]
             function = function_def(helper, names, py.docstring(name.comment) + body)
             function.returns = py.name(returns) if returns else None
@@ -232,7 +246,9 @@ class Helpers:
         """Translate the body of a quantifier or a constant, by a helper if it needs locals."""
         if not self._has_shared_local(node, scope) or not self.can_lift(node, scope):
             return self._translator.value(node, scope)
-        return self.lift(Binding(name, "let", node.span), node, scope, partial(self.returns, node), {})
+        return self.lift(
+            Binding(name, "let", node.span), node, scope, partial(self.returns, node), {}
+        )
 
     def returns(self, node: Node, scope: Scope) -> list[ast.stmt]:
         """Return statements that return the value of the node."""

@@ -147,7 +147,9 @@ class Inference:
                 self._parameters[node.target] = node.binders
                 self._flow(self.visit(node.args[0]), self._cells[node.target])
             arguments = [name.initial for name in node.binders] if node.op == "call" else node.args
-            for name, argument in zip(self._parameters.get(node.target, ()), arguments, strict=True):
+            for name, argument in zip(
+                self._parameters.get(node.target, ()), arguments, strict=True
+            ):
                 if argument:
                     self._flow(self.visit(argument), self._cells[name])
             return self._cells[node.target]

@@ -61,7 +61,9 @@ class _SpecWriter:
         self._initial = initial_steps(initial, model.variables)
         self._actions = [*split_actions(boxed[0].args[0], model.variables)]
         liveness = [part for part in parts if is_temporal(part.node) and not part.boxed]
-        self._fairness = {x: make("<<A>>_v", *x.node.args) for x in liveness if x.node.op in {"WF", "SF"}}
+        self._fairness = {
+            x: make("<<A>>_v", *x.node.args) for x in liveness if x.node.op in {"WF", "SF"}
+        }
         self._premises = [part.closed for part in liveness if part not in self._fairness]
         self._translator = Translator(model, self._infer(), chooses_least=chooses_least)
         self._output, self._statements = self._translator.output, Statements(self._translator)
@@ -84,8 +86,13 @@ class _SpecWriter:
     def write(self) -> Translation:
         model, translator, types = self._model, self._translator, self._translator.types
         for name, field in translator.fields.items():
-            type_ = types.annotation(translator.type_of(name), name, translator.functions.dict_depth(name))
-            field.body = [*py.comment(model.variables[name]), py.stmt("_0: _1", field.reference, type_)]
+            type_ = types.annotation(
+                translator.type_of(name), name, translator.functions.dict_depth(name)
+            )
+            field.body = [
+                *py.comment(model.variables[name]),
+                py.stmt("_0: _1", field.reference, type_),
+            ]
             self._output.roots.append(field)
         invariants = {_named(x, "").name: self._claim(x, "invariant") for x in model.invariants}
         self._method(self._init, "init", "None", (), partial(self._statements.block, self._initial))
@@ -101,11 +108,15 @@ class _SpecWriter:
             with skippable(_named(node, "").name):
                 self._property(node)
         if not model.checks_deadlock:
-            name = replace(_named(model.specification, ""), name="may_stop", comment="CHECK_DEADLOCK is FALSE.")
+            name = replace(
+                _named(model.specification, ""), name="may_stop", comment="CHECK_DEADLOCK is FALSE."
+            )
             self._method(name, "final", "bool", (), lambda _: [py.stmt("return True")])
         types.annotate_functions()
         types.declare_symmetry()
-        spec = self._output.declare(py.camel_case(model.name) if model.name[0].islower() else model.name, "global")
+        spec = self._output.declare(
+            py.camel_case(model.name) if model.name[0].islower() else model.name, "global"
+        )
         source, names = self._output.render(spec)
         return Translation(
             source,
@@ -151,20 +162,28 @@ class _SpecWriter:
     def _parameters(self, action: Action) -> list[Step]:
         r"""Return the outer `\E`, up to one over a set that is large or always empty."""
         type_of = self._translator.type_of
-        return [*takewhile(lambda x: x.binder and type_of(x.binder) and not is_symbolic(x.node), action.steps)]
+        return [
+            *takewhile(
+                lambda x: x.binder and type_of(x.binder) and not is_symbolic(x.node), action.steps
+            )
+        ]
 
     def _action(self, action: Action) -> None:
         parameters = self._parameters(action)
 
         def build(scope: Scope) -> list[ast.stmt]:
-            return self._statements.block(action.steps[len(parameters) :], replace(scope, next=SELF))
+            return self._statements.block(
+                action.steps[len(parameters) :], replace(scope, next=SELF)
+            )
 
         self._methods[action] = self._method(action.name, "action", "None", parameters, build)
 
     def _predicate(self, part: Conjunct, decorator: str) -> Definition:
         def build(scope: Scope) -> list[ast.stmt]:
             is_step = primes(part.node) and decorator not in {"invariant", "assume"}
-            return self._translator.helpers.returns_condition(part.node, scope.on_step() if is_step else scope)
+            return self._translator.helpers.returns_condition(
+                part.node, scope.on_step() if is_step else scope
+            )
 
         return self._method(part.name, decorator, "bool", part.parameters, build)
 
@@ -181,15 +200,28 @@ class _SpecWriter:
             boxed = part.boxed
             if boxed:
                 check_subscript(part.node)
-                decorator, suffix = ("step_invariant", "steps") if primes(boxed) else ("invariant", "always")
+                decorator, suffix = (
+                    ("step_invariant", "steps") if primes(boxed) else ("invariant", "always")
+                )
             else:
-                decorator, suffix = "temporal", "liveness" if is_temporal(part.node) else "initially"
-            is_unique = sum(other.name is part.name for other in parts) == 1 and part.name is not name
-            own = replace(name, name=f"{name.name}_{part.name.name if is_unique else suffix}") if parts[1:] else name
+                decorator, suffix = (
+                    "temporal",
+                    "liveness" if is_temporal(part.node) else "initially",
+                )
+            is_unique = (
+                sum(other.name is part.name for other in parts) == 1 and part.name is not name
+            )
+            own = (
+                replace(name, name=f"{name.name}_{part.name.name if is_unique else suffix}")
+                if parts[1:]
+                else name
+            )
             if boxed:
                 self._predicate(Conjunct(own, boxed, part.parameters), decorator)
             else:
-                self._method(own, decorator, "Formula", part.parameters, partial(self._temporal, part.node))
+                self._method(
+                    own, decorator, "Formula", part.parameters, partial(self._temporal, part.node)
+                )
 
     def _temporal(self, node: Node, scope: Scope) -> list[ast.stmt]:
         if not is_temporal(node):
@@ -227,11 +259,17 @@ class _SpecWriter:
                 if not _is_same_operator(caller, node):
                     continue
                 outer = self._parameters(action)[:count]
-                pairs = [(x.value, y.value) for x, y in zip(caller.binders, node.binders, strict=True) if x.value and y.value]
+                pairs = [
+                    (x.value, y.value)
+                    for x, y in zip(caller.binders, node.binders, strict=True)
+                    if x.value and y.value
+                ]
                 given = {signature(x): y for x, y in pairs if signature(x) != signature(y)}
                 is_instance = len({signature(x) for x, _ in pairs}) == len(node.binders)
                 is_instance &= len(outer) == count and {*given} == {step.binder for step in outer}
-                if is_instance and all(map(is_constant, [*given.values(), *(x.node for x in outer)])):
+                if is_instance and all(
+                    map(is_constant, [*given.values(), *(x.node for x in outer)])
+                ):
                     found[action] = [given[step.binder] for step in outer]
         return found
 

@@ -110,7 +110,9 @@ class Output:
         """Return the source, with `spec` as the class, and the name of each symbol."""
         used = self.used()
         paths = [*dict.fromkeys(definition.span.path for definition in used)]
-        used.sort(key=lambda x: (get_args(Section).index(x.section), paths.index(x.span.path), x.span))
+        used.sort(
+            key=lambda x: (get_args(Section).index(x.section), paths.index(x.span.path), x.span)
+        )
         members = [definition for definition in used if definition.section in {"field", "method"}]
         outside = [definition for definition in used if definition not in members]
         names: dict[str, str] = {}

@@ -71,7 +71,9 @@ class Sets:
                 left = self._set(args[0], scope)
                 return self._subset(left, translator.type_of(args[0]), args[1], scope)
             case "intersect" | "difference" if any(map(is_symbolic, args)):
-                left, right = args[::-1] if node.op == "intersect" and not is_symbolic(args[1]) else args
+                left, right = (
+                    args[::-1] if node.op == "intersect" and not is_symbolic(args[1]) else args
+                )
                 items, item = self.elements(left, scope), inner.fresh("item")
                 test = self._member(item, element_type(translator.type_of(left)), right, inner)
                 test = test if node.op == "intersect" else py.negation(test)
@@ -108,7 +110,10 @@ class Sets:
             case "SUBSET":
                 return py.call("subsets", py.collection(self._set(args[0], scope)))
             case "UNION":
-                family, part, item = self.elements(args[0], scope), *map(scope.fresh, ("part", "item"))
+                family, part, item = (
+                    self.elements(args[0], scope),
+                    *map(scope.fresh, ("part", "item")),
+                )
                 type_ = element_type(translator.type_of(args[0]))
                 loops = [ast.comprehension(part, family, [], 0)]
                 if isinstance(family, ast.SetComp):
@@ -122,7 +127,9 @@ class Sets:
                 loops = translator.loops(node, scope)
                 return ast.SetComp(translator.body(node, scope), loops)
             case "record_set" | "product":
-                names = [Binding(name, "bound", node.span) for name in node.fields or "x" * len(args)]
+                names = [
+                    Binding(name, "bound", node.span) for name in node.fields or "x" * len(args)
+                ]
                 loops = [translator.loop(*pair, scope) for pair in zip(names, args, strict=True)]
                 type_, parts = element_type(translator.type_of(node)), [x.target for x in loops]
                 return ast.GeneratorExp(self._functions.structure(type_, node.fields, parts), loops)
@@ -143,7 +150,9 @@ class Sets:
     def _filter(self, node: Node, scope: Scope) -> ast.expr:
         (loop,) = self._translator.loops(node, scope)
         loop.ifs = [self._translator.body(node, scope, is_test=True)]
-        return loop.iter if py.is_literal(loop.ifs[0], True) else ast.GeneratorExp(loop.target, [loop])
+        return (
+            loop.iter if py.is_literal(loop.ifs[0], True) else ast.GeneratorExp(loop.target, [loop])
+        )
 
     def _choose(self, candidates: ast.expr, type_: Type) -> ast.expr:
         if self._types.classes(type_) in (["int"], ["bool"]):
@@ -233,7 +242,9 @@ class Sets:
                 replace(node.target, name=f"in_{node.target.name}"),
                 node,
                 scope,
-                lambda inner: [ast.Return(self._member(inner.parameter(value), type_, body, inner))],
+                lambda inner: [
+                    ast.Return(self._member(inner.parameter(value), type_, body, inner))
+                ],
                 {value: (item, type_), **translator.helpers.arguments(node, scope, ())},
                 "bool",
             )
@@ -268,11 +279,17 @@ class Sets:
                 return py.junction("and", [is_set, self._subset(item, type_, args[0], scope)])
             case _:
                 (class_,) = self._types.classes(element_type(translator.type_of(node)))
-                shapes = frozenset(x for x in of_kind(type_, *FUNCTIONS) if self._types.class_of(x) == class_)
+                shapes = frozenset(
+                    x for x in of_kind(type_, *FUNCTIONS) if self._types.class_of(x) == class_
+                )
                 tests = self._function_tests(item, shapes, node, scope) if shapes else []
-                return py.junction("and", [self._types.instance_test(item, type_, [class_]), *tests])
+                return py.junction(
+                    "and", [self._types.instance_test(item, type_, [class_]), *tests]
+                )
 
-    def _function_tests(self, item: ast.expr, type_: Type, node: Node, scope: Scope) -> list[ast.expr]:
+    def _function_tests(
+        self, item: ast.expr, type_: Type, node: Node, scope: Scope
+    ) -> list[ast.expr]:
         """Test the domain and the values of a function that is represented like the set's own."""
         functions, (class_,) = self._functions, self._types.classes(type_)
         domain, tests = functions.domain(item, type_), list[ast.expr]()
@@ -292,4 +309,7 @@ class Sets:
         elif class_ == "Map":
             tests.append(py.expr("_0 == frozenset(range(1, len(_1) + 1))", domain, place))
         values = py.expr("_0.values()", place) if class_ == "Map" else item
-        return [*tests, self._all_members(values, item_type(type_), node.args[-1], scope, dicts - 1)]
+        return [
+            *tests,
+            self._all_members(values, item_type(type_), node.args[-1], scope, dicts - 1),
+        ]

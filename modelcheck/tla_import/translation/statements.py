@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Sequence
-from dataclasses import replace
 from functools import partial
 
 from modelcheck.tla_import.translation import syntax as py
@@ -68,7 +67,9 @@ class Statements:
             statements = self._step(step, scope)
             body += py.comment(step.comment) + statements if statements else ()
             scope.assigned |= {inner.variable for inner in step.walk()}
-            if py.never_completes(body) or (step.binder and not self._translator.type_of(step.binder)):
+            if py.never_completes(body) or (
+                step.binder and not self._translator.type_of(step.binder)
+            ):
                 return body
         held = scope.next.elsewhere if scope.next else {}
         return body + [self._store(variable, held[variable]) for variable in late]
@@ -144,7 +145,10 @@ class Statements:
                 body += self._helpers.bind_locals(name.value, scope)
         arguments = self._helpers.arguments(node, scope, strict)
         build = partial(self.block, steps)
-        return [*body, ast.Expr(self._helpers.lift(node.target, node, scope, build, arguments, "None"))]
+        return [
+            *body,
+            ast.Expr(self._helpers.lift(node.target, node, scope, build, arguments, "None")),
+        ]
 
     def _store(self, variable: str, value: ast.expr) -> ast.stmt:
         value = self._functions.thawed(value, self._functions.dict_depth(variable))

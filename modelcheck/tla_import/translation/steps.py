@@ -159,7 +159,9 @@ class _Reader:
                 name = self._variable(left)
                 if name and name not in assigned:
                     if node.op != "=":
-                        return Step("pick", right if node.op == "in" else make("SUBSET", right), name)
+                        return Step(
+                            "pick", right if node.op == "in" else make("SUBSET", right), name
+                        )
                     is_kept = not self._is_initial and variable_name(right) == name
                     return Step("keep" if is_kept else "assign", right, name)
             case _:

@@ -143,7 +143,9 @@ def plus(node: ast.expr, amount: int) -> ast.expr:
         case ast.BinOp(left, ast.Add() | ast.Sub() as op, ast.Constant(int(value))):
             return plus(left, amount + (value if isinstance(op, ast.Add) else -value))
         case _:
-            return expr("_0 + _1" if amount > 0 else "_0 - _1", node, abs(amount)) if amount else node
+            return (
+                expr("_0 + _1" if amount > 0 else "_0 - _1", node, abs(amount)) if amount else node
+            )
 
 
 def snake_case(text: str) -> str:
@@ -176,7 +178,9 @@ def _lines(text: str, width: int) -> list[str]:
 
 def comment(text: str) -> list[ast.stmt]:
     """Return statements that print as comments, which no tool takes for a directive."""
-    text = re.sub(r"(?i)\b(fmt|type|ruff|isort|yapf|flake8|coding)\s*:|\b(no)(?=qa)", r"\1\2 -", text)
+    text = re.sub(
+        r"(?i)\b(fmt|type|ruff|isort|yapf|flake8|coding)\s*:|\b(no)(?=qa)", r"\1\2 -", text
+    )
     return [ast.Expr(name(f"# {line}".rstrip())) for line in _lines(text, 78)]
 
 
@@ -196,7 +200,10 @@ def quantified(op: str, body: ast.expr, loops: list[ast.comprehension]) -> ast.e
 def never_completes(body: Sequence[ast.stmt]) -> bool:
     match body:
         case [*_, ast.Expr(value)]:
-            return is_literal(unwrapped(value, "require"), False) or unwrapped(value, "fail") is not value
+            return (
+                is_literal(unwrapped(value, "require"), False)
+                or unwrapped(value, "fail") is not value
+            )
         case [*_, ast.If(_, yes, no)]:
             return never_completes(yes) and never_completes(no)
         case _:

@@ -78,7 +78,12 @@ def _check_domains(node: Node) -> None:
 
 
 def formula(
-    translator: Translator, node: Node, scope: Scope, *, negated: bool = False, above: tuple[str, ...] = ()
+    translator: Translator,
+    node: Node,
+    scope: Scope,
+    *,
+    negated: bool = False,
+    above: tuple[str, ...] = (),
 ) -> ast.expr:
     """Translate a formula or its negation, which is under the temporal operators `above`."""
 
@@ -90,7 +95,9 @@ def formula(
         # A condition sees the last step, and TLA+ the next.  That is the same from the first state
         # on, and in the limit.
         if primes(node) and len(above) != 1 and {*above[-2:]} != {"always", "eventually"}:
-            refuse(node.span, "an action at this place in a temporal formula", "use `[]<>` or `<>[]`")
+            refuse(
+                node.span, "an action at this place in a temporal formula", "use `[]<>` or `<>[]`"
+            )
         test = translator.condition(node, scope.on_step() if primes(node) else scope)
         return py.expr("lambda: _0", py.negation(test) if negated else test)
     node = unfolded(node)
@@ -99,7 +106,10 @@ def formula(
         case "not", (operand,):
             return inner(operand, flips=True)
         case "and" | "or", operands:
-            return py.call(function, *(inner(x, op="junction" * bool(above)) for x in map(_without_action, operands)))
+            return py.call(
+                function,
+                *(inner(x, op="junction" * bool(above)) for x in map(_without_action, operands)),
+            )
         case "always" | "eventually", (operand,):
             check_subscript(node)
             return py.call(function, inner(operand, op=node.op))
@@ -115,8 +125,13 @@ def formula(
             left, right = map(_without_action, operands)
             op = "junction" if above or node.op == "leads_to" else ""
             premise, conclusion = inner(left, flips=negated, op=op), inner(right, op=op)
-            negations = {"implies": "all_of(_0, _1)", "leads_to": "eventually(all_of(_0, always(_1)))"}
-            return py.expr(negations[node.op] if negated else f"{node.op}(_0, _1)", premise, conclusion)
+            negations = {
+                "implies": "all_of(_0, _1)",
+                "leads_to": "eventually(all_of(_0, always(_1)))",
+            }
+            return py.expr(
+                negations[node.op] if negated else f"{node.op}(_0, _1)", premise, conclusion
+            )
         case "equivalent", (left, right):
             return inner(make("and", make("implies", left, right), make("implies", right, left)))
         case "if", (test, yes, no):
@@ -124,12 +139,16 @@ def formula(
         case "WF" | "SF", _:
             return inner(fairness_formula(node))
         case _:
-            return refuse(node.span, "this operator on temporal formulas", "write it with `\\A` or `/\\`")
+            return refuse(
+                node.span, "this operator on temporal formulas", "write it with `\\A` or `/\\`"
+            )
 
 
 def _without_action(node: Node) -> Node:
     if primes(node) and not is_temporal(node):
-        refuse(node.span, "an action without a temporal operator", "write `[][A]_v` or `[]<><<A>>_v`")
+        refuse(
+            node.span, "an action without a temporal operator", "write `[][A]_v` or `[]<><<A>>_v`"
+        )
     return node
 
 
