@@ -250,9 +250,17 @@ class Functions:
         ):
             return py.constant(value)
         key, have = self._translator.value(node, scope), self._translator.type_of(node)
-        if {*self._types.classes(have)} <= {*self._types.classes(key_type(type_)), "None"}:
+        return self._narrowed_key(key, have, key_type(type_))
+
+    def _narrowed_key(self, key: ast.expr, have: Type, wanted: Type) -> ast.expr:
+        if isinstance(key, ast.Tuple) and self._representations(have) == {"tuple"}:
+            return py.tuple_of(
+                self._narrowed_key(item, item_type(have, at), item_type(wanted, at))
+                for at, item in enumerate(key.elts, 1)
+            )
+        if {*self._types.classes(have)} <= {*self._types.classes(wanted), "None"}:
             return key
-        return self._types.narrowed(key, have, key_type(type_), "key")
+        return self._types.narrowed(key, have, wanted, "key")
 
     def _representations(self, type_: Type) -> set[str]:
         return {*map(self._translator.inference.representation, of_kind(type_, *FUNCTIONS))}

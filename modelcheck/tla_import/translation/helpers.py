@@ -188,7 +188,8 @@ class Helpers:
             function.returns = py.name(returns) if returns else None
             type_of = self._translator.type_of
             types = [arguments[x][1] if x in arguments else type_of(x) for x in parameters]
-            helper.body, helper.signatures = [function], [[*types, type_of(node)]]
+            helper.body.append(function)
+            helper.signatures.append([*types, type_of(node)])
             self._lifted[key] = self._output.merged(helper), parameters
         helper, parameters = self._lifted[key]
         values = [arguments[x][0] if x in arguments else scope.locals[x]() for x in parameters]
@@ -222,9 +223,9 @@ class Helpers:
             for operand in operands:
                 if not is_symbolic(operand):
                     visit(operand)
-            if name and name.value and not _is_trivial(name.value) and not is_symbolic(node):
-                if free_names(node) <= scope.locals.keys():
-                    found[name] = name.value
+            has_value_here = not is_symbolic(node) and free_names(node) <= scope.locals.keys()
+            if name and name.value and has_value_here and not _is_trivial(name.value):
+                found[name] = name.value
 
         visit(node)
         return found

@@ -231,7 +231,7 @@ class _SpecWriter:
         return [ast.Return(formula(self._translator, node, scope))]
 
     def _fair(self, part: Conjunct, step: Node) -> None:
-        """Declare WF or SF.  Only steps of Next count as enabled, which assumes no more than TLC."""
+        """Declare WF or SF.  Only steps of Next count as enabled, so it may assume less."""
         action, subscript = step.args
 
         def build(scope: Scope) -> list[ast.stmt]:

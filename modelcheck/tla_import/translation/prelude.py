@@ -44,14 +44,14 @@ def as_sequence(function: Mapping[int, Item]) -> tuple[Item, ...]:
 
 
 def all_sequences(length: int, items: frozenset[Item]) -> frozenset[tuple[Item, ...]]:
-    found: frozenset[tuple[Item, ...]] = frozenset({()})
+    found = frozenset({()})
     for _ in range(length):
         found = frozenset((*start, item) for start in found for item in items)
     return found
 
 
 def all_functions(keys: list[Key], items: frozenset[Item]) -> frozenset[Map[Key, Item]]:
-    found: frozenset[Map[Key, Item]] = frozenset({Map({})})
+    found = frozenset({Map({})})
     for key in keys:
         found = frozenset(start | {key: item} for start in found for item in items)
     return found

@@ -58,7 +58,8 @@ class Scope:
         kept = {
             name: value
             for name, value in self.locals.items()
-            if (name.kind == "bound" and name.name != "@") or (name.value and is_constant(name.value))
+            if (name.kind == "bound" and name.name != "@")
+            or (name.value and is_constant(name.value))
         }
         return replace(self.nested(), current=state, next=None, locals=kept)
 

@@ -169,6 +169,8 @@ class Sets:
         if self._types.classes(type_) in ([], ["int"]):
             return py.call("sorted", self.elements(node, scope))
         self._types.require_order(type_)
+        if is_any_order and self._is_sortable(type_):
+            return py.call("sorted", self.elements(node, scope))
         first = py.expr("least(rest)") if is_any_order else self._choose(py.name("rest"), type_)
         body = [
             py.stmt("items = []"),
@@ -179,6 +181,12 @@ class Sets:
         helper.body = [function_def(helper, ["rest"], body)]
         helper.signatures = [[self._translator.type_of(node), frozenset()]]
         return py.call(output.merged(helper).reference, self._set(node, scope))
+
+    def _is_sortable(self, type_: Type) -> bool:
+        classes = self._types.classes(type_)
+        classes = self._types.classes(item_type(type_)) if classes == ["tuple"] else classes
+        sorts = (sort.symbol for sort in self._types.sorts.values())
+        return len(classes) == 1 and classes[0] in {"int", "str", *sorts}
 
     def _function_set(self, node: Node, scope: Scope) -> ast.expr:
         domain, items = node.args[0], self._set(node.args[1], scope)
@@ -199,6 +207,10 @@ class Sets:
             return self._functions.structure(type_, inner.fields, parts)
         if inner.op == "function_set":
             loop = translator.loop(Binding("key", "bound", node.span), inner.args[0], scope)
+            domain = unfolded(inner.args[0])
+            if domain.op != ".." and model_values(domain) not in self._types.sorts:
+                # The compiler takes a choice for each element only in a known order.
+                loop.iter = self.listed(inner.args[0], scope, is_any_order=True)
             item = self.choice(inner.args[1], scope)
             return self._functions.tabulated(type_, inner.args[0], loop, item)
         return py.call("oneof", self.elements(inner if inner.op == "SUBSET" else node, scope))

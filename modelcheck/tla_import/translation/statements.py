@@ -37,9 +37,12 @@ def _strict_names(steps: Sequence[Step]) -> frozenset[Binding]:
 
 
 def _assignment(place: ast.expr, value: ast.expr) -> ast.stmt:
-    if isinstance(value, ast.BinOp) and py.is_same(value.left, place):
-        if isinstance(place, ast.Attribute | ast.Subscript):
-            return ast.AugAssign(place, value.op, value.right)
+    if (
+        isinstance(place, ast.Attribute | ast.Subscript)
+        and isinstance(value, ast.BinOp)
+        and py.is_same(value.left, place)
+    ):
+        return ast.AugAssign(place, value.op, value.right)
     return py.stmt("_0 = _1", place, value)
 
 

@@ -150,11 +150,11 @@ def plus(node: ast.expr, amount: int) -> ast.expr:
 
 def snake_case(text: str) -> str:
     words = re.sub(r"(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z]{2})", "_", text)
-    return "_".join(re.findall(r"[a-z0-9]+", words.lower()))
+    return re.sub(r"[^a-z0-9]+", "_", words.lower()).strip("_")
 
 
 def camel_case(text: str) -> str:
-    words = re.findall(r"[A-Za-z0-9]+", text.lower() if text.isupper() else text)
+    words: list[str] = re.findall(r"[A-Za-z0-9]+", text.lower() if text.isupper() else text)
     return "".join(word[0].upper() + word[1:] for word in words)
 
 
