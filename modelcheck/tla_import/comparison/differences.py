@@ -46,6 +46,9 @@ def compare(model: Model, translation: Translation, program: Program, tlc: Tlc) 
     if not graph.levels:
         reason = f"Both fail before the first step. In Python, {graph.error}"
         return Comparison(False, "It was not compared with TLC.", (reason,))
+    if not comparer.reached:
+        reason = "Neither has an initial state within the constraints."
+        return Comparison(False, "It was not compared with TLC.", (reason,))
     if untested := [name for name in tlc.entries("INVARIANT") if name not in comparer.falsified]:
         details.append(f"Untested, since never false on a compared state: {quote_names(untested)}.")
     extent = f"to depth {graph.levels - 1}" if comparer.frontier else "the whole model"

@@ -62,8 +62,9 @@ class Tlc:
         return parse_config(self.config_path)
 
     def entries(self, keyword: str) -> list[str]:
-        """Return the names under a keyword of the configuration, except those that are skipped."""
-        return [name.text for name in self._config.names(keyword) if name.text not in self.skip]
+        """Return the names under a keyword of the configuration, except skipped invariants."""
+        skip = self.skip if keyword == "INVARIANT" else ()
+        return [name.text for name in self._config.names(keyword) if name.text not in skip]
 
     def search(self, levels: int, max_states: int) -> Graph:
         """Return the first `levels` levels of the state graph, cut off after `max_states`."""

@@ -113,6 +113,9 @@ class _Loader:
 
     def override(self, override: Override) -> None:
         name, value, scope = override.name, override.value, self.root
+        if "!" in name.text:
+            fix = f"override it in every instance: `{name.text.split('!')[-1]} <- [Module] Other`"
+            refuse(name.span, f"an override of `{name.text}`", fix)
         if module := override.module:
             syntax = Syntax("name", module.span, text=module.text)
             scope = self.modules.load(syntax, scope, Instance())

@@ -214,6 +214,10 @@ class _Converter:
         for role, node in _chain(root):
             if role == "operand":
                 operands.append(self.convert(node, depth))
+            elif role == "parentheses":
+                inner = self.convert(node.named_children[1], depth)
+                span = _join(self.span(node.children[1]), self.span(node))
+                operands.append(Syntax(role, span, (inner,)))
             elif role == "prefix":
                 operators.append((self.operator(node), 1))
             elif operands[-1].kind in _OPEN_ENDED:
@@ -254,6 +258,10 @@ def _chain(root: tree_sitter.Node) -> Iterator[tuple[str, tree_sitter.Node]]:
             stack += [("operand", parts[2]), ("infix", parts[1]), ("operand", parts[0])]
         elif node.type == "bound_prefix_op":
             stack += [("operand", parts[1]), ("prefix", parts[0])]
+        elif node.type == "bound_nonfix_op" and parts[0].type == "prefix_op_symbol":
+            # The grammar reads `DOMAIN (f)[x]` as a call, but SANY as `DOMAIN ((f)[x])`.
+            yield "prefix", parts[0].children[0]
+            yield "parentheses", node
         elif node.type in _POSTFIX and role == "operand":
             stack += [("postfix", node), ("operand", parts[0])]
         else:

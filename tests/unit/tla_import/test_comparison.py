@@ -163,6 +163,17 @@ def test_values_have_the_same_text_exactly_if_they_are_equal():
     assert len(set(texts)) == len(texts)
 
 
+def test_a_skipped_claim_still_defines_the_behaviour(tmp_path):
+    (config := tmp_path / "M.cfg").write_text("INIT P CONSTRAINT P INVARIANT P")
+    tlc = Tlc(Path(), Path(), config, (), ["P"], ())
+    assert [*map(tlc.entries, ["INIT", "CONSTRAINT", "INVARIANT"])] == [["P"], ["P"], []]
+
+
+@runs_tlc
+def test_a_comparison_of_no_states_is_no_agreement(report):
+    assert "not compared" in report(("<= 2", "> 2"), ("<= 2", "> 2"))
+
+
 @runs_tlc
 def test_a_faithful_translation_agrees_despite_a_violation_and_a_constraint(report):
     assert report() == (  # 1 + 2 + 2 + 4 + 4 states
