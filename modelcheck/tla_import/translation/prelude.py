@@ -35,7 +35,7 @@ def with_nth(sequence: tuple[Item, ...], position: int, item: Item) -> tuple[Ite
 
 def updated(function: Map[Key, Item], key: Key, item: Item) -> Map[Key, Item]:
     """Replace a value.  Like EXCEPT, ignore a key outside the domain."""
-    return function | {key: item} if key in function else function
+    return Map({other: item if other == key else function[other] for other in function})
 
 
 def as_sequence(function: Mapping[int, Item]) -> tuple[Item, ...]:
