@@ -162,7 +162,10 @@ def is_symbolic(node: Node) -> bool:
 @memoised
 def signature(node: Node) -> Hashable:
     """Return a key that two nodes share only if they are equal in every state."""
-    node = unfolded(node)
+    while node.target and (body := definition(node)):
+        if is_global(node.target) and body.op == "literal":  # `-p` can change it
+            return node.target
+        node = body
     if node.binders or node.target:
         return node.target if node.op == "ref" else node
     return node.op, repr(node.value), node.fields, tuple(map(signature, node.args))

@@ -344,6 +344,8 @@ class Functions:
         self, function: ast.expr, type_: Type, node: Node, rest: list[Clause], scope: Scope
     ) -> ast.expr:
         key, position = self.key(type_, node, scope), literal(node)
+        if position and all(x.kind == "record" and position not in x.parts for x in type_):
+            return function
         earlier: dict[str, ast.expr] = {}
         name = self._types.attributes.get(str(position), "")
         match function:  # one `replace` serves for different fields
@@ -365,7 +367,11 @@ class Functions:
         if self._representations(type_) == {"tuple"} and len(lengths) == 1:
             kept = (py.expr("_0[_1]", function, index) for index in range(*lengths))
             return py.tuple_of(item if at == position else old for at, old in enumerate(kept, 1))
-        return py.call("updated" if self._is_map(type_) else "with_nth", function, key, item)
+        result = py.call("updated" if self._is_map(type_) else "with_nth", function, key, item)
+        if self.has_key(type_, node) or isinstance(item, ast.Constant | ast.Name):
+            return result
+        keys = py.collection(self.domain(function, type_))
+        return py.expr("_0 if _1 in _2 else _3", result, key, keys, function)
 
 
 def _numbered(sequence: ast.expr) -> ast.expr:

@@ -65,7 +65,7 @@ class Helpers:
             return self._constant(target, body)
         if body and not (self._deserves_helper(target, body) and self.can_lift(node, scope)):
             return value(body, scope)
-        if not body and not (node.op == "call" and self.can_lift(node, scope)):
+        if not body and not (node.op == "call" and self.can_lift(node.args[0], scope)):
             what = f"`{target.name}` under this prime"
             refuse(node.span, what, "prime the variables themselves, and pass them as arguments")
         body = body or node.args[0]

@@ -65,11 +65,15 @@ class Sets:
             refuse(node.span, f"an enumeration of the infinite set `{node.op}`", fix)
         match node.op:
             case "in":
+                type_, sets = map(translator.type_of, args)
                 item = translator.value(args[0], scope)
-                return self._member(item, translator.type_of(args[0]), args[1], scope)
+                test = self._member(item, type_, args[1], scope)
+                checked = translator.comparable(item, type_, element_type(sets))
+                return self._strict(test, checked, args[1], scope)
             case "subseteq":
                 left = self._set(args[0], scope)
-                return self._subset(left, translator.type_of(args[0]), args[1], scope)
+                test = self._subset(left, translator.type_of(args[0]), args[1], scope)
+                return self._strict(test, left, args[1], scope)
             case "intersect" | "difference" if any(map(is_symbolic, args)):
                 left, right = (
                     args[::-1] if node.op == "intersect" and not is_symbolic(args[1]) else args
@@ -94,6 +98,14 @@ class Sets:
             case _:
                 items = self._enumeration(node, inner)
                 return items and py.call("frozenset", items)
+
+    def _strict(self, test: ast.expr, left: ast.expr, right: Node, scope: Scope) -> ast.expr:
+        """Evaluate the operands of a test that their types decide, since they may raise."""
+        if not isinstance(test, ast.Constant):
+            return test
+        whole = py.constant(None) if is_symbolic(right) else self._set(right, scope)
+        false = py.call("never_equal", left, whole)
+        return py.negation(false) if test.value else false
 
     def _enumeration(self, node: Node, scope: Scope) -> ast.expr | None:
         translator, args = self._translator, node.args
@@ -156,7 +168,12 @@ class Sets:
 
     def _choose(self, candidates: ast.expr, type_: Type) -> ast.expr:
         if self._types.classes(type_) in (["int"], ["bool"]):
-            return py.call("min", candidates)
+            if not isinstance(candidates, ast.GeneratorExp):
+                return py.call("min", candidates)
+            # TLC tests no candidate after the first match.
+            (loop,) = candidates.generators
+            loop.iter = py.call("sorted", loop.iter)
+            return py.call("next", candidates)
         if not self._chooses_least:
             return py.call("choose", py.any_set(py.call("frozenset", candidates)))
         self._types.require_order(type_)

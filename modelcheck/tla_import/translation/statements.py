@@ -62,7 +62,9 @@ class Statements:
     def block(self, steps: Sequence[Step], scope: Scope) -> list[ast.stmt]:
         scope, late = scope.nested(), list[str]()
         if scope.next:
-            steps, late = schedule(steps, scope.next.elsewhere)
+            steps, late = schedule(
+                steps, scope.next.elsewhere, partial(self._helpers.can_raise, scope=scope)
+            )
             for variable in late:
                 scope.next = scope.next.holding(variable, scope.fresh(f"new_{variable}"))
         body: list[ast.stmt] = []

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Final, Literal
@@ -235,9 +235,12 @@ def split_actions(relation: Node, variables: Collection[str]) -> Iterator[Action
     return split(relation, Action(Binding("Next", "definition", relation.span), (), ()), [], [])
 
 
-def schedule(steps: Sequence[Step], deferred: Collection[str]) -> tuple[list[Step], list[str]]:
+def schedule(
+    steps: Sequence[Step], deferred: Collection[str], can_raise: Callable[[Node], bool]
+) -> tuple[list[Step], list[str]]:
     """Move each assignment behind the steps that read the old value, unless it is `deferred`.
 
+    No guard overtakes a step that `can_raise`, since it would hide the error.
     Return the steps, and the variables for which that is impossible: they must be stored last.
     """
     pending, ordered, late = list(steps), list[Step](), list[str]()
@@ -249,7 +252,9 @@ def schedule(steps: Sequence[Step], deferred: Collection[str]) -> tuple[list[Ste
     def is_ready(position: int) -> bool:
         step = pending[position]
         return not conflicts(step) and not any(
-            earlier.can_block or any(inner.variable in step.primes for inner in earlier.walk())
+            earlier.can_block
+            or (step.can_block and any(map(can_raise, earlier.expressions)))
+            or any(inner.variable in step.primes for inner in earlier.walk())
             for earlier in pending[:position]
         )
 

@@ -112,7 +112,7 @@ def formula(
             )
         case "always" | "eventually", (operand,):
             check_subscript(node)
-            return py.call(function, inner(operand, op=node.op))
+            return py.call(function, inner(operand, op=function))
         case "forall" | "exists", (*_, body):
             _check_domains(node)
             loops = translator.loops(node, scope := scope.nested())

@@ -22,7 +22,7 @@ class Case(NamedTuple):
 
     text: str
     expected: int | str
-    """The number of states if all holds; otherwise `violated`, `error` or `refused`."""
+    """The number of states if all holds; otherwise `violated`, `error`, `refused`, `not loaded`."""
     config: str = ""
 
 
@@ -389,7 +389,7 @@ EVALUATION = {
         Init == x = 0
         Inv == x = 0 \/ Bad = 1
         """,
-        1,
+        "not loaded",  # a documented limit: TLC ignores the error
     ),
     "action argument used twice": Case(
         r"""Both(A) == A /\ A
