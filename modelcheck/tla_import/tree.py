@@ -95,7 +95,7 @@ class Model:
     invariants: tuple[Node, ...]
     properties: tuple[Node, ...]
     constraints: tuple[Node, ...]
-    """State and action constraints."""
+    action_constraints: tuple[Node, ...]
     symmetric_sets: tuple[Node, ...]
     """Each `S` of a SYMMETRY that is a union of `Permutations(S)`."""
     checks_deadlock: bool

@@ -51,7 +51,7 @@ class _Loader:
         for override in self.config.overrides:
             self.override(override)
         specification = self.specification()
-        constraints = tuple(map(self.formula, self.config.names(*_CONSTRAINTS)))
+        on_states, on_steps = (tuple(map(self.formula, self.config.names(x))) for x in _CONSTRAINTS)
         found: dict[str, list[Node]] = {"ASSUME": [], "INVARIANT": [], "PROPERTY": []}
         symmetric: list[Node] = []
         for (keyword, name), entry in entries.items():
@@ -68,7 +68,7 @@ class _Loader:
                     span = entry.span if isinstance(entry, Token) else self.span
                     refuse(span, f"{keyword} `{name}`", "")
         claims = [claim for claims in found.values() for claim in claims]
-        _count_uses([specification, *constraints, *claims, *symmetric])
+        _count_uses([specification, *on_states, *on_steps, *claims, *symmetric])
         return Model(
             name=self.root.module.text,
             comment=self.variables[0].scope.module.comment,
@@ -78,7 +78,8 @@ class _Loader:
             assumptions=tuple(found["ASSUME"]),
             invariants=tuple(found["INVARIANT"]),
             properties=tuple(found["PROPERTY"]),
-            constraints=constraints,
+            constraints=on_states,
+            action_constraints=on_steps,
             symmetric_sets=tuple(symmetric),
             checks_deadlock=all(it.text == "TRUE" for it in self.config.names("CHECK_DEADLOCK")),
             notes=tuple(self.notes),

@@ -75,7 +75,8 @@ class _SpecWriter:
             inference.visit_steps(steps)
         for part, step in self._fairness.items():
             inference.visit(part._replace(node=step).closed)
-        for node in (*self._premises, *model.constraints, *model.symmetric_sets):
+        constraints = (*model.constraints, *model.action_constraints)
+        for node in (*self._premises, *constraints, *model.symmetric_sets):
             inference.visit(node)
         for node in (*model.assumptions, *model.invariants, *model.properties):
             with skippable(_named(node, "").name):
@@ -104,6 +105,8 @@ class _SpecWriter:
             self._claim(node, "assume")
         for node in model.constraints:
             self._claim(node, "constraint(within=True)")
+        for node in model.action_constraints:
+            self._action_constraint(node)
         for node in model.properties:
             with skippable(_named(node, "").name):
                 self._property(node)
@@ -180,7 +183,7 @@ class _SpecWriter:
 
     def _predicate(self, part: Conjunct, decorator: str) -> Definition:
         def build(scope: Scope) -> list[ast.stmt]:
-            is_step = primes(part.node) and decorator not in {"invariant", "assume"}
+            is_step = decorator == "step_invariant"
             return self._translator.helpers.returns_condition(
                 part.node, scope.on_step() if is_step else scope
             )
@@ -191,6 +194,16 @@ class _SpecWriter:
         name = _named(node, decorator)
         with skippable(name.name):
             return self._predicate(Conjunct(name, definition(node) or node), decorator)
+
+    def _action_constraint(self, node: Node) -> None:
+        """Constrain steps.  Without `old` or `happened`, it would exclude initial states too."""
+
+        def build(scope: Scope) -> list[ast.stmt]:
+            test = self._translator.condition(definition(node) or node, scope.on_step())
+            template = "return _0" if py.mentions([test], "old") else "return not happened() or _0"
+            return [py.stmt(template, test)]
+
+        self._method(_named(node, "Constraint"), "constraint(within=True)", "bool", (), build)
 
     def _property(self, node: Node) -> None:
         """Make a claim of each conjunct.  If there are several, their names say which it is."""

@@ -279,6 +279,24 @@ CONSTRUCTS = {
         """,
         3,
     ),
+    "action constraint without primes": Case(
+        r"""Init == x = 0
+        Next == x' = x + 1
+        Small == x < 2
+        Inv == x < 3
+        """,
+        "violated",
+        "ACTION_CONSTRAINT Small",
+    ),
+    "action constraint with only primes": Case(
+        r"""Init == x = 5
+        Next == x' = 0
+        Small == x' < 2
+        Inv == x > 0
+        """,
+        "violated",
+        "ACTION_CONSTRAINT Small",
+    ),
     "invariant beyond a constraint": Case(
         r"""Init == x = 0
         Next == x' = x + 1
@@ -464,7 +482,8 @@ def outcome(case: Case, folder: Path) -> int | str:
     spec.write_text(translation.source)
     request = CheckRequest(str(spec), engine_options=EngineOptions(Engine.PYTHON))
     (checked,) = check(request, in_process=True)
-    assert not isinstance(checked, RejectedSpec), checked
+    if isinstance(checked, RejectedSpec):
+        return "not loaded"
     result = checked.result
     violated = {claim.name for claim in result.properties if isinstance(claim.verdict, Violated)}
     if violated:
