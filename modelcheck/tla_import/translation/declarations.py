@@ -111,7 +111,7 @@ class Declarations:
         self._ordered.update(shape for shape, _ in self._nested(type_, "", set()))
 
     def declare_symmetry(self) -> None:
-        """Make the sorts of SYMMETRY symmetric, unless the spec tells their elements apart."""
+        """Make the sorts of SYMMETRY symmetric, unless the spec distinguishes their elements."""
         used = {definition.symbol for definition in self._output.used()}
         named = {name for name, value in self.values.items() if ast.unparse(value) in used}
         named.update(str(shape.name) for shape in of_kind(self._ordered, "model_value"))
@@ -122,7 +122,7 @@ class Declarations:
             else:
                 self._output.notes.append(
                     f"The SYMMETRY of {node.target.name if node.target else 'a set'} is not used, "
-                    "since a constant or a CHOOSE may tell its elements apart: expect more states "
+                    "as a constant or a choice may distinguish its elements: expect more states "
                     "than in TLC."
                 )
 
