@@ -41,7 +41,7 @@ class Outcome(NamedTuple):
 
 def mc(*arguments: object, timeout_s: float) -> subprocess.CompletedProcess[str]:
     command = [sys.executable, "-m", "modelcheck", *map(str, arguments)]
-    return subprocess.run(command, capture_output=True, text=True, timeout=timeout_s, check=False)  # noqa: S603
+    return subprocess.run(command, capture_output=True, text=True, timeout=timeout_s, check=False)  # noqa: S603  # our own command
 
 
 def first_diagnostic(stderr: str) -> str:
