@@ -49,6 +49,9 @@ def compare(model: Model, translation: Translation, program: Program, tlc: Tlc) 
     if not comparer.reached:
         reason = "Neither has an initial state within the constraints."
         return Comparison(False, "It was not compared with TLC.", (reason,))
+    if graph.levels == 1 and not graph.error:
+        reason = "Its first steps take too long to list; use smaller constants."
+        return Comparison(False, "Only its initial states were compared with TLC.", (reason,))
     if untested := [name for name in tlc.entries("INVARIANT") if name not in comparer.falsified]:
         details.append(f"Untested, since never false on a compared state: {quote_names(untested)}.")
     extent = f"to depth {graph.levels - 1}" if comparer.frontier else "the whole model"
