@@ -265,3 +265,26 @@ def test_the_note_the_json_and_the_api_agree(path: Path) -> None:
         f"Phases: 2 of 8 steps (25%) took the slow path: {path}:{line}: "
         "an integer exceeds the 64 bits of compiled code"
     ) in str(result.note)
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        "{(1, 0), (0, 1), (-1, 0)}",
+        "{(1, 0)} | {(0, 1)} | {(-1, 0)}",
+        "{(min(s), max(s)) for s in {frozenset({1, 2}), frozenset({2, 3}), frozenset({3, 4})}}",
+        "{1: (1, 0), 2: (0, 1), 3: (-1, 0)}.values()",
+    ],
+)
+def test_a_literal_with_compound_items_stays_compiled(options, tmp_path):
+    path = tmp_path / "moves.py"
+    path.write_text(
+        "from modelcheck import *\n"
+        "class Moves(Spec):\n"
+        "    last: tuple[int, int] = (0, 0)\n"
+        "    @action\n"
+        "    def move(self):\n"
+        f"        self.last = oneof({options})\n"
+    )
+    result = check(path, "Moves")
+    assert (result.statistics.distinct, by_comment(result)) == (4, {})

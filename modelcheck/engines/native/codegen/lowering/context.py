@@ -13,9 +13,9 @@ from modelcheck.engines.native.codegen.values.ssa_values import TypedValue
 from modelcheck.engines.native.llvm.emitter import Block, FunctionEmitter, Value
 from modelcheck.ir import stmt as st
 from modelcheck.ir.bit_width import is_bounded
-from modelcheck.ir.expr import Expr, Happened, Possible
+from modelcheck.ir.expr import Expr, Happened, ListLiteral, MapLiteral, Possible, SetLiteral
 from modelcheck.ir.traversal import transitive_callees, walk
-from modelcheck.ir.type_relations import string_types
+from modelcheck.ir.type_relations import nested_types, string_types
 from modelcheck.ir.types import BoolType, IntType, Type
 from modelcheck.passes.range_analysis import infer_bounds
 
@@ -54,7 +54,20 @@ class EmitScope:
         """Return the type of a new collection: its static one if bounded, else the inferred one."""
         type_ = expr.type
         is_tight = is_bounded(type_) and all(string.is_literal for string in string_types(type_))
-        return type_ if is_tight else self.inferred_type(expr)
+        return type_ if is_tight and not _has_bounds_of_one_item(expr) else self.inferred_type(expr)
+
+
+def _has_bounds_of_one_item(expr: Expr) -> bool:
+    """Check for a static type that is too narrow, since its join kept one item's inner bounds."""
+    columns: list[tuple[Expr, ...]] = []
+    for node in walk(expr):
+        if isinstance(node, SetLiteral | ListLiteral):
+            columns.append(node.elements)
+        elif isinstance(node, MapLiteral):
+            columns += zip(*node.items, strict=True)
+    return any(
+        len({item.type for item in column if nested_types(item.type)[1:]}) > 1 for column in columns
+    ) or any(isinstance(x, IntType) and x.low == x.high for x in nested_types(expr.type))
 
 
 ExprEmitter: TypeAlias = Callable[["LoweringContext", Expr, EmitScope], TypedValue]
