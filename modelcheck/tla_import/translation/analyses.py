@@ -196,17 +196,17 @@ def strict_names(node: Node) -> frozenset[Binding]:
 
 
 def can_raise(
-    node: Node, is_known: Callable[[Node], bool], is_pure: Callable[[Node], bool]
+    node: Node, is_known: Callable[[Node], bool], is_well_typed: Callable[[Node], bool]
 ) -> bool:
     """Check for a partial operation outside the `is_known` nodes.
 
-    `is_pure` says whether all values of an operand are of one kind.
+    `is_well_typed` says whether the values that meet in an operation are all of one kind.
     """
     pending, seen = [node], {node}
     while pending:
         if is_known(node := pending.pop()):
             continue
-        is_total = node.op in _TOTAL_ON_ONE_KIND and all(map(is_pure, node.args))
+        is_total = node.op in _TOTAL_ON_ONE_KIND and is_well_typed(node)
         if not is_total and node.op not in _TOTAL:
             return True
         pending += set(children(node)) - seen

@@ -17,6 +17,7 @@ from modelcheck.tla_import.translation.inference import (
     element_type,
     item_type,
     key_type,
+    kinds_of,
     of_kind,
     tuple_types,
 )
@@ -87,7 +88,7 @@ class Declarations:
         sort.body = [class_def(sort, f"Ordered, size={len(names)}", text)]
         for position, name in enumerate(ordered):
             element = self._output.declare(name.upper(), "type")
-            template = "_0: Final = tuple(_1)[_2]"
+            template = "_0: Final = sorted(_1)[_2]" if position else "_0: Final = min(_1)"
             element.body = [py.stmt(template, element.reference, sort.reference, position)]
             self.values[name], self.positions[name] = element.reference, (sort.symbol, position)
 
@@ -141,6 +142,20 @@ class Declarations:
         found = dict.fromkeys(map(self.class_of, sorted(type_, key=lambda shape: shape.number)))
         return sorted(found, key=lambda name: name == "None")
 
+    def is_enumerable(self, type_: Type, depth: int = 0) -> bool:
+        """Check that the spec language finds a finite type for a constant set of these values."""
+        if kinds_of(type_) in ({"model_value"}, {"bool"}, {"str"}, {"int"}):
+            return True
+        if kinds_of(type_) == {"set"}:
+            return kinds_of(element_type(type_)) == {"model_value"}
+        forms = {self._inference.representation(x) for x in of_kind(type_, *FUNCTIONS)}
+        if depth or len(self.classes(type_)) != 1 or forms not in ({"tuple"}, {"record"}):
+            return False
+        parts = [item_type(type_, key) for key in union(shape.parts for shape in type_)]
+        is_fixed = len({len(shape.parts) for shape in type_}) == 1
+        is_bounded = forms == {"tuple"} or "int" not in kinds_of(union(parts))
+        return is_fixed and is_bounded and all(self.is_enumerable(part, 1) for part in parts)
+
     def _declare_record(self, shape: Shape) -> Definition:
         record = self._classes[shape] = self._output.declare(self._record_name(shape), "type")
         fields = [
@@ -184,7 +199,8 @@ class Declarations:
         for class_ in self.classes(type_):
             shapes = [shape for shape in type_ if self.class_of(shape) == class_]
             if class_ == "frozenset":
-                members.append(py.expr("frozenset[_0]", inner(element_type(shapes))))
+                element = element_type(shapes) or union(shape.met for shape in shapes)
+                members.append(py.expr("frozenset[_0]", inner(element)))
             elif class_ == "Map":
                 key = inner(key_type(shapes), hint and f"{hint}Key")
                 item = inner(item_type(shapes), dicts=dicts - 1)
@@ -236,11 +252,16 @@ class Declarations:
         kept = [class_ for class_ in have if class_ in wanted]
         if len(kept) in {0, len(have)}:
             return py.constant(bool(kept))
-        if have == [*kept, "None"]:
-            return py.expr("_0 is not None", value)
-        names = [py.name(class_) for class_ in kept if class_ != "None"]
-        tests = [py.call("isinstance", value, py.alternatives(names))] if names else []
-        return py.junction("or", [py.expr("_0 is None", value)] * ("None" in kept) + tests)
+        # The compiler neither narrows by `or`, nor tests for a collection.
+        others = [class_ for class_ in have if class_ not in wanted]
+        is_negated = others == ["None"] or (
+            kept != ["None"] and not {"None", "frozenset", "Map"}.isdisjoint(kept)
+        )
+        tested = others if is_negated else kept
+        names = [py.name(class_) for class_ in tested if class_ != "None"]
+        tests = [py.expr("_0 is None", value)] * ("None" in tested)
+        tests += [py.call("isinstance", value, py.alternatives(names))] if names else []
+        return py.junction("and", map(py.negation, tests)) if is_negated else tests[0]
 
     def narrowed(
         self, value: ast.expr, type_: Type, wanted: Iterable[Shape], what: str

@@ -13,7 +13,7 @@ from modelcheck.tla_import.translation.analyses import definition, is_constant, 
 from modelcheck.tla_import.translation.declarations import Declarations
 from modelcheck.tla_import.translation.functions import Functions
 from modelcheck.tla_import.translation.helpers import Helpers
-from modelcheck.tla_import.translation.inference import FUNCTIONS, Inference, Type, of_kind
+from modelcheck.tla_import.translation.inference import Inference, Type, kinds_of, of_kind
 from modelcheck.tla_import.translation.output import Output
 from modelcheck.tla_import.translation.scope import SELF, Scope
 from modelcheck.tla_import.translation.sets import Sets
@@ -30,11 +30,6 @@ _ARITHMETIC: Final = {
     "bit_xor": "_0 ^ _1",
 }
 _LEAST_RIGHT_OPERAND: Final = {"%": 1, "^": 0}
-
-
-def _kinds(type_: Type) -> set[str]:
-    """Return the kinds of value.  TLC compares different ones only if one is a model value."""
-    return {"function" if shape.kind in FUNCTIONS else shape.kind for shape in type_}
 
 
 class Translator:
@@ -98,7 +93,7 @@ class Translator:
                     refuse(node.span, "a prime where there is no next state", fix)
                 return self.value(node.args[0], scope.primed(scope.next or SELF))
             case "ToString":
-                if _kinds(self.type_of(node.args[0])) != {"int"}:
+                if kinds_of(self.type_of(node.args[0])) != {"int"}:
                     refuse(node.span, "ToString of anything but an integer", "use the value itself")
                 return py.call("str", self.value(node.args[0], scope))
             case _:
@@ -148,7 +143,7 @@ class Translator:
         )
         is_safe = not any(self.helpers.can_raise(arg, scope) for arg in node.args)
         if set(self.types.classes(types[0])).isdisjoint(self.types.classes(types[1])):
-            is_safe &= len(_kinds(types[0] | types[1]) - {"model_value"}) <= 1
+            is_safe &= len(kinds_of(types[0] | types[1]) - {"model_value"}) <= 1
             return py.constant(False) if is_safe else py.call("never_equal", left, right)
         if is_safe and py.is_same(left, right):
             return py.constant(True)
@@ -157,17 +152,17 @@ class Translator:
         match right:
             case ast.Constant(None):
                 return py.expr("_0 is None", left)
-            case ast.Constant(bool(truth)) if _kinds(types[0] | types[1]) == {"bool"}:
+            case ast.Constant(bool(truth)) if kinds_of(types[0] | types[1]) == {"bool"}:
                 return left if truth else py.negation(left)
             case _:
                 return py.expr("_0 == _1", *self.functions.compared(left, right))
 
     def comparable(self, value: ast.expr, type_: Type, other: Type) -> ast.expr:
         """Return the value, and raise if TLC cannot compare it with any value of the other type."""
-        kinds = _kinds(other)
+        kinds = kinds_of(other)
         if not type_ or not kinds or "model_value" in kinds:
             return value
-        wanted = [x for x in type_ if _kinds(frozenset({x})) <= {*kinds, "model_value"}]
+        wanted = [x for x in type_ if kinds_of(frozenset({x})) <= {*kinds, "model_value"}]
         return self.types.narrowed(value, type_, wanted, "_or_".join(sorted(kinds)))
 
     def target(self, binder: Binding, scope: Scope) -> ast.expr:
@@ -195,7 +190,7 @@ class Translator:
         body = node.args[-1]
         if not all(map(self.type_of, node.binders)):
             return py.constant(True) if is_test else py.expr("fail('the set is always empty')")
-        if is_test and _kinds(self.type_of(body)) != {"bool"}:
+        if is_test and kinds_of(self.type_of(body)) != {"bool"}:
             return self.condition(body, scope)
         return self.helpers.nested_value(body, scope, f"{scope.title}_for_{node.binders[0].name}")
 

@@ -252,6 +252,12 @@ class Functions:
         key, have = self._translator.value(node, scope), self._translator.type_of(node)
         return self._narrowed_key(key, have, key_type(type_))
 
+    def stored_key(self, type_: Type, node: Node, key: ast.expr) -> ast.expr:
+        """Narrow a key that is known to be present, if it would add `None` to the type."""
+        have, wanted = self._translator.type_of(node), key_type(type_)
+        extra = {*self._types.classes(have)} - {*self._types.classes(wanted)}
+        return self._types.narrowed(key, have, wanted, "key") if extra == {"None"} else key
+
     def _narrowed_key(self, key: ast.expr, have: Type, wanted: Type) -> ast.expr:
         if isinstance(key, ast.Tuple) and self._representations(have) == {"tuple"}:
             return py.tuple_of(
@@ -367,8 +373,11 @@ class Functions:
         if self._representations(type_) == {"tuple"} and len(lengths) == 1:
             kept = (py.expr("_0[_1]", function, index) for index in range(*lengths))
             return py.tuple_of(item if at == position else old for at, old in enumerate(kept, 1))
-        result = py.call("updated" if self._is_map(type_) else "with_nth", function, key, item)
-        if self.has_key(type_, node) or isinstance(item, ast.Constant | ast.Name):
+        stored = self.stored_key(type_, node, key)
+        result = py.call("updated" if self._is_map(type_) else "with_nth", function, stored, item)
+        if self.has_key(type_, node) or (
+            stored is key and isinstance(item, ast.Constant | ast.Name)
+        ):
             return result
         keys = py.collection(self.domain(function, type_))
         return py.expr("_0 if _1 in _2 else _3", result, key, keys, function)

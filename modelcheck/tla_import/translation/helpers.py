@@ -26,9 +26,10 @@ from modelcheck.tla_import.translation.analyses import (
     strict_names,
     strict_operands,
     unfolded,
+    union,
 )
 from modelcheck.tla_import.translation.declarations import model_values
-from modelcheck.tla_import.translation.inference import Type
+from modelcheck.tla_import.translation.inference import Type, element_type, kinds_of
 from modelcheck.tla_import.translation.output import Definition, function_def
 from modelcheck.tla_import.translation.scope import OLD, SELF, Scope
 from modelcheck.tla_import.tree import Binding, Node
@@ -122,9 +123,15 @@ class Helpers:
                 return False
             return part.target in scope.locals or (is_global(part.target) and is_constant(part))
 
-        return can_raise(
-            node, is_known, lambda x: len({y.kind for y in translator.type_of(x)}) == 1
-        )
+        def is_well_typed(part: Node) -> bool:
+            types = [*map(translator.type_of, part.args)]
+            if part.op == "in":
+                types = [types[0] | element_type(types[1]), types[1]]
+            elif part.op != "Append":
+                types = [union(types)]
+            return all(len(kinds_of(type_)) == 1 for type_ in types)
+
+        return can_raise(node, is_known, is_well_typed)
 
     def arguments(self, node: Node, scope: Scope, strict: Collection[Binding]) -> Arguments:
         """Translate the arguments of a call that can be evaluated before it."""
@@ -164,7 +171,13 @@ class Helpers:
             or returns
             or any(x.kind == "operator" for x in free_names(node))
         ):
-            section = "method" if reads(node) or primes(node) else "global"
+            # The first arguments of a recursion are evaluated outside it.
+            inside = node.args[0] if is_recursive(node) else node
+            callers = [self._recursions[x][0] for x in free_names(node) if x in self._recursions]
+            is_method = (
+                reads(inside) or primes(inside) or any(x.section == "method" for x in callers)
+            )
+            section = "method" if is_method else "global"
             helper = self._output.declare(py.snake_case(name.name), section, name.span)
             parameters = [*arguments]
             while True:  # a recursive call passes on the captured locals, which are found last

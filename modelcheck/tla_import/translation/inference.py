@@ -58,6 +58,8 @@ class Shape:
     domain: Node | None = None
     uses: set[str] = field(default_factory=set)
     """`sequence` for an operator of Sequences, and `keys` if its keys are computed or listed."""
+    met: Type = frozenset()
+    """The elements of a set that this one meets, which give a type to one that stays empty."""
 
     def slots(self, key: int | str | None) -> list[Cell]:
         return [cell for at, cell in self.parts.items() if at == key or None in (at, key)]
@@ -65,6 +67,11 @@ class Shape:
 
 def of_kind(type_: Iterable[Shape], *kinds: str) -> list[Shape]:
     return sorted((shape for shape in type_ if shape.kind in kinds), key=lambda shape: shape.number)
+
+
+def kinds_of(type_: Type) -> set[str]:
+    """Return the kinds of value.  TLC compares different ones only if one is a model value."""
+    return {"function" if shape.kind in FUNCTIONS else shape.kind for shape in type_}
 
 
 def element_type(type_: Iterable[Shape]) -> Type:
@@ -162,7 +169,7 @@ class Inference:
             for binder, domain in zip(node.binders, node.args, strict=False):
                 self._bind(binder, domain)
         args = [self.visit(arg) for arg in node.args]
-        if node.op in {"=", "subseteq", "intersect", "difference"}:
+        if node.op in {"=", "subseteq", "union", "intersect", "difference"}:
             self._meetings.append((node.span, tuple(args)))
         elif node.op == "in":
             self._meetings.append((node.span, (args[0], self._elements(args[1]))))
@@ -374,6 +381,8 @@ class Inference:
             functions += records
         self._merge(functions)
         inner = [element_type(type_)]
+        for shape in of_kind(type_, "set"):
+            shape.met = shape.met or inner[0]
         inner += (item_type([shape], key) for shape in records for key in shape.parts)
         if functions and self.representation(functions[0]) == "tuple":
             inner += (item for row in tuple_types(functions) for item in row)

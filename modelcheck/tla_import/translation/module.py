@@ -14,6 +14,7 @@ from modelcheck.tla_import.translation import syntax as py
 from modelcheck.tla_import.translation.analyses import (
     components,
     definition,
+    free_names,
     is_constant,
     is_symbolic,
     is_temporal,
@@ -21,10 +22,11 @@ from modelcheck.tla_import.translation.analyses import (
     primes,
     signature,
     unfolded,
+    union,
 )
 from modelcheck.tla_import.translation.declarations import model_values
 from modelcheck.tla_import.translation.expressions import Translator
-from modelcheck.tla_import.translation.inference import Inference
+from modelcheck.tla_import.translation.inference import Inference, element_type
 from modelcheck.tla_import.translation.output import Definition, function_def
 from modelcheck.tla_import.translation.scope import SELF, Scope
 from modelcheck.tla_import.translation.statements import Statements
@@ -145,8 +147,18 @@ class _SpecWriter:
     ) -> Definition:
         translator, scope = self._translator, Scope(self._output, title=name.name)
         body = py.docstring(name.comment)
+        if decorator != "action" and not all(map(self._is_enumerable, parameters)):
+            body.append(self._numbered(name, parameters, scope))
+            parameters = ()
         for step in parameters:
             domain = py.collection(translator.operand(step.node, scope, "set"))
+            if decorator != "action" and not isinstance(domain, ast.Name) and step.node.op != "..":
+                domain = self._constant(
+                    name,
+                    py.call("frozenset", domain)
+                    if isinstance(domain, ast.Set | ast.SetComp | ast.GeneratorExp)
+                    else domain,
+                )
             for binder in filter(None, [step.binder]):
                 parameter = translator.alias(binder, scope.parameter(binder), scope)
                 if model_values(step.node) not in translator.types.sorts:
@@ -154,13 +166,38 @@ class _SpecWriter:
         method = self._output.declare(py.snake_case(name.name), "method", name.span)
         function = function_def(method, [*scope.parameters.values()], body + build(scope))
         method.body = [function]
-        if decorator == "invariant" and not parameters:
+        if decorator == "invariant" and not scope.parameters:
             self._output.merged(method)  # other definitions call it, not a copy
         for parameter, binder in zip(function.args.args[1:], scope.parameters, strict=True):
             parameter.annotation = translator.types.annotation(translator.type_of(binder))
         function.decorator_list, function.returns = [py.expr(decorator)], py.name(returns)
         self._output.roots.append(method)
         return method
+
+    def _is_enumerable(self, step: Step) -> bool:
+        """Check that a claim can take the elements of this set as a parameter."""
+        type_ = element_type(self._translator.type_of(step.node))
+        return not free_names(step.node) and self._translator.types.is_enumerable(type_)
+
+    def _constant(self, claim: Binding, value: ast.expr) -> ast.expr:
+        constant = self._output.declare(f"{py.snake_case(claim.name)}_cases".upper(), "global")
+        constant.body = [py.stmt("_0: Final = _1", constant.reference, value)]
+        return self._output.merged(constant).reference
+
+    def _numbered(self, name: Binding, parameters: Sequence[Step], scope: Scope) -> ast.stmt:
+        """Replace the parameters by a position in the list of their values; return its guard."""
+        translator, outside = self._translator, Scope(self._output, title=name.name)
+        domains = {step.binder: step.node for step in parameters if step.binder}
+        loops = [translator.loop(*pair, outside) for pair in domains.items()]
+        row = py.tuple_of(loop.target for loop in loops) if loops[1:] else loops[0].target
+        translator.types.require_order(union(map(translator.type_of, domains)))
+        rows = py.expr("tuple(in_order(frozenset(_0)))", ast.GeneratorExp(row, loops))
+        cases = self._constant(name, rows)
+        case = scope.parameter(Binding("case", "bound", name.span))
+        for position, binder in enumerate(domains):
+            template = "_0[_1][_2]" if loops[1:] else "_0[_1]"
+            translator.alias(binder, py.expr(template, cases, case, position), scope)
+        return py.stmt("require(_0 in range(len(_1)))", case, cases)
 
     def _parameters(self, action: Action) -> list[Step]:
         r"""Return the outer `\E`, up to one over a set that is large or always empty."""

@@ -14,6 +14,7 @@ from typing import Final, Literal, get_args
 
 from modelcheck.source.span import NO_SPAN, Span
 from modelcheck.tla_import.translation import syntax as py
+from modelcheck.tla_import.translation.idioms import unparse
 from modelcheck.tla_import.translation.inference import Type
 
 Section = Literal["parameter", "sort", "type", "prelude", "global", "field", "method"]
@@ -129,8 +130,7 @@ class Output:
         body.append(class_def(spec, "Spec", [line for x in members for line in x.body]))
         for node, slot in _identifiers(body):
             setattr(node, slot, names.get(getattr(node, slot), getattr(node, slot)))
-        module = ast.Module([*self._imports.body, *body], [])
-        return ast.unparse(ast.fix_missing_locations(module)), names
+        return unparse(ast.Module([*self._imports.body, *body], [])), names
 
 
 def class_def(definition: Definition, base: str, body: list[ast.stmt]) -> ast.ClassDef:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import TypeVar
 
-from modelcheck.lang import Map, the
+from modelcheck.lang import Map, least, the
 
 Key = TypeVar("Key")
 Item = TypeVar("Item")
@@ -61,6 +61,19 @@ def choose(candidates: Collection[Item]) -> Item:
     """Return the only candidate: which of several TLC takes depends on its internal order."""
     assert len(candidates) <= 1, "CHOOSE has several candidates: import with `--choose least`"
     return the(candidates)
+
+
+def unambiguous(items: frozenset[Item]) -> frozenset[Item]:
+    assert len(items) <= 1, "the order of a set is TLC's own: import with `--choose least`"
+    return items
+
+
+def in_order(rest: frozenset[Item]) -> list[Item]:
+    items = []
+    while len(rest) > 0:
+        items.append(least(rest))
+        rest -= {items[-1]}
+    return items
 
 
 def at_least(bound: int, operand: int) -> int:

@@ -29,7 +29,6 @@ from modelcheck.tla_import.translation.inference import (
     of_kind,
     starts_at_one,
 )
-from modelcheck.tla_import.translation.output import function_def
 from modelcheck.tla_import.translation.scope import Scope
 from modelcheck.tla_import.tree import Binding, Node
 
@@ -188,16 +187,12 @@ class Sets:
         self._types.require_order(type_)
         if is_any_order and self._is_sortable(type_):
             return py.call("sorted", self.elements(node, scope))
-        first = py.expr("least(rest)") if is_any_order else self._choose(py.name("rest"), type_)
-        body = [
-            py.stmt("items = []"),
-            py.stmt("while len(rest) > 0: items.append(_0); rest -= {items[-1]}", first),
-            py.stmt("return items"),
-        ]
-        helper = output.declare("in_order", "global")
-        helper.body = [function_def(helper, ["rest"], body)]
-        helper.signatures = [[self._translator.type_of(node), frozenset()]]
-        return py.call(output.merged(helper).reference, self._set(node, scope))
+        items = self._set(node, scope)
+        if not is_any_order:
+            if not self._chooses_least:
+                return py.call("in_order", py.call("unambiguous", items))
+            output.notes.append(_LEAST_NOTE)
+        return py.call("in_order", items)
 
     def _is_sortable(self, type_: Type) -> bool:
         classes = self._types.classes(type_)

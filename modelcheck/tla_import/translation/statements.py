@@ -187,7 +187,8 @@ class Statements:
         body: list[ast.stmt] = []
         for node, rest in groups:
             key, item = functions.key(type_, node, scope), item_type(type_, literal(node))
-            inner = self._update(py.expr("_0[_1]", place, key), dicts - 1, item, rest, stale, scope)
+            entry = py.expr("_0[_1]", place, functions.stored_key(type_, node, key))
+            inner = self._update(entry, dicts - 1, item, rest, stale, scope)
             has_key = functions.has_key(type_, node)  # EXCEPT ignores a missing key
             body += inner if has_key else [ast.If(py.expr("_0 in _1", key, place), inner, [])]
         return body

@@ -1,0 +1,86 @@
+"""Peephole rewrites that make the generated code read as a person would write it."""
+
+from __future__ import annotations
+
+import ast
+from typing import Final
+
+from modelcheck.tla_import.translation import syntax as py
+
+_STRICT: Final = (
+    ast.Call,
+    ast.BinOp,
+    ast.UnaryOp,
+    ast.Attribute,
+    ast.Subscript,
+    ast.Tuple,
+    ast.Set,
+)
+_STATEMENTS: Final = (ast.Assign, ast.AugAssign, ast.Return)
+_OPPOSITES: Final[dict[type[ast.cmpop], type[ast.cmpop]]] = {
+    ast.Lt: ast.GtE,
+    ast.Gt: ast.LtE,
+    ast.GtE: ast.Lt,
+}
+"""Without `<=`, which also compares sets."""
+
+
+def unparse(module: ast.Module) -> str:
+    """Return the text of the rewritten module, which is changed in place."""
+    rewritten = _Idioms().visit(module)
+    return ast.unparse(ast.fix_missing_locations(_Parentheses().visit(rewritten)))
+
+
+class _Idioms(ast.NodeTransformer):
+    def visit(self, node: ast.AST) -> ast.AST:
+        match node := self.generic_visit(node):
+            case ast.IfExp(test, ast.Constant(True), ast.Constant(False)):
+                return test
+            case ast.IfExp(test, ast.Constant(False), ast.Constant(True)):
+                return py.negation(test)
+            case ast.If(test, [ast.If(inner, body, [])], []):
+                return ast.If(py.junction("and", [test, inner]), body, [])
+            case ast.UnaryOp(ast.Not(), ast.Compare(left, [op], rights)) if type(op) in _OPPOSITES:
+                return ast.Compare(left, [_OPPOSITES[type(op)]()], rights)
+            case ast.comprehension(target, ast.Set(items) as whole, tests):
+                literals = {item.value for item in items if isinstance(item, ast.Constant)}
+                is_distinct = len(items) in {1, len(literals)}
+                source = py.tuple_of(items) if is_distinct else py.call("frozenset", whole)
+                return ast.comprehension(target, source, tests, 0)
+            case ast.DictComp(
+                generators=[ast.comprehension(iter=ast.Call(ast.Name("frozenset"), []))]
+            ):
+                return py.expr("{}")
+            case _:
+                return _hoisted_failure(node) or node
+
+
+def _hoisted_failure(node: ast.AST) -> ast.AST | None:
+    """Return the `fail` that the node always evaluates: only there can it be compiled."""
+    if not isinstance(node, _STRICT + _STATEMENTS):
+        return None
+    for child in ast.iter_child_nodes(node):
+        match child.value if isinstance(child, ast.keyword | ast.Starred) else child:
+            case ast.Call(ast.Name("fail")) as failure if not py.mentions([node], "oneof"):
+                return ast.Expr(failure) if isinstance(node, ast.stmt) else failure
+            case _:
+                pass
+    return None
+
+
+class _Parentheses(ast.NodeTransformer):
+    """Print the operands around which `ast.unparse` would put needless parentheses."""
+
+    def visit(self, node: ast.AST) -> ast.AST:
+        match node := self.generic_visit(node):
+            case ast.BoolOp(op, operands):
+                loose = ast.BoolOp | ast.IfExp | ast.Lambda
+                texts = (
+                    f"({ast.unparse(x)})" if isinstance(x, loose) else ast.unparse(x)
+                    for x in operands
+                )
+                return ast.BoolOp(op, [*map(py.name, texts)])
+            case ast.Call(function, [ast.GeneratorExp() as items], []):
+                return py.call(function, py.name(ast.unparse(items)[1:-1]))
+            case _:
+                return node
