@@ -21,13 +21,13 @@ jobs:
       - run: python -m pytest -n auto --dist loadgroup --hypothesis-profile=search
         env:
           FUZZ_SPECS: "500"
-      - run: python tests/compare_with_cpython.py --seed "$GITHUB_RUN_NUMBER" --specs 2000
+      - run: PYTHONPATH=tests python tests/campaigns/compare_with_cpython.py --seed "$GITHUB_RUN_NUMBER" --specs 2000
         if: always()
-      - run: python tests/compare_with_cpython.py --library 5000
+      - run: PYTHONPATH=tests python tests/campaigns/compare_with_cpython.py --library 5000
         if: always()
-      - run: python tests/compare_processes.py --seed "$GITHUB_RUN_NUMBER" --specs 2000 --unwinding
+      - run: PYTHONPATH=tests python tests/campaigns/compare_processes.py --seed "$GITHUB_RUN_NUMBER" --specs 2000 --unwinding
         if: always()
-      - run: python tests/compare_processes.py --seed "$GITHUB_RUN_NUMBER" --specs 2000
+      - run: PYTHONPATH=tests python tests/campaigns/compare_processes.py --seed "$GITHUB_RUN_NUMBER" --specs 2000
         if: always()
       - run: python -m pyright # finds a few errors that pyrefly misses, but is ten times slower
         if: always()

@@ -19,7 +19,7 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from compare_engines import compare_all
+from campaigns.compare_engines import compare_all
 from support.engines import load_program, native_options
 from support.fuzzing import fuzz_spec_count
 from support.network_namespace import Host, isolated_host

@@ -1,9 +1,9 @@
-"""The table of `tests/seeded_faults.py` matches the source."""
+"""The table of `tests/campaigns/seeded_faults.py` matches the source."""
 
 from __future__ import annotations
 
 import pytest
-from seeded_faults import FAULTS, PACKAGE, Fault
+from campaigns.seeded_faults import FAULTS, PACKAGE, Fault
 
 
 @pytest.mark.parametrize("fault", FAULTS, ids=lambda fault: fault.name)

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Final
 
 import pytest
-from compare_engines import generate_seeded_spec
+from campaigns.compare_engines import generate_seeded_spec
 from support.engines import explore_native, load_program
 from support.fuzzing import example_count
 

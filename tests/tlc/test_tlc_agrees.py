@@ -1,7 +1,7 @@
 """TLC agrees with the checker on the TLA+ exports of small specs.
 
 The specs in the adjacent `specs` folder test fairness, with one temporal claim each.
-`tests/compare_with_tlc.py` compares every spec and variant of the library.
+`tests/campaigns/compare_with_tlc.py` compares every spec and variant of the library.
 """
 
 from __future__ import annotations

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Final
 
 import pytest
-from compare_engines import generate_seeded_spec
+from campaigns.compare_engines import generate_seeded_spec
 from fuzz.runner import run_on_generated_specs
 from fuzz.source.draw import RandomSource
 from fuzz.source.specs import GeneratedSpec, random_spec

@@ -1,7 +1,7 @@
 """The native engine gives exactly the result of the Python engine.
 
-Verdicts, counts, traces, bindings and messages are all compared. `python tests/compare_engines.py`
-checks more generated specs; `reports/engine_fuzzing.md` has the results.
+Verdicts, counts, traces, bindings and messages are all compared.
+`tests/campaigns/compare_engines.py` checks more generated specs.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Final
 
 import pytest
-from compare_engines import compare_all
+from campaigns.compare_engines import compare_all
 from support.engines import explore_native, load_program, sample_opt_levels
 from support.fuzzing import IS_FUZZING, fuzz_spec_count
 from support.initial_states import initial_states

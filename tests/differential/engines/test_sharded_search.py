@@ -11,7 +11,7 @@ from typing import Any, Final
 from unittest.mock import patch
 
 import pytest
-from compare_engines import compare_all
+from campaigns.compare_engines import compare_all
 from support.engines import load_program, native_options
 from support.fuzzing import fuzz_spec_count
 from support.oracles.erased_bounds import forced_widening

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Final
 
 import pytest
-from compare_engines import compare_all
+from campaigns.compare_engines import compare_all
 from support.engines import explore_native, load_program, native_options
 from support.fuzzing import fuzz_spec_count
 from support.oracles.brute_force_orbits import all_permutations, reachable_states

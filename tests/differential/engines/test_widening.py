@@ -8,7 +8,7 @@ from typing import Final
 from unittest.mock import patch
 
 import pytest
-from compare_engines import compare_all
+from campaigns.compare_engines import compare_all
 from support.engines import explore_native, load_program, native_options
 from support.fuzzing import fuzz_spec_count
 from support.oracles.erased_bounds import compare_erased_bounds, forced_widening, summarise

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any, Final
 
 import pytest
-from compare_proofs import FAMILIES
+from campaigns.compare_proofs import FAMILIES
 from fuzz.source.draw import RandomSource, seeded_randint
 from growth import INDEPENDENT, MUTUAL, STEP_CLAIMS, ring_spec
 from support.fuzzing import fuzz_spec_count

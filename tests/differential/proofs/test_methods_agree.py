@@ -1,7 +1,7 @@
 """Explicit search, bounded model checking and k-induction agree on small specs.
 
 No proved claim has a counterexample, and all methods find short counterexamples of the same length.
-`python tests/compare_engines.py --proofs` checks more generated specs.
+`tests/campaigns/compare_engines.py --proofs` checks more generated specs.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Final
 
 import pytest
-from compare_engines import compare_all
+from campaigns.compare_engines import compare_all
 from support.fuzzing import example_count
 from support.oracles.method_comparison import (
     compare_methods,

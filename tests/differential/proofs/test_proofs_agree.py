@@ -1,12 +1,12 @@
-"""No proof of a generated spec is refuted; `python tests/compare_proofs.py` checks more."""
+"""No proof of a generated spec is refuted; `tests/campaigns/compare_proofs.py` checks more."""
 
 from __future__ import annotations
 
 from pathlib import Path
 
-import compare_proofs
 import pytest
-from compare_proofs import REFUTED, compare_all, compare_one_spec
+from campaigns import compare_proofs
+from campaigns.compare_proofs import REFUTED, compare_all, compare_one_spec
 from support.fuzzing import fuzz_spec_count
 from support.oracles.method_comparison import limited_z3
 

@@ -1,6 +1,6 @@
 """On generated graphs, the search finds a fair counterexample exactly if there is one.
 
-`python tests/compare_lassos.py --seed K --cases N` compares more cases.
+`tests/campaigns/compare_lassos.py --seed K --cases N` compares more cases.
 """
 
 from __future__ import annotations

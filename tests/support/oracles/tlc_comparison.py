@@ -46,7 +46,7 @@ SMALLER_PARAMETERS: Final[Mapping[str, Mapping[str, str]]] = {
 }
 """Smaller parameters for specs whose defaults take TLC too long."""
 
-_SAFETY_ONLY: Final = frozenset(
+SAFETY_ONLY: Final = frozenset(
     {"causal_broadcast::DependingOnOwnDeliveries", "virtual_synchrony::SkipCrashed"}
 )
 """Variants whose own parameters make TLC's liveness check too slow, so it is skipped."""
@@ -91,7 +91,7 @@ def compare_spec_with_tlc(path: Path, name: str, folder: Path) -> ComparisonRow:
     properties = [
         each
         for each in result.properties
-        if each.kind is not ClaimKind.TEMPORAL or f"{path.stem}::{name}" not in _SAFETY_ONLY
+        if each.kind is not ClaimKind.TEMPORAL or f"{path.stem}::{name}" not in SAFETY_ONLY
     ]
     violated = [each for each in properties if isinstance(each.verdict, Violated)]
     try:

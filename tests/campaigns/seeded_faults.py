@@ -1,4 +1,4 @@
-"""Measure the cross-check by fault seeding: `python tests/seeded_faults.py [NAME ...]`.
+"""Measure the cross-check by fault seeding: `seeded_faults.py [NAME ...]`.
 
 Each fault changes one line in a copy of the package. With `--cross-check off` it must change the
 result of a check, without ending in an internal error or a rejection. It is caught if the same
@@ -29,7 +29,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Final, NamedTuple
 
-ROOT: Final = Path(__file__).parents[1]
+ROOT: Final = Path(__file__).parents[2]
 PACKAGE: Final = ROOT / "modelcheck"
 FIRST_TRY: Final = "tests/catalogue/specs/first_try"
 README_ONLY: Final = f"{FIRST_TRY}/readme_only"

@@ -1,4 +1,4 @@
-"""Fuzz processes against real generators: `python tests/compare_processes.py --seed K --specs N`.
+"""Fuzz processes against real generators: `compare_processes.py --seed K --specs N`.
 
 A seed gives the same programs on every machine. Each one that is rejected or disagrees is printed,
 followed by a tally. The exit code is 1 if there was one. With `--unwinding`, the programs have

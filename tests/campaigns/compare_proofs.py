@@ -1,13 +1,13 @@
-"""Fuzz the prover for unsound proofs: `python tests/compare_proofs.py --seed K --specs N`.
+"""Fuzz the prover for unsound proofs: `compare_proofs.py --seed K --specs N`.
 
 Every claim of a generated spec (`tests/fuzz`), true or false, is attempted by 1-induction alone.
 Explicit search then looks for counterexamples at the size of the proof, or at all small sizes for a
 parameterised proof. For some specs, lemmas are first inferred and pasted into the class. A seed
 gives the same specs on every machine.
 
-`--for-all` compares only parameterised proofs, which have their own report. `--kept FILE`
-checkpoints the results, so that an interrupted run can resume. `--write` updates the report in
-`reports/`. The exit code is 1 if a proof is refuted.
+`--for-all` compares only parameterised proofs. `--kept FILE` checkpoints the results, so that an
+interrupted run can resume. Each failure is printed with its spec, followed by a table and a tally.
+The exit code is 1 if a proof is refuted; an internal error counts as a refutation.
 """
 
 from __future__ import annotations
@@ -48,7 +48,6 @@ from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.results.verdict import Holds, Limits, Result, Violated
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
-REPORTS: Final = Path(__file__).parents[1] / "reports"
 MAX_STATES: Final = 500
 """The state limit of the explicit search, per size."""
 LEMMA_SEARCH_INTERVAL: Final = 3
@@ -121,14 +120,10 @@ FAMILIES: Final = (
 
 @dataclass(frozen=True)
 class Suite:
-    """A mix of families, and the page of `reports/` that records its results."""
+    """A mix of families."""
 
     rotation: tuple[int, ...]
     """The indexes of the families that specs are drawn from, in turn."""
-    page: str
-    title: str
-    option: str
-    notes: str
     finds_lemmas: bool
 
     def family(self, number: int) -> Family:
@@ -141,34 +136,8 @@ class Suite:
         return [FAMILIES[at].name for at in sorted(set(self.rotation))]
 
 
-MIXED: Final = Suite(
-    (1, 0, 2, 3, 0),
-    "proof_fuzzing.md",
-    "Fuzzing `mc prove` against explicit search",
-    "",
-    f"""\
-- For one spec in {LEMMA_SEARCH_INTERVAL}, lemmas are inferred as by `mc prove --find` and
-  pasted into the class. Every claim is then proved again from the source.
-
-In the generated protocols an action usually requires the effect of an earlier one, so many claims
-are true but not inductive. Fields are sets, dicts, records, lists, counters and optionals. Some
-actions are nondeterministic, and some raise or exceed a bound. The generators are in `tests/fuzz`.
-""",
-    finds_lemmas=True,
-)
-FOR_ALL: Final = Suite(
-    (*[4] * 47, 1, 1, 3),
-    "for_all_proofs.md",
-    "Fuzzing `mc prove --for-all` against explicit search",
-    " --for-all",
-    """\
-- An internal error, such as a failed cross-check, counts as a refuted proof.
-
-Protocols with partial operations have nested and emptied dicts, optional records, records beyond
-their bounds, and choices inside short circuits. `tests/fuzz/partial_operations.py` generates them.
-""",
-    finds_lemmas=False,
-)
+MIXED: Final = Suite((1, 0, 2, 3, 0), finds_lemmas=True)
+FOR_ALL: Final = Suite((*[4] * 47, 1, 1, 3), finds_lemmas=False)
 
 
 def check_proof_soundness(
@@ -287,16 +256,8 @@ def render_report(suite: Suite, seed: int, tallies: Mapping[str, Counter[str]]) 
         if suite.finds_lemmas or "lemmas" not in what
     ]
     table = tabulate(rows, ("", *names, "all"), "github", disable_numparse=True)
-    return _REPORT_TEMPLATE.format(
-        suite=suite,
-        seed=seed,
-        count=total["specs"],
-        specs=f"{total['specs']:,}",
-        proved=f"{total['claims proved']:,}",
-        refuted=f"{total[REFUTED]:,}" if total[REFUTED] else "none",
-        states=f"{MAX_STATES:,}",
-        table=table,
-    )
+    summary = ", ".join(f"{total[what]} {what}" for what in ("specs", "claims proved", REFUTED))
+    return f"{table}\n\nseed {seed}: {summary}\n"
 
 
 REFUTED: Final = "proofs refuted"
@@ -314,23 +275,6 @@ _ROW_LABELS: Final = (
     "claims proved from inferred lemmas",
     REFUTED,
 )
-_REPORT_TEMPLATE: Final = """\
-# {suite.title}
-
-```console
-$ python tests/compare_proofs.py --seed {seed} --specs {count}{suite.option} --write
-```
-
-**{specs} generated specs, {proved} claims proved; explicit search refutes {refuted}.**
-
-{table}
-
-- Claims are proved by 1-induction with the spec's lemmas. False claims are attempted too, and
-  explicit search plays no part in a proof.
-- The Python engine explores up to {states} states per size. Proofs for all N and F are checked
-  for N up to 3, with every F. Proofs for all numbers of processes and ranks are checked for up to
-  3 of each, with every quorum size.
-{suite.notes}"""
 
 
 def main(arguments: list[str]) -> int:
@@ -338,15 +282,11 @@ def main(arguments: list[str]) -> int:
     parser.add_argument("--seed", type=int, required=True, help="seed of the spec generator")
     parser.add_argument("--specs", type=int, default=2000, help="number of specs (default: 2000)")
     parser.add_argument("--kept", type=Path, help="checkpoint file to resume from and append to")
-    parser.add_argument("--write", action="store_true", help="write the report in reports/")
     parser.add_argument("--for-all", action="store_true", help="only proofs for every size")
     options = parser.parse_args(arguments)
     suite = FOR_ALL if options.for_all else MIXED
     tallies = compare_all(options.seed, options.specs, options.kept, suite)
-    text = render_report(suite, options.seed, tallies)
-    sys.stdout.write(text)
-    if options.write:
-        (REPORTS / suite.page).write_text(text, encoding="utf-8")
+    sys.stdout.write(render_report(suite, options.seed, tallies))
     return 1 if any(each[REFUTED] for each in tallies.values()) else 0
 
 

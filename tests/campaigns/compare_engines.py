@@ -1,4 +1,4 @@
-"""Fuzz the engines against each other: `python tests/compare_engines.py --seed K --specs N`.
+"""Fuzz the engines against each other: `compare_engines.py --seed K --specs N`.
 
 With `--runs`, the specs also have temporal claims and a higher state limit. With `--proofs`,
 explicit search is compared with `mc bmc` and `mc prove` instead, on the small specs. A seed gives

@@ -1,7 +1,7 @@
 """Look for false alarms of the cross-check, on generated specs or on the library.
 
-    python tests/compare_with_cpython.py --seed K --specs N
-    python tests/compare_with_cpython.py --library 5000
+    compare_with_cpython.py --seed K --specs N
+    compare_with_cpython.py --library 5000
 
 Each finding is printed with its spec, followed by a tally.  The exit code is 1 if there was one.
 """
@@ -26,7 +26,7 @@ Check = tuple[str, Callable[[], Counter[str]]]
 
 
 def library_checks(max_transitions: int) -> Iterator[Check]:
-    for job in collect_jobs(Path(__file__).parents[1] / "specs", slow=True).steps:
+    for job in collect_jobs(Path(__file__).parents[2] / "specs", slow=True).steps:
         assert isinstance(job, Job), job
         if job.expected.generated is not None and job.expected.generated <= max_transitions:
             yield job.command, partial(cross_check_completely, job)

@@ -1,4 +1,4 @@
-"""Fuzz liveness by safety checks: `python tests/compare_acyclic.py --first K --specs N`.
+"""Fuzz liveness by safety checks: `compare_acyclic.py --first K --specs N`.
 
 Specs are generated from their numbers, identically on every machine; the full liveness search is
 the oracle. Each disagreement is printed with its spec, followed by a tally. The exit code is 1 if

@@ -1,13 +1,12 @@
-"""Compare with TLC on `specs/` or on random graphs: `python tests/compare_with_tlc.py`.
+"""Compare with TLC on `specs/` or on random graphs: `compare_with_tlc.py`.
 
-Each spec and variant is exported to TLA+, and TLC must report the same states and verdicts;
-`reports/tlc.md` has a row for each. An argument such as `raft` or `raft::Raft` compares and updates
-only those rows.
+Each spec and variant is exported to TLA+, and TLC must report the same states and verdicts. The
+output has a row for each. An argument such as `raft` or `raft::Raft` compares only those.
 
 With `--seed K`, small graphs, fairness constraints and LTL formulas are generated instead,
 identically on every machine, and both engines must agree with TLC.
 
-Each disagreement is printed. The exit code is 1 if there was one.
+Each disagreement is printed, followed by a tally. The exit code is 1 if there was one.
 """
 
 from __future__ import annotations
@@ -18,22 +17,19 @@ from collections import Counter
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Final
 
 from fuzz.ltl_graphs import LtlProblem, random_problem
 from fuzz.source.draw import RandomSource, seeded_randint
-from support.documents.tlc_report import extract_rows, format_row, render_tlc_page, row_spec_name
 from support.engines import explore_native, load_program
 from support.graph_specs import render_graph_spec
 from support.graph_tla import CONFIG, render_graph_module, with_state_propositions
 from support.oracles.tlc import run_tlc
-from support.oracles.tlc_comparison import ComparisonRow, compare_spec_with_tlc
+from support.oracles.tlc_comparison import SAFETY_ONLY, ComparisonRow, compare_spec_with_tlc
 from support.spec_library import EXPORTABLE_SPECS, spec_names
+from tabulate import tabulate
 
 from modelcheck.engines.options import Options, OptLevel
 from modelcheck.runner.drivers.python import explore
-
-PAGE: Final = Path(__file__).parents[1] / "reports" / "tlc.md"
 
 
 def compare_graph(problem: LtlProblem, folder: Path) -> str:
@@ -68,13 +64,12 @@ def compare_random_graphs(seed: int, cases: int) -> int:
             except AssertionError as error:
                 tally["different"] += 1
                 sys.stdout.write(f"seed {seed}, case {number}: {error}\n\n")
-    summary = ", ".join(f"{count} {what}" for what, count in sorted(tally.items()))
-    sys.stdout.write(f"seed {seed}: {summary}\n")
+    _write_tally(f"seed {seed}", tally)
     return 1 if tally["different"] else 0
 
 
 def compare_library_specs(names: list[str], workers: int) -> int:
-    """Compare the named specs (default: all), update the report, and return the exit code."""
+    """Compare the named specs (default: all), print a tally, and return the exit code."""
     files = {name.partition("::")[0] for name in names}
     paths = [each for each in EXPORTABLE_SPECS if each.parent.name == "specs"]
     chosen = [
@@ -85,8 +80,7 @@ def compare_library_specs(names: list[str], workers: int) -> int:
         if not names or {path.stem, _qualified_name(path, name)} & set(names)
     ]
     rows: list[ComparisonRow] = []
-    old_rows = extract_rows(PAGE.read_text(encoding="utf-8")) if names and PAGE.exists() else []
-    failed = False
+    tally = Counter(different=0)
     with ThreadPoolExecutor(workers) as pool:
         futures = {
             pool.submit(_compare_in_temp_folder, *each): _qualified_name(*each) for each in chosen
@@ -96,23 +90,34 @@ def compare_library_specs(names: list[str], workers: int) -> int:
                 row = done.result()
             except Exception as error:  # noqa: BLE001  # report it and continue with the others
                 sys.stdout.write(f"{futures[done]}: {type(error).__name__}: {error}\n")
-                failed = True
+                tally["different"] += 1
                 continue
+            counts = {"states": row.distinct, "claims": row.claims, "violated": len(row.violated)}
+            sys.stderr.write(f"{row.spec}\n")
             rows.append(row)
-            sys.stdout.write(f"{format_row(row)}\n")
+            tally.update(counts, specs=1, different=int(bool(row.differences)))
             for each in row.differences:
-                sys.stdout.write(f"  different: {each}\n")
+                sys.stdout.write(f"{row.spec}: {each}\n")
             sys.stdout.flush()
-            _write_report(rows, old_rows)
-    return 1 if failed or any(each.differences for each in rows) else 0
+    _write_table(rows)
+    _write_tally("library", tally)
+    return 1 if tally["different"] else 0
 
 
-def _write_report(rows: list[ComparisonRow], old_rows: list[str]) -> None:
-    """Write the report from the agreeing new rows and the old rows that were not rerun."""
-    renewed = {each.spec for each in rows}
-    kept = [each for each in old_rows if row_spec_name(each) not in renewed]
-    equal = [format_row(each) for each in rows if not each.differences]
-    PAGE.write_text(render_tlc_page([*kept, *equal]), encoding="utf-8")
+def _write_table(rows: list[ComparisonRow]) -> None:
+    header = "spec", "parameters", "states", "depth", "claims", "violated"
+    cells = sorted(
+        (f"`{row.spec}`", row.parameters, row.distinct, row.depth, row.claims, len(row.violated))
+        for row in rows
+    )
+    sys.stdout.write(f"{tabulate(cells, header, 'github', intfmt=',')}\n\n")
+    if skipped := sorted(f"`{row.spec}`" for row in rows if row.spec in SAFETY_ONLY):
+        sys.stdout.write(f"Temporal claims are skipped for {', '.join(skipped)}.\n\n")
+
+
+def _write_tally(title: str, tally: Counter[str]) -> None:
+    summary = ", ".join(f"{count} {what}" for what, count in sorted(tally.items()))
+    sys.stdout.write(f"{title}: {summary}\n")
 
 
 def _qualified_name(path: Path, name: str) -> str:

@@ -1,4 +1,4 @@
-"""Fuzz native liveness on large SCCs: `python tests/compare_cyclic.py --first K --specs N`.
+"""Fuzz native liveness on large SCCs: `compare_cyclic.py --first K --specs N`.
 
 Specs are generated from their numbers, identically on every machine; the Python engine is the
 oracle. Each disagreement is printed with its spec, followed by a tally. The exit code is 1 if there

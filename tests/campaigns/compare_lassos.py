@@ -1,4 +1,4 @@
-"""Fuzz the lasso search against brute force: `python tests/compare_lassos.py --seed K`.
+"""Fuzz the lasso search against brute force: `compare_lassos.py --seed K`.
 
 Formulas, fairness constraints and small graphs are generated from the seed, identically on every
 machine; `brute_force_lassos.py` is the oracle. Each disagreement is printed, followed by a tally.

@@ -1,0 +1,1 @@
+"""Long-running differential tests, run as scripts with `PYTHONPATH=tests`."""
