@@ -86,14 +86,14 @@ class _Rewriter:
         self.dropped: _Insertions = {}
         self._moved: _Insertions = {}
         self._call_graph = CallGraph()
-        self._results: dict[tuple[int, bool], tuple[st.Function, st.Function]] = {}
-        """By identity; the original is kept so that its id is not reused."""
+        self._results: dict[tuple[int, bool], tuple[st.Function, st.Function, _Insertions]] = {}
+        """By identity: the original, so that its id is not reused, the result, and its drops."""
 
     def rewrite(self, function: st.Function, *, is_step: bool) -> st.Function:
         """Rewrite a function and its callees; unless `is_step`, it only inserts into its locals."""
         key = id(function), is_step
-        # A pure rewrite is repeated, because it also records the insertions that it drops.
-        if key not in self._results or not is_step:
+        if key not in self._results:
+            earlier, self.dropped = self.dropped, dict[Type, Span]()
             outer, self._moved = self._moved, dict[Type, Span]()
             site = _Site(is_step, frozenset(parameter.name for parameter in function.parameters))
             parameters = tuple(
@@ -101,9 +101,12 @@ class _Rewriter:
                 for parameter in function.parameters
             )
             body = self._rewrite_block(function.body, site)
-            self._results[key] = function, replace(function, parameters=parameters, body=body)
-            self._moved = outer
-        return self._results[key][1]
+            result = replace(function, parameters=parameters, body=body)
+            self._results[key] = function, result, self.dropped
+            self._moved, self.dropped = outer, earlier
+        _, result, dropped = self._results[key]
+        self.dropped = self.dropped | dropped
+        return result
 
     def _rewrite_block(self, body: tuple[Stmt, ...], site: _Site) -> tuple[Stmt, ...]:
         result: list[Stmt] = []
