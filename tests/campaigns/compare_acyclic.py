@@ -3,6 +3,9 @@
 Specs are generated from their numbers, identically on every machine; the full liveness search is
 the oracle. Each disagreement is printed with its spec, followed by a tally. The exit code is 1 if
 there was a disagreement.
+
+Not generated: processes, messages, components, histories, `@refines`, `@recoverable`, and symmetric
+or ordered sorts of more than three elements. All specs have the same five fields.
 """
 
 from __future__ import annotations

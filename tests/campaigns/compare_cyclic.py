@@ -6,6 +6,9 @@ was a disagreement.
 
 The engines share part of the liveness checker. To test a change to that part, first run with
 `--record --folder F` and an earlier checkout in `PYTHONPATH`, and then with `--folder F`.
+
+Not generated: constraints, faults, components, histories, `Monotonic` sorts, `@refines`,
+`@recoverable`, and more than three threads. Every spec is a lock beside a clock.
 """
 
 from __future__ import annotations

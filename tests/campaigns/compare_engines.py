@@ -1,9 +1,15 @@
 """Fuzz the engines against each other: `compare_engines.py --seed K --specs N`.
 
 With `--runs`, the specs also have temporal claims and a higher state limit. With `--proofs`,
-explicit search is compared with `mc bmc` and `mc prove` instead, on the small specs. A seed gives
-the same specs on every machine. Each disagreement is printed with its spec, followed by a tally.
-The exit code is 1 if there was a disagreement.
+explicit search is compared with `mc bmc` and `mc prove` instead, on the small specs. With
+`--plain`, the specs are plain Python without bounds. A seed gives the same specs on every machine.
+Each disagreement is printed with its spec, followed by a tally. The exit code is 1 if there was a
+disagreement.
+
+Not generated: processes, components, histories, `Monotonic` sorts, `@refines`, `@recoverable`,
+mutual recursion, and specs that compile only on a presumption. Dataclasses, `TypedDict`s,
+recursion, `least`, quotients and `fail` as an operand occur only with `--plain`, so never with
+temporal claims or `--proofs`.
 """
 
 from __future__ import annotations
@@ -18,6 +24,7 @@ from tempfile import TemporaryDirectory
 from typing import Final, TypeAlias
 
 from fuzz.source.draw import RandomSource, seeded_randint
+from fuzz.source.plain.specs import random_plain_spec
 from fuzz.source.specs import GeneratedSpec, random_spec
 from support.oracles import engine_comparison, method_comparison
 
@@ -45,13 +52,18 @@ def compare_all(
     compare: Compare = engine_comparison.compare_engines,
     *,
     with_temporal: bool = False,
+    is_plain: bool = False,
 ) -> Counter[str]:
     """Compare `specs` generated specs, and return the total tally."""
     tally: Counter[str] = Counter()
     gc.disable()
     with TemporaryDirectory() as folder:
         for number in range(specs):
-            spec = generate_seeded_spec(seed, number, with_temporal=with_temporal)
+            if is_plain:
+                rng = RandomSource(seeded_randint(seed, number))
+                spec = random_plain_spec(rng, with_extras=True)
+            else:
+                spec = generate_seeded_spec(seed, number, with_temporal=with_temporal)
             try:
                 tally += compare(spec, Path(folder), number)
             except Exception as error:  # noqa: BLE001  # any exception is a failure to report
@@ -70,8 +82,13 @@ def main(arguments: list[str]) -> int:
     parser.add_argument("--specs", type=int, default=1000, help="number of specs (default: 1000)")
     parser.add_argument("--runs", action="store_true", help="add temporal claims")
     parser.add_argument("--proofs", action="store_true", help="compare with BMC and induction")
+    parser.add_argument("--plain", action="store_true", help="plain Python without bounds")
     options = parser.parse_args(arguments)
-    if options.proofs:
+    if options.plain:
+        if options.runs or options.proofs:
+            parser.error("--plain cannot be combined with --runs or --proofs")
+        tally = compare_all(options.seed, options.specs, is_plain=True)
+    elif options.proofs:
         with method_comparison.limited_z3():
             compare = method_comparison.compare_methods_on_generated
             tally = compare_all(options.seed, options.specs, compare, with_temporal=options.runs)

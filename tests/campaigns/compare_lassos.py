@@ -3,6 +3,9 @@
 Formulas, fairness constraints and small graphs are generated from the seed, identically on every
 machine; `brute_force_lassos.py` is the oracle. Each disagreement is printed, followed by a tally.
 The exit code is 1 if there was a disagreement.
+
+Not generated: specs, and so symmetry and compiled code. The general graphs have at most six states
+and three fairness constraints, and formulas at most three propositions and four nested operators.
 """
 
 from __future__ import annotations

@@ -3,6 +3,10 @@
 A seed gives the same programs on every machine. Each one that is rejected or disagrees is printed,
 followed by a tally. The exit code is 1 if there was one. With `--unwinding`, the programs have
 exceptions, `with` and faults, and `--reduce NUMBER` minimises one that fails.
+
+Not generated: temporal claims, strong fairness, `unfair=`, `Event`, `Condition`, `@contextmanager`,
+and generator helpers that recurse, take a generator or come from another file. No program is proved
+or exported.
 """
 
 from __future__ import annotations

@@ -5,9 +5,14 @@ Explicit search then looks for counterexamples at the size of the proof, or at a
 parameterised proof. For some specs, lemmas are first inferred and pasted into the class. A seed
 gives the same specs on every machine.
 
-`--for-all` compares only parameterised proofs. `--kept FILE` checkpoints the results, so that an
+`--for-all` compares only parameterised proofs. `--collections` compares proofs about lists, queues,
+bags and unions, at one size and for all. `--kept FILE` checkpoints the results, so that an
 interrupted run can resume. Each failure is printed with its spec, followed by a table and a tally.
 The exit code is 1 if a proof is refuted; an internal error counts as a refutation.
+
+Not generated: processes, components, histories, `Monotonic` sorts, `@refines`, temporal claims,
+dataclasses, `TypedDict`s and list fields without `MaxLen`. Recursion, `least`, and lists and bags
+in proofs for all sizes occur only with `--collections`, which infers no lemmas.
 """
 
 from __future__ import annotations
@@ -18,7 +23,8 @@ import sys
 from collections import Counter
 from collections.abc import Callable, Generator, Iterator, Mapping
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from textwrap import indent
@@ -125,19 +131,33 @@ class Suite:
     rotation: tuple[int, ...]
     """The indexes of the families that specs are drawn from, in turn."""
     finds_lemmas: bool
+    families: tuple[Family, ...] = FAMILIES
 
     def family(self, number: int) -> Family:
         """Return the family of the spec with this number."""
-        return FAMILIES[self.rotation[number % len(self.rotation)]]
+        return self.families[self.rotation[number % len(self.rotation)]]
 
     @property
     def names(self) -> list[str]:
         """The names of its families."""
-        return [FAMILIES[at].name for at in sorted(set(self.rotation))]
+        return [self.families[at].name for at in sorted(set(self.rotation))]
 
 
 MIXED: Final = Suite((1, 0, 2, 3, 0), finds_lemmas=True)
 FOR_ALL: Final = Suite((*[4] * 47, 1, 1, 3), finds_lemmas=False)
+_COLLECTIONS: Final = Family(
+    "collections",
+    partial(partial_operations.random_partial_protocol, with_collections=True),
+    tuple((("Proc", str(size)),) for size in range(1, 4)),
+)
+COLLECTIONS: Final = Suite(
+    (0, 1, 1),
+    finds_lemmas=False,
+    families=(
+        _COLLECTIONS,
+        replace(_COLLECTIONS, name="collections, for all sizes", for_all=("Proc",)),
+    ),
+)
 
 
 def check_proof_soundness(
@@ -282,9 +302,11 @@ def main(arguments: list[str]) -> int:
     parser.add_argument("--seed", type=int, required=True, help="seed of the spec generator")
     parser.add_argument("--specs", type=int, default=2000, help="number of specs (default: 2000)")
     parser.add_argument("--kept", type=Path, help="checkpoint file to resume from and append to")
-    parser.add_argument("--for-all", action="store_true", help="only proofs for every size")
+    mix = parser.add_mutually_exclusive_group()
+    mix.add_argument("--collections", action="store_true", help="lists, queues, bags and unions")
+    mix.add_argument("--for-all", action="store_true", help="only proofs for every size")
     options = parser.parse_args(arguments)
-    suite = FOR_ALL if options.for_all else MIXED
+    suite = FOR_ALL if options.for_all else COLLECTIONS if options.collections else MIXED
     tallies = compare_all(options.seed, options.specs, options.kept, suite)
     sys.stdout.write(render_report(suite, options.seed, tallies))
     return 1 if any(each[REFUTED] for each in tallies.values()) else 0

@@ -4,6 +4,9 @@
     compare_with_cpython.py --library 5000
 
 Each finding is printed with its spec, followed by a tally.  The exit code is 1 if there was one.
+
+Not generated: components, histories, `@refines`, `@recoverable`, specs in several files, and
+processes with exceptions, `with` or fault budgets.
 """
 
 from __future__ import annotations

@@ -7,6 +7,10 @@ With `--seed K`, small graphs, fairness constraints and LTL formulas are generat
 identically on every machine, and both engines must agree with TLC.
 
 Each disagreement is printed, followed by a tally. The exit code is 1 if there was one.
+
+Not generated: propositions about steps, constraints, symmetry, and graphs of more than six states.
+The TLA+ of a random graph is written directly, so only the library tests `mc export` here. That
+omits `broadcast_layers`, `tendermint` and the subfolders of `specs/`.
 """
 
 from __future__ import annotations

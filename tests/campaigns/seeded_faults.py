@@ -11,6 +11,9 @@ are caught, or if one of `SEARCH_FAULTS` is missed on a small model or has no sm
 
 A fault stays in the table when it is missed. If its line is rewritten, seed the same mistake in the
 new line.
+
+Not generated: anything at random. The faults are written by hand, each with a spec that exposes it,
+and are seeded one at a time.
 """
 
 from __future__ import annotations

@@ -2,7 +2,8 @@
 
 Fields are nested and emptied dicts, optional records and sets of options.  Random expressions
 read them with lookups that may raise, choices that may have no options, short circuits, and
-records whose integers are out of bounds.
+records whose integers are out of bounds.  A second set of fields has lists, queues, bags, tuples
+and unions, which are also read with `least`, `fail` and a recursive helper.
 """
 
 from __future__ import annotations
@@ -161,6 +162,67 @@ _SHAPES: Final = (
     ),
 )
 
+_COLLECTION_HELPERS: Final = """
+from modelcheck import least
+
+
+def parity(n: int) -> int:
+    return 0 if n <= 0 else 1 - parity(n - 1)
+"""
+_COLLECTIONS: Final = (
+    _FieldTemplates(
+        "log: Annotated[list[Small], MaxLen(3)]",
+        ("[]", "[1, 0]"),
+        (
+            *("self.log.append(<int>)", "self.log = [<int>, *self.log[:2]]"),
+            *("self.log[-1] = <int>", "self.log = self.log[<int> :]"),
+            "require(self.log); self.log.pop()",
+        ),
+        {
+            "bool": ("<int> in self.log", "self.log[: <int>] == [1]"),
+            "int": ("len(self.log)", "self.log[<int> - 1]", "max(self.log, default=0)"),
+        },
+    ),
+    _FieldTemplates(
+        "queues: dict[Proc, Annotated[deque[Note], MaxLen(2)]]",
+        ("{x: deque() for x in Proc}",),
+        (
+            "require(len(self.queues[p]) < 2); self.queues[p].append(<note>)",
+            "for x in Proc: self.queues[x].appendleft(Note(p, 1))",
+            "require(self.queues[p]); self.queues[q].append(self.queues[p].popleft())",
+        ),
+        {
+            "bool": ("<note> in self.queues[p]", "self.queues[p] == self.queues[<proc>]"),
+            "note": ("(self.queues[p][0] if self.queues[p] else <note>)",),
+            "procs": ("{n.sender for n in self.queues[<proc>]}",),
+        },
+    ),
+    _FieldTemplates(
+        "bag: Annotated[Counter[Proc], Interval(le=2)]",
+        ("Counter()",),
+        ("self.bag[p] += 1", "self.bag[p] = <int>", "require(self.bag[p]); self.bag[p] -= 1"),
+        {"bool": ("self.bag[<proc>] > 0",), "int": ("self.bag[<proc>]", "self.bag.total()")},
+    ),
+    _FieldTemplates(
+        "pairs: set[tuple[Proc, Small]]",
+        ("set()", "{(FIRST, 0), (FIRST, 1)}"),
+        ("self.pairs |= {(p, <int>), (q, 0)}", "self.pairs -= {(p, 0), (<proc>, <int>)}"),
+        {
+            "bool": ("{(p, 0), (<proc>, <int>)} <= self.pairs",),
+            "int": ("least({n for _, n in self.pairs} | {<int>})",),
+        },
+    ),
+    _FieldTemplates(
+        "held: Note | Count",
+        ("Count(0)", "Note(FIRST, 1)"),
+        ("self.held = <note>", "self.held = self.held._replace(number=<int>)"),
+        {
+            "bool": ("self.held._replace(number=0) == <note>", "(<bool> or fail('no case'))"),
+            "int": ("self.held.number", "parity(self.held.number + <int>)"),
+        },
+    ),
+)
+
 _COMMON: Final = {
     "bool": (
         "<int> > <int>",
@@ -235,10 +297,13 @@ class _Grammar:
         return self.expand(rng.pick(reads if reads and rng.one_in(2) else _COMMON[kind]))
 
 
-def random_partial_protocol(rng: RandomSource) -> GeneratedSpec:
+def random_partial_protocol(rng: RandomSource, *, with_collections: bool = False) -> GeneratedSpec:
     """Return a protocol over two of the fields above and a flag; `Proc` may have any size."""
     while True:
-        spec = _random_candidate(rng)
+        if with_collections:
+            spec = _random_candidate(rng, _COLLECTIONS, _DECLARED + _COLLECTION_HELPERS)
+        else:
+            spec = _random_candidate(rng, _SHAPES, _DECLARED)
         if _estimate_branching(ast.parse(spec.text)) > _MAX_BRANCHING:
             continue
         with TemporaryDirectory() as folder:
@@ -265,8 +330,10 @@ def _estimate_branching(node: ast.AST) -> int:
             return prod(parts)
 
 
-def _random_candidate(rng: RandomSource) -> GeneratedSpec:
-    shapes = rng.sample(_SHAPES, 2, 2)
+def _random_candidate(
+    rng: RandomSource, options: Sequence[_FieldTemplates], declared: str
+) -> GeneratedSpec:
+    shapes = rng.sample(options, 2, 2)
 
     def statement(template: str) -> str:
         rng.choices = 2
@@ -281,4 +348,4 @@ def _random_candidate(rng: RandomSource) -> GeneratedSpec:
 
     flag = _FieldTemplates("hit: bool", ("False",), ("self.hit = <bool>",) * 2, {})
     fields = (*(field(each, condition) for each in shapes), field(flag, lambda: "self.hit"))
-    return random_protocol(rng, ProtocolVocabulary(_DECLARED, fields, {"p": "Proc", "q": "Proc"}))
+    return random_protocol(rng, ProtocolVocabulary(declared, fields, {"p": "Proc", "q": "Proc"}))

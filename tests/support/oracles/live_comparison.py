@@ -39,7 +39,7 @@ def generate(seed: int, number: int) -> str:
         case 3:
             return random_protocol(rng).text
         case 4 | 5:
-            return random_plain_spec(rng).text
+            return random_plain_spec(rng, with_extras=number // 22 % 2 == 1).text
         case 7 | 8:
             return (symmetric_spec if number % 11 == 7 else terminating_spec)(random, 4)
         case 9:

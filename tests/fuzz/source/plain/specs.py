@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from fuzz.source.draw import Lines, RandomSource, indented
+from fuzz.source.plain.extra_features import EXTRA_FEATURES
 from fuzz.source.plain.features import CORE, FEATURES, Feature
 from fuzz.source.specs import GeneratedSpec
 
@@ -31,9 +32,10 @@ _PARENTHESISED: Final = ("int", "bool", "effect")
 _READS_PER_ACTION: Final = 3
 
 
-def random_plain_spec(rng: RandomSource) -> GeneratedSpec:
+def random_plain_spec(rng: RandomSource, *, with_extras: bool = False) -> GeneratedSpec:
     """Generate a spec with a few actions, which mix the templates of a few features."""
-    features = [CORE, *rng.sample(FEATURES, 1, 3)]
+    extras = rng.sample(EXTRA_FEATURES, 1, 2) if with_extras else []
+    features = [CORE, *extras, *rng.sample(FEATURES, 1, 3 - len(extras))]
     writer = _Writer(rng, features)
     templates = [each for feature in features for each in _templates(feature)]
 
