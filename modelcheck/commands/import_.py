@@ -118,11 +118,7 @@ def _translate(request: ImportRequest) -> tuple[Model, Translation]:
 def _format_code(code: str) -> str:
     """Prune and sort the imports, and format.  Invalid code is left for the loader to report."""
     options = ("--isolated", "--no-cache", f"--line-length={_COLUMNS}", "--target-version=py311")
-    rules = (
-        "--select=F401,I001,FURB136,PLR1716",
-        "--config=lint.isort.split-on-trailing-comma=false",
-    )
-    for task in (("check", "--fix-only", *rules), ("format",)):
+    for task in (("check", "--fix-only", "--select=F401,I001,FURB136,PLR1716"), ("format",)):
         command = (sys.executable, "-P", "-m", "ruff", *task, *options, "-")
         done = subprocess.run(  # noqa: S603  # fixed arguments
             command, input=code, capture_output=True, encoding="utf-8", check=False
