@@ -409,15 +409,29 @@ def _spawn(connection: _Connection, output: IO[bytes] | None) -> subprocess.Pope
     """Start a new interpreter; unlike `multiprocessing`, do not run the caller's script in it."""
     handle = connection.fileno()
     options: dict[str, Any] = {"pass_fds": [handle]}
+    python = sys.executable
     if sys.platform == "win32":
         os.set_handle_inheritable(handle, True)
         startup = subprocess.STARTUPINFO(lpAttributeList={"handle_list": [handle]})
         options = {"startupinfo": startup, "stdin": 0, "stdout": 1, "stderr": 2}
+        python, options["env"] = without_launcher()
     if output is not None:
         options |= {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": output}
     # With -P, no file in the working directory shadows a standard module.
-    command = [sys.executable, "-P", "-c", _BOOTSTRAP, str(handle)]
+    command = [python, "-P", "-c", _BOOTSTRAP, str(handle)]
     return subprocess.Popen(command, **options)  # noqa: S603  # our own code
+
+
+def without_launcher() -> tuple[str, dict[str, str] | None]:
+    """Return the real interpreter, and the variables that keep it in this virtual environment.
+
+    On Windows, the environment's `python.exe` starts the interpreter as another process, whose
+    memory we would not see.  `multiprocessing` bypasses it in the same way (bpo-35797).
+    """
+    base = getattr(sys, "_base_executable", sys.executable)
+    if base == sys.executable:
+        return base, None
+    return base, {**os.environ, "__PYVENV_LAUNCHER__": sys.executable}
 
 
 def spawned_main(parent: _Connection) -> NoReturn:

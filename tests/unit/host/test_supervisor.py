@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import signal
+import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
@@ -83,3 +84,10 @@ def test_closing_the_results_kills_the_children() -> None:
     results = run_in_parallel(time.sleep, {0: (0,), 1: (3600,)}, 2)
     assert next(results) == (0, None)
     results.close()  # Waiting would take an hour.
+
+
+def test_without_the_launcher_a_child_is_the_interpreter_of_this_environment():
+    python, env = supervisor.without_launcher()
+    command = [python, "-c", "import os, sys; print(os.getpid(), sys.prefix)"]
+    with subprocess.Popen(command, env=env, stdout=subprocess.PIPE, text=True) as child:
+        assert child.communicate()[0] == f"{child.pid} {sys.prefix}\n"
