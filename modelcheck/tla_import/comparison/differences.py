@@ -1,14 +1,13 @@
 """Compare the state graphs of TLC and a spec level by level, then the invariants on other states.
 
 Equal graphs do not reveal an invariant that has become `True`, so the invariants are also evaluated
-on states that mix the variables of two reached ones.
+on states that mix the parts of two reached ones (uniform crossover).
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import islice
-from random import Random
 from typing import Final, NamedTuple
 
 from modelcheck.engines.python.loaded_spec import Program
@@ -18,7 +17,6 @@ from modelcheck.tla_import.comparison.tlc import Tlc
 from modelcheck.tla_import.comparison.values import Canonicaliser
 from modelcheck.tla_import.tree import Model, Translation
 
-_MIXED_STATES: Final = 2_000
 _QUERIES: Final = 200
 """For each invariant and each of its values in Python, the mixed states that TLC evaluates."""
 _EVALUATION_RUNS: Final = 3
@@ -120,13 +118,14 @@ class _Comparer:
                 yield (f"Only {side} reports a deadlock in", *self._format(source))
 
     def _compare_mixed_states(self) -> Iterator[tuple[str, ...]]:
-        random, states = Random(0), sorted(self.reached)  # noqa: S311  # sampling
+        truths = self._search.evaluate_mixed(sorted(self.reached))
+        # Where several model values became `None`, only TLC's own text tells which one is meant.
+        known = {(i, x): text[i] for key, text in self.reached.items() for i, x in enumerate(key)}
         mixed: dict[State, State] = {}
-        for _ in range(_MIXED_STATES):
-            first, second = (self.reached[random.choice(states)] for _ in range(2))
-            text = tuple(map(random.choice, zip(first, second, strict=True)))
-            mixed[self._canonical(text)] = text
-        truths = self._search.evaluate(state for state in mixed if state not in self.reached)
+        for state, _ in truths:
+            text = tuple(known.get(pair, pair[1]) for pair in enumerate(state))
+            if state not in self.reached and not any(map(self._values.is_ambiguous, text)):
+                mixed[state] = text
         pending: list[tuple[State, str]] = []
         for name in self._tlc.entries("INVARIANT"):
             for truth in (False, True):

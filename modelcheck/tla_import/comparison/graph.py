@@ -2,21 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, is_dataclass, replace
+from random import Random
 from typing import Final, TypeAlias
 
 from modelcheck.engines.model import StepError
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.spec_model import spec_model
+from modelcheck.lang import Map
 from modelcheck.limits import Deadline, MemoryLimitExceeded, TimeLimitExceeded
 from modelcheck.tla_import.comparison.values import Canonicaliser
 from modelcheck.tla_import.tree import Translation
 
 MAX_STATES: Final = 20_000
 TIME_LIMIT_S: Final = 30
+_MIXED_STATES: Final = 5_000
 
 State: TypeAlias = tuple[str, ...]
 """The text of each variable's value."""
@@ -45,6 +48,7 @@ class SpecSearch:
         self.is_deadlock: dict[State, bool] = {}
         """For each state without a step, whether the spec reports it."""
         self._model = spec_model(program)
+        self._class, self._methods = program.spec_class, translation.invariants
         self._constraints = self._model.claims(frozenset({"deadlock"}))
         # An invariant that the spec lacks is never violated.
         self._invariants = {
@@ -55,7 +59,7 @@ class SpecSearch:
         names = self._model.signature.fields
         self._fields = [(names.index(name), name) for name in translation.variables.values()]
         self._texts: dict[tuple[int, int], str] = {}
-        self._value_ids: dict[tuple[int, str], int] = {}
+        self._objects: dict[tuple[str, str], object] = {}
         self._states: dict[InternedState, State] = {}
 
     def run(self) -> Graph:
@@ -104,9 +108,9 @@ class SpecSearch:
     def _visit(self, state: InternedState) -> None:
         for index, name in self._fields:
             if (index, state[index]) not in self._texts:
-                text = self._values.from_python(getattr(self._model.view(state), name))
-                self._texts[index, state[index]] = text
-                self._value_ids[index, text] = state[index]
+                value = getattr(self._model.view(state), name)
+                self._texts[index, state[index]] = text = self._values.from_python(value)
+                self._objects[name, text] = value
         self._states[state] = tuple(self._texts[index, state[index]] for index, _ in self._fields)
         hits = self._constraints.check_state_constraints(state)[1]
         for name, invariant in self._invariants.items():
@@ -115,18 +119,47 @@ class SpecSearch:
                 hits += found
         self.graph.error = next((hit.message for hit in hits if hit.message), self.graph.error)
 
-    def evaluate(self, states: Iterable[State]) -> dict[tuple[State, str], bool]:
-        """Return the value of each invariant that does not raise, on states of reached values."""
+    def evaluate_mixed(self, states: Sequence[State]) -> dict[tuple[State, str], bool]:
+        """Return the value of each invariant that does not raise, on crossovers of `states`."""
         truths: dict[tuple[State, str], bool] = {}
+        random, names = Random(0), [name for _, name in self._fields]  # noqa: S311  # sampling
+        columns = [sorted(set(column)) for column in zip(*states, strict=True)]
 
         def evaluate_all() -> None:
-            for state in states:
-                keys = sorted(zip((index for index, _ in self._fields), state, strict=True))
-                for name, invariant in self._invariants.items():
-                    hits = invariant.check_state(tuple(self._value_ids[key] for key in keys))
-                    if not any(hit.message for hit in hits):
-                        truths[state, name] = not hits
+            for number in range(_MIXED_STATES):
+                spec, parents = object.__new__(self._class), random.choices(states, k=2)
+                if number % 2:  # Give rare values the same chance as common ones.
+                    parents = [tuple(map(random.choice, columns)) for _ in parents]
+                for name, *texts in zip(names, *parents, strict=True):
+                    first, second = (self._objects[name, text] for text in texts)
+                    setattr(spec, name, _crossover(first, second, random))
+                state = tuple(self._values.from_python(getattr(spec, name)) for name in names)
+                for name, method in self._methods.items():
+                    with suppress(Exception):
+                        truths[state, name] = bool(getattr(spec, method)())
 
         with self._model.activate(), suppress(TimeLimitExceeded, MemoryLimitExceeded):
             Deadline.after(TIME_LIMIT_S).run_with_limits(evaluate_all)
         return truths
+
+
+def _crossover(first: object, second: object, random: Random) -> object:
+    """Return a value with parts of both, in which an occasional integer is off by one."""
+    first, second = random.sample((first, second), 2)
+    if type(first) is not type(second) or random.choice((True, False, False)):
+        return first
+    match first, second:
+        case int(number), _ if type(number) is int:
+            return number + random.choice((-1, 0, 0, 0, 0, 0, 0, 1))
+        case frozenset(left), frozenset(right):
+            return random.choice((left | right, left & right, left ^ right))
+        case tuple(left), tuple(right) if len(left) == len(right):
+            return tuple(_crossover(a, b, random) for a, b in zip(left, right, strict=True))
+        case Mapping() as left, Mapping() as right:
+            items = {key: _crossover(x, right.get(key, x), random) for key, x in left.items()}
+            return items if isinstance(left, dict) else Map(items)
+        case _ if is_dataclass(first) and not isinstance(first, type):
+            pairs = ((name, x, getattr(second, name)) for name, x in vars(first).items())
+            return replace(first, **{name: _crossover(a, b, random) for name, a, b in pairs})
+        case _:
+            return first

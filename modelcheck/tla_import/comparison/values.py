@@ -64,6 +64,9 @@ class Canonicaliser:
             case _:
                 return f"<{value!r}>"
 
+    def is_ambiguous(self, text: str) -> bool:
+        return len(self._nulls) > 1 and self.from_python(None) in text
+
     def from_tlc(self, text: str) -> str:
         """Return the canonical text; what TLC has not enumerated, such as `Nat`, stays as it is."""
         if text not in self._parsed:

@@ -9,7 +9,9 @@ from types import SimpleNamespace
 import pytest
 from support.oracles.tlc import PACKAGE, needs_tlc
 
+from modelcheck.commands.import_ import ImportRequest, import_model
 from modelcheck.lang import Map
+from modelcheck.limits import TimeLimitExceeded
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.tla_import.comparison import graph
@@ -246,3 +248,54 @@ def test_a_module_that_tlc_cannot_find_is_named(report):
 def test_a_spec_that_is_not_compiled_is_compared_too(report):
     text = report(("all(", 'f"{len(self.log) / 7:.1f}" != "" and any('))
     assert "Only TLC finds `Owned` false in the constructed" in text
+
+
+@runs_tlc
+def test_a_comparison_of_no_steps_is_no_agreement(report, monkeypatch):
+    def time_out(*_):
+        raise TimeLimitExceeded
+
+    monkeypatch.setattr("modelcheck.engines.python.spec_model.SpecModel.successors", time_out)
+    assert report().startswith("Only its initial states were compared with TLC.\n")
+
+
+RACE = r"""---- MODULE Race ----
+EXTENDS Naturals
+VARIABLE won
+Init == won = [p \in {"a", "b"} |-> 0]
+Next == \E p \in {"a", "b"} : won["a"] + won["b"] = 0 /\ won' = [won EXCEPT ![p] = 1]
+Mutex == \E p \in {"a", "b"} : won[p] # 1
+Typed == \A p \in {"a", "b"} : won[p] < 2
+====
+"""
+
+
+@runs_tlc
+@pytest.mark.parametrize(
+    ("config", "old", "new", "expected"),
+    [
+        ("", "", "", "It agrees with TLC on 3 states"),
+        ("CHECK_DEADLOCK FALSE", "return True", "return False", "Only Python reports a deadlock"),
+        ("INVARIANT Typed", "@invariant", "@final", "Only TLC reports a deadlock"),
+        ("INVARIANT Mutex", "!= 1", "!= 7", "Only TLC finds `Mutex` false in the constructed"),
+        ("INVARIANT Typed", "< 2", "<= 2", "Only TLC finds `Typed` false in the constructed"),
+    ],
+)
+def test_an_import_from_an_included_folder_is_compared(
+    tmp_path, monkeypatch, config, old, new, expected
+):
+    pytest.importorskip("tree_sitter_tlaplus")
+    monkeypatch.setenv("JAVA_TOOL_OPTIONS", "-XX:TieredStopAtLevel=1")
+    monkeypatch.chdir(tmp_path)
+    (folder := Path("my modules")).mkdir()
+    (folder / "Race.tla").write_text(RACE)
+    Path("M.tla").write_text("---- MODULE M ----\nEXTENDS Race\n====")
+    Path("M.cfg").write_text(f"INIT Init NEXT Next {config}")
+    jar = Path(PACKAGE.origin).with_name("tla2tools.jar")
+    imported = import_model(ImportRequest(Path("M.tla"), Path("M.cfg"), include=(folder,), jar=jar))
+    assert old in imported.code
+    code = imported.code.replace("\nclass M(", "\nfrom modelcheck import final\nclass M(")
+    Path("m.py").write_text(code.replace(old, new))
+    result = imported.compare(prepare_single_spec("m.py", ()))
+    assert result.agrees == (old == new)
+    assert expected in "\n".join([result.summary, *result.details])
