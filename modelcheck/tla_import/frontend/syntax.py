@@ -182,7 +182,7 @@ class _Converter:
                     for it in children
                 ]
             case "operator_definition" | "function_definition":
-                comment = self.definition_comment(node, children[-1])
+                comment, children[-1] = self.split_comment(node, children[-1])
             case "assumption":
                 kind = "theorem" if _source(node).startswith("AXIOM") else kind
                 comment = text.comment_above(span)
@@ -192,14 +192,20 @@ class _Converter:
                 pass
         return Syntax(kind, span, tuple(children), name, comment)
 
-    def definition_comment(self, node: tree_sitter.Node, body: Syntax) -> str:
+    def split_comment(self, node: tree_sitter.Node, body: Syntax) -> tuple[str, Syntax]:
+        """Return the comment on a definition, and its body without that comment."""
         text, span = self.text, self.span(node)
         sign = self.span(next(child for child in node.children if child.type == "def_eq"))
-        after = text.comment_beside(sign) or text.comment_below(sign)
-        bullets = body.children
-        if bullets and after == bullets[0].comment:
-            after = ""
-        return text.comment_above(span) or after or text.comment_beside(span)
+        above, after = text.comment_above(span), text.comment_beside(sign)
+        after = after or text.comment_below(sign)
+        first, *rest = body.children or (body,)
+        if after and first.comment.startswith(after):
+            # It describes only the first bullet if the definition or another bullet has its own.
+            if above or any(it.comment not in {"", text.comment_beside(it.span)} for it in rest):
+                return above, body
+            first = replace(first, comment=first.comment.removeprefix(after).strip())
+            body = replace(body, children=(first, *rest))
+        return f"{above}\n\n{after}".strip() or text.comment_beside(span), body
 
     def regroup(self, root: tree_sitter.Node, depth: int) -> Syntax:
         """Parse a chain of operators again, since the grammar has no precedence ranges."""

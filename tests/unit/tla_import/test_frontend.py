@@ -207,6 +207,22 @@ I == /\ N \* Beside.
     )
 
 
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("I ==\n (* All. *)\n /\\ a\n /\\ b", ["All.", "", ""]),
+        ("I ==\n (* All. *)\n /\\ a (* A. *)\n /\\ b (* B. *)", ["All.", "A.", "B."]),
+        ("I == (* All. *)\n /\\ a\n (* B. *)\n /\\ b", ["All.", "", "B."]),
+        ("I ==\n (* A. *)\n /\\ a\n (* B. *)\n /\\ b", ["", "A.", "B."]),
+        ("(* All. *)\nI ==\n (* A. *)\n /\\ a\n /\\ b", ["All.", "A.", ""]),
+        ("(* All. *)\nI ==\n (* More. *)\n a = b", ["All.\n\nMore.", "", ""]),
+    ],
+)
+def test_a_comment_after_the_sign_describes_the_definition_or_its_first_item(load, text, expected):
+    definition = load(text).invariants[0].target
+    assert [it.comment for it in (definition, *definition.value.args)] == expected
+
+
 def test_a_module_beside_the_spec_wins_unless_tlc_implements_it(load):
     modules = {"Functions": "Range(f) == 1", "Sequences": "Len(s) == 2", "IOUtils": "IOEnv == 3"}
     model = load("I == Range(a) = Len(a)", extends="Functions, Sequences", **modules)
