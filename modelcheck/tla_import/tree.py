@@ -23,7 +23,7 @@ Each call has its own copy of the operator's body, whose parameters are bound to
 | `except` | the function, the new value, the keys of one path | one binder: `@` |
 | `DOMAIN`, `:>`, `@@`, `Len`, `Append`, `Tail`, `SubSeq`, `concat` | the operands | |
 | `fold` | a sequence, the first value, the body | `binders`: accumulator, item |
-| `SetToSeq` | a set, to be listed in the order of CHOOSE | |
+| `SetToSeq`, `InAnyOrder` | a set, to be listed in the order of CHOOSE, or in any | |
 | `bit_and`, `bit_or`, `bit_xor`, `ToString` | the operands | |
 | `prime`, `UNCHANGED`, `ENABLED`, `always`, `eventually`, `leads_to` | the operands | |
 | `[A]_v`, `<<A>>_v`, `WF`, `SF` | the action, the subscript | |

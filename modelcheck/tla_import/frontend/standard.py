@@ -23,7 +23,7 @@ BUILT_IN: Final = {
     "TLC": r"\map_to/2/:> \compose/2/@@ Assert/2 Print/2 PrintT/1 TLCEval/1 ToString/1",
     "Bitwise": r"\amp/2/bit_and \vert/2/bit_or \powpow/2/bit_xor",
     "SequencesExt": "SetToSeq/1 FoldLeft/3/fold",
-    "Primitives": "Listed/1/SetToSeq Fold/3/fold",
+    "Primitives": "Listed/1/SetToSeq InAnyOrder/1 Fold/3/fold",
 }
 """Entries are `name/arity`, or `name/arity/op` if the node has another name."""
 

@@ -175,8 +175,10 @@ class Functions:
                 items, item = next(sequences), scope.bind(node.binders[0])
                 test = translator.body(node, scope, is_test=True)
                 return py.expr("tuple(_0 for _0 in _1 if _2)", item, items, test)
-            case "SetToSeq":
-                return py.call("tuple", translator.sets.listed(node.args[0], scope))
+            case "SetToSeq" | "InAnyOrder":
+                is_any_order = node.op == "InAnyOrder"
+                items = translator.sets.listed(node.args[0], scope, is_any_order=is_any_order)
+                return py.call("tuple", items)
             case _:
                 return None
 

@@ -242,7 +242,7 @@ class Inference:
                 self._flow(self._apply(inner, last), bound[0])
                 self._watch(inner, lambda shape: self._flow(args[1], *shape.slots(literal(last))))
                 return args[0]
-            case "SetToSeq":
+            case "SetToSeq" | "InAnyOrder":
                 return self._sequence(self._elements(args[0]))
             case "Len" | "Append" | "Tail" | "SubSeq" | "SelectSeq" | "concat" | "fold":
                 return self._infer_sequence(node, args, bound)

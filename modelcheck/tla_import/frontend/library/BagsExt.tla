@@ -1,11 +1,15 @@
 ---- MODULE BagsExt ----
 LOCAL INSTANCE Primitives
-LOCAL INSTANCE Naturals
+LOCAL INSTANCE Integers
 LOCAL INSTANCE Bags
 
-BagAdd(bag, x) == bag (+) SetToBag({x})
-BagRemove(bag, x) == bag (-) SetToBag({x})
+LOCAL Adjusted(bag, x, n, keys) == [y \in keys |-> CopiesIn(y, bag) + IF y = x THEN n ELSE 0]
+BagAdd(bag, x) == Adjusted(bag, x, 1, DOMAIN bag \cup {x})
+BagRemove(bag, x) == Adjusted(bag, x, -1, {y \in DOMAIN bag : y # x \/ bag[y] # 1})
 BagRemoveAll(bag, x) == [other \in DOMAIN bag \ {x} |-> bag[other]]
-SumBag(bag) == Fold(LAMBDA total, x : total + x * bag[x], 0, Listed(DOMAIN bag))
-ProductBag(bag) == Fold(LAMBDA total, x : total * x ^ bag[x], 1, Listed(DOMAIN bag))
+SumBag(bag) == CASE IsABag(bag) -> Fold(LAMBDA all, x : all + x * bag[x], 0, Listed(DOMAIN bag))
+ProductBag(bag) == CASE IsABag(bag) -> Fold(LAMBDA all, x : all * x ^ bag[x], 1, Listed(DOMAIN bag))
+FoldBag(op(_, _), base, bag) ==
+  LET repeat(first, x) == Fold(LAMBDA result, copy : op(result, x), first, Listed(1..bag[x]))
+  IN CASE IsABag(bag) -> Fold(repeat, base, Listed(DOMAIN bag))
 ====

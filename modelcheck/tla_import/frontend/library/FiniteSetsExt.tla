@@ -16,6 +16,6 @@ Quantify(S, test(_)) == Cardinality({x \in S : test(x)})
 kSubset(size, S) == {part \in SUBSET S : Cardinality(part) = size}
 Max(S) == CHOOSE x \in S : \A other \in S : x >= other
 Min(S) == CHOOSE x \in S : \A other \in S : x <= other
-Choices(sets) == Fold(LAMBDA all, S : {c \cup {x} : c \in all, x \in S}, {{}}, Listed(sets))
+Choices(sets) == Fold(LAMBDA all, S : {c \cup {x} : c \in all, x \in S}, {{}}, InAnyOrder(sets))
 ChooseUnique(S, test(_)) == CHOOSE x \in S : {y \in S : test(y)} = {x}
 ====

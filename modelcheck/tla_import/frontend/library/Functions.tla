@@ -9,8 +9,8 @@ RestrictValues(f, keep(_)) == Restrict(f, {key \in DOMAIN f : keep(f[key])})
 IsRestriction(f, g) == \A key \in DOMAIN f : key \in DOMAIN g /\ f[key] = g[key]
 Pointwise(f, g, op(_, _)) == [key \in DOMAIN f |-> op(f[key], g[key])]
 Inverse(f, S, T) == [y \in T |-> CHOOSE x \in S : y \notin Range(f) \/ f[x] = y]
-AntiFunction(f) == [y \in Range(f) |-> CHOOSE x \in DOMAIN f : f[x] = y]
 IsInjective(f) == \A i, j \in DOMAIN f : i = j \/ f[i] # f[j]
+AntiFunction(f) == CASE IsInjective(f) -> [y \in Range(f) |-> CHOOSE x \in DOMAIN f : f[x] = y]
 Injection(S, T) == {f \in [S -> T] : IsInjective(f)}
 Surjection(S, T) == {f \in [S -> T] : Range(f) = T}
 Bijection(S, T) == {f \in [S -> T] : IsInjective(f) /\ Range(f) = T}

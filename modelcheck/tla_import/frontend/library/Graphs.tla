@@ -1,6 +1,7 @@
 ---- MODULE Graphs ----
 LOCAL INSTANCE Primitives
 LOCAL INSTANCE Naturals
+LOCAL INSTANCE FiniteSets
 LOCAL INSTANCE Sequences
 LOCAL INSTANCE SequencesExt
 LOCAL INSTANCE Relation
@@ -15,12 +16,12 @@ Predecessors(G, b) == {a \in G.node : <<a, b>> \in G.edge}
 SimplePath(G) ==
   LET longer(p) == {Append(p, b) : b \in Successors(G, Last(p)) \ ToSet(p)}
   IN Fold(LAMBDA paths, step : paths \cup UNION {longer(p) : p \in paths},
-          {<<a>> : a \in G.node}, Listed(G.node))
+          {<<a>> : a \in G.node}, Listed(1..Cardinality(G.node)))
 ConnectionsIn(G) == ReflexiveTransitiveClosure([a, b \in G.node |-> <<a, b>> \in G.edge], G.node)
 AreConnectedIn(a, b, G) == a \in G.node /\ b \in G.node /\ ConnectionsIn(G)[a, b]
 IsStronglyConnected(G) == LET C == ConnectionsIn(G) IN \A a, b \in G.node : C[a, b]
 IsTreeWithRoot(G, root) ==
-  /\ IsDirectedGraph(G)
+  /\ IsDirectedGraph(G) /\ root \in G.node
   /\ \A <<a, b>> \in G.edge : a # root /\ Successors(G, a) = {b}
   /\ \A a \in G.node : AreConnectedIn(a, root, G)
 ====

@@ -10,7 +10,7 @@ IsTransitive(R, S) == ~\E a, b, c \in S : R[a, b] /\ R[b, c] /\ ~R[a, c]
 \* Warshall's algorithm.
 TransitiveClosure(R, S) ==
   Fold(LAMBDA C, via : [a, b \in S |-> C[a, b] \/ (C[a, via] /\ C[via, b])],
-       [a, b \in S |-> R[a, b]], Listed(S))
+       [a, b \in S |-> R[a, b]], InAnyOrder(S))
 ReflexiveTransitiveClosure(R, S) == TransitiveClosure([a, b \in S |-> a = b \/ R[a, b]], S)
 IsConnected(R, S) == LET C == ReflexiveTransitiveClosure(R, S) IN \A a, b \in S : C[a, b]
 ====

@@ -9,9 +9,12 @@ LOCAL INSTANCE FiniteSetsExt
 LOCAL INSTANCE TLC
 
 ToSet(s) == {s[i] : i \in DOMAIN s}
-SetToSortSeq(S, before(_, _)) == SortSeq(Listed(S), before)
-SetToSeqs(S) ==
-  Fold(LAMBDA all, step : UNION {{Append(s, x) : x \in S \ ToSet(s)} : s \in all}, {<<>>}, Listed(S))
+SetToSortSeq(S, before(_, _)) ==
+  LET s == SortSeq(InAnyOrder(S), before)
+      isTotal == \A j \in 1..Len(s) : \A i \in 1..j - 1 : before(s[i], s[j]) /\ ~before(s[j], s[i])
+  IN IF isTotal THEN s ELSE SortSeq(Listed(S), before)
+SetToSeqs(S) == Fold(LAMBDA all, step : UNION {{Append(s, x) : x \in S \ ToSet(s)} : s \in all},
+                     {<<>>}, Listed(1..Cardinality(S)))
 SetToAllKPermutations(S) == UNION {SetToSeqs(part) : part \in SUBSET S}
 TupleOf(S, n) == [1..n -> S]
 SeqOf(S, n) == UNION {[1..size -> S] : size \in 0..n}

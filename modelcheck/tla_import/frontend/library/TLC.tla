@@ -4,9 +4,11 @@ LOCAL INSTANCE Naturals
 LOCAL INSTANCE Sequences
 
 Permutations(S) == {f \in [S -> S] : {f[x] : x \in S} = S}
+\* Insertion sort from the right, as in TLC: that decides the result unless the order is total.
 SortSeq(s, before(_, _)) ==
   LET insert(sorted, new) ==
-        Append(SelectSeq(sorted, LAMBDA x : ~before(new, x)), new)
-          \o SelectSeq(sorted, LAMBDA x : before(new, x))
+        LET n == Len(sorted)
+            passed == CHOOSE k \in 0..n : k = n \/ ~before(new, sorted[n - k])
+        IN Append(SubSeq(sorted, 1, n - passed), new) \o SubSeq(sorted, n - passed + 1, n)
   IN Fold(insert, <<>>, s)
 ====
