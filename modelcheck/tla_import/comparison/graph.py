@@ -4,15 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field, is_dataclass, replace
+from dataclasses import dataclass, field, fields, is_dataclass, replace
 from random import Random
-from typing import Final, TypeAlias
+from typing import Any, Final, TypeAlias
 
 from modelcheck.engines.model import StepError
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.spec_model import spec_model
-from modelcheck.lang import Map
 from modelcheck.limits import Deadline, MemoryLimitExceeded, TimeLimitExceeded
 from modelcheck.tla_import.comparison.values import Canonicaliser
 from modelcheck.tla_import.tree import Translation
@@ -143,23 +142,19 @@ class SpecSearch:
         return truths
 
 
-def _crossover(first: object, second: object, random: Random) -> object:
+def _crossover(first: Any, second: Any, random: Random) -> object:  # noqa: ANN401  # any value
     """Return a value with parts of both, in which an occasional integer is off by one."""
     first, second = random.sample((first, second), 2)
-    if type(first) is not type(second) or random.choice((True, False, False)):
+    class_ = type(first)
+    if class_ is not type(second) or random.choice((True, False, False)):
         return first
-    match first, second:
-        case int(number), _ if type(number) is int:
-            return number + random.choice((-1, 0, 0, 0, 0, 0, 0, 1))
-        case frozenset(left), frozenset(right):
-            return random.choice((left | right, left & right, left ^ right))
-        case tuple(left), tuple(right) if len(left) == len(right):
-            return tuple(_crossover(a, b, random) for a, b in zip(left, right, strict=True))
-        case Mapping() as left, Mapping() as right:
-            items = {key: _crossover(x, right.get(key, x), random) for key, x in left.items()}
-            return items if isinstance(left, dict) else Map(items)
-        case _ if is_dataclass(first) and not isinstance(first, type):
-            pairs = ((name, x, getattr(second, name)) for name, x in vars(first).items())
-            return replace(first, **{name: _crossover(a, b, random) for name, a, b in pairs})
-        case _:
-            return first
+    if class_ is frozenset:
+        return random.choice((first | second, first & second, first ^ second))
+    if issubclass(class_, tuple) and len(first) == len(second):
+        return tuple(_crossover(a, b, random) for a, b in zip(first, second, strict=True))
+    if issubclass(class_, Mapping):
+        return type(first)({k: _crossover(x, second.get(k, x), random) for k, x in first.items()})
+    if is_dataclass(class_):
+        pairs = ((x.name, getattr(first, x.name), getattr(second, x.name)) for x in fields(first))
+        return replace(first, **{name: _crossover(a, b, random) for name, a, b in pairs})
+    return first + random.choice((-1, 0, 0, 0, 0, 0, 0, 1)) if class_ is int else first

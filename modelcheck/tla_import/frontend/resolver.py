@@ -8,14 +8,8 @@ from typing import Final
 
 from modelcheck.source.span import Span
 from modelcheck.tla_import.errors import refuse, reject_config, reject_module
-from modelcheck.tla_import.frontend.scopes import (
-    Modules,
-    Scope,
-    Symbol,
-    definitions,
-    is_library,
-    substitute,
-)
+from modelcheck.tla_import.frontend import scopes
+from modelcheck.tla_import.frontend.scopes import Modules, Scope, Symbol, definitions, substitute
 from modelcheck.tla_import.frontend.syntax import MAX_DEPTH, Syntax
 from modelcheck.tla_import.tree import Binding, Node
 
@@ -94,7 +88,7 @@ class Resolver:
                 return Node(op, span, self._all(children[1::2], scope), fields=fields)
             case "case" if len(children) <= MAX_DEPTH:
                 message = "no arm of the CASE applies"
-                if is_library(span):  # There, CASE states a precondition.
+                if scopes.is_library(span):  # There, CASE states a precondition.
                     message = f"an operator of {scope.module.text} is undefined for its arguments"
                 node = Node("fail", span, value=message)
                 for arm in reversed(children):
