@@ -274,6 +274,7 @@ class Declarations:
         if py.is_literal(test, False):
             return py.expr("fail(_0)", f"expected a value of kind {what}")
         helper = self._output.declare(f"as_{what}", "global")
+        self._output.local_names.add("value")
         check = py.stmt("assert _0, _1", test, f"expected a value of kind {what}")
         helper.body = [function_def(helper, ["value"], [check, py.stmt("return value")])]
         helper.signatures = [[type_, frozenset(x for x in type_ if self.class_of(x) in classes)]]

@@ -9,7 +9,7 @@ from typing import Final
 
 from modelcheck.tla_import.errors import refuse
 from modelcheck.tla_import.translation import syntax as py
-from modelcheck.tla_import.translation.analyses import definition, is_constant, unfolded
+from modelcheck.tla_import.translation.analyses import definition, is_constant, literal, unfolded
 from modelcheck.tla_import.translation.declarations import Declarations
 from modelcheck.tla_import.translation.functions import Functions
 from modelcheck.tla_import.translation.helpers import Helpers
@@ -106,7 +106,9 @@ class Translator:
         if node.op in _LEAST_RIGHT_OPERAND:
             bound, right = _LEAST_RIGHT_OPERAND[node.op], unfolded(node.args[1])
             is_valid = isinstance(right.value, int) and right.value >= bound
-            if not is_valid and right.op not in {"Len", "Cardinality"}:
+            if node.op == "^" and not any(map(literal, node.args)):  # 0^0 is undefined
+                operands[1] = py.expr("at_least(1 if _0 == 0 else 0, _1)", *operands)
+            elif not is_valid and right.op not in {"Len", "Cardinality"}:
                 operands[1] = py.expr("at_least(_0, _1)", bound, operands[1])
         return py.expr(_ARITHMETIC[node.op], *operands)
 

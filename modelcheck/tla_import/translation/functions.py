@@ -271,23 +271,24 @@ class Functions:
     def _representations(self, type_: Type) -> set[str]:
         return {*map(self._translator.inference.representation, of_kind(type_, *FUNCTIONS))}
 
+    def is_element(self, node: Node, domain: Node) -> bool:
+        """Check that a value is evidently in a constant set that has no free names."""
+        if not is_constant(domain) or free_names(domain):
+            return False
+        bound, parts = unfolded(node).target, components(domain, "union")
+        source = self._translator.inference.domains.get(bound) if bound else None
+        if source and {*map(signature, components(source, "union"))} <= {*map(signature, parts)}:
+            return True
+        names, type_ = union(map(model_values, parts)), self._translator.type_of(node)
+        return all(x.kind == "model_value" and x.name in names for x in type_)
+
     def has_key(self, type_: Type, key: Node) -> bool:
         """Check that every value of the type is evidently a function with this key."""
-        bound = unfolded(key).target
-        source = self._translator.inference.domains.get(bound) if bound else None
-        keys = self._translator.type_of(key)
 
         def covers(shape: Shape) -> bool:
-            domain = shape.domain
-            if not domain or not is_constant(domain) or free_names(domain):
-                return literal(key) is not None and literal(key) in shape.parts
-            parts = components(domain, "union")
-            if source and {*map(signature, components(source, "union"))} <= {
-                *map(signature, parts)
-            }:
-                return True
-            names = union(map(model_values, parts))
-            return all(x.kind == "model_value" and x.name in names for x in keys)
+            if shape.domain:
+                return self.is_element(key, shape.domain)
+            return literal(key) is not None and literal(key) in shape.parts
 
         return bool(type_) and all(map(covers, type_))
 
@@ -352,6 +353,12 @@ class Functions:
         key, position = self.key(type_, node, scope), literal(node)
         if position and all(x.kind == "record" and position not in x.parts for x in type_):
             return function
+        lacking = {x for x in of_kind(type_, "record") if position not in x.parts}
+        if lacking and self._representations(type_) == {"record"}:  # EXCEPT leaves those unchanged
+            test = self._types.instance_test(function, type_, self._types.classes(lacking))
+            others = self._types.narrowed(function, type_, type_ - lacking, "record")
+            changed = self._changed_at(others, type_ - lacking, node, rest, scope)
+            return py.expr("_1 if _0 else _2", test, function, changed)
         earlier: dict[str, ast.expr] = {}
         name = self._types.attributes.get(str(position), "")
         match function:  # one `replace` serves for different fields

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable, Collection, Hashable, Mapping
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -164,8 +165,8 @@ class Helpers:
         """Make a helper of the statements that `build` makes for `node`, and return its call."""
         is_step = bool(primes(node)) or any(x.kind == "operator" for x in free_names(node))
         states = (scope.current, scope.next) if is_step else (SELF, None)
-        visible = () if is_global(name) else scope.locals
-        key = name, states[0].owner, bool(states[1]), frozenset(visible), tuple(arguments)
+        scope = replace(scope, locals={}) if is_global(name) else scope
+        key = name, states[0].owner, bool(states[1]), frozenset(scope.locals), tuple(arguments)
         if (
             key not in self._lifted
             or returns

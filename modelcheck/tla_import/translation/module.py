@@ -8,10 +8,12 @@ from dataclasses import replace
 from functools import partial
 from itertools import takewhile
 from pathlib import Path
+from typing import Final
 
 from modelcheck.tla_import.errors import refuse, skippable
 from modelcheck.tla_import.translation import syntax as py
 from modelcheck.tla_import.translation.analyses import (
+    children,
     components,
     definition,
     free_names,
@@ -19,6 +21,7 @@ from modelcheck.tla_import.translation.analyses import (
     is_symbolic,
     is_temporal,
     make,
+    memoised,
     primes,
     signature,
     unfolded,
@@ -40,6 +43,8 @@ from modelcheck.tla_import.translation.steps import (
 from modelcheck.tla_import.translation.temporal import Conjunct, check_subscript, conjuncts, formula
 from modelcheck.tla_import.tree import Binding, Model, Node, Translation
 
+_MAX_GAP: Final = 100
+
 
 def translate(model: Model, *, chooses_least: bool) -> Translation:
     """Return the Python spec.  Raises: `SpecError` for what has no faithful translation."""
@@ -48,6 +53,13 @@ def translate(model: Model, *, chooses_least: bool) -> Translation:
 
 def _named(node: Node, default: str) -> Binding:
     return node.target or Binding(default, "definition", node.span)
+
+
+@memoised
+def _may_be_sparse(node: Node) -> bool:
+    """Check for large integers outside a range: a claim's parameter runs through the gaps too."""
+    is_large = node.op == "^" or (isinstance(node.value, int) and abs(node.value) > _MAX_GAP)
+    return is_large or (node.op != ".." and any(map(_may_be_sparse, children(node))))
 
 
 class _SpecWriter:
@@ -177,7 +189,8 @@ class _SpecWriter:
     def _is_enumerable(self, step: Step) -> bool:
         """Check that a claim can take the elements of this set as a parameter."""
         type_ = element_type(self._translator.type_of(step.node))
-        return not free_names(step.node) and self._translator.types.is_enumerable(type_)
+        is_small = not free_names(step.node) and not _may_be_sparse(step.node)
+        return is_small and self._translator.types.is_enumerable(type_)
 
     def _constant(self, claim: Binding, value: ast.expr) -> ast.expr:
         constant = self._output.declare(f"{py.snake_case(claim.name)}_cases".upper(), "global")
@@ -317,14 +330,24 @@ class _SpecWriter:
                 given = {signature(x): y for x, y in pairs if signature(x) != signature(y)}
                 is_instance = len({signature(x) for x, _ in pairs}) == len(node.binders)
                 is_instance &= len(outer) == count and {*given} == {step.binder for step in outer}
-                if is_instance and all(
-                    map(is_constant, [*given.values(), *(x.node for x in outer)])
-                ):
+                if is_instance and all(self._is_argument(given[x.binder], x) for x in outer):
                     found[action] = [given[step.binder] for step in outer]
         return found
 
+    def _is_argument(self, node: Node, parameter: Step) -> bool:
+        """Check that an action's parameter takes this value, in the same representation.
+
+        Otherwise `happened` would miss steps, and fairness on fewer steps can assume more.
+        """
+        translator = self._translator
+        return (
+            is_constant(node)
+            and translator.functions.is_element(node, parameter.node)
+            and translator.type_of(node) <= element_type(translator.type_of(parameter.node))
+        )
+
     def _is_part_of_next(self, node: Node) -> bool:
-        if any(_is_same_operator(x, node) for action in self._actions for x, _ in action.callers):
+        if self._disjuncts(node):
             return True
         if body := definition(node):
             return self._is_part_of_next(body)

@@ -9,7 +9,7 @@ from functools import partial
 from typing import Final
 
 from modelcheck.tla_import.translation import syntax as py
-from modelcheck.tla_import.translation.analyses import is_constant, primes
+from modelcheck.tla_import.translation.analyses import free_names, is_constant, primes
 from modelcheck.tla_import.translation.output import Output
 from modelcheck.tla_import.tree import Binding
 
@@ -90,6 +90,9 @@ class Scope:
     def bind(self, binding: Binding, value: ast.expr | None = None) -> ast.expr:
         """Let a name stand for an expression, by default for a new local."""
         result = value or self.fresh(binding.name)
+        # Subtrees are shared, so a name can be bound again: the LETs that use it are then stale.
+        for name in [x for x in self.locals if x.value and binding in free_names(x.value)]:
+            del self.locals[name]
         self.locals[binding] = lambda: result
         return result
 

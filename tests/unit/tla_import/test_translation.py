@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
@@ -15,6 +17,7 @@ from modelcheck.semantics.results.verdict import Holds, Violated
 from modelcheck.source.diagnostic import ModelcheckError
 from modelcheck.tla_import.frontend.model import load_model
 from modelcheck.tla_import.translation.module import translate
+from tests.support.oracles.tlc import NoVerdictError, needs_tlc, run_tlc
 
 
 class Case(NamedTuple):
@@ -448,6 +451,60 @@ EVALUATION = {
         """,
         "refused",
     ),
+    "fair argument outside the domain of its disjunct": Case(
+        r"""Init == x = 0
+        A(i) == x < 2 /\ x' = IF i = 1 THEN 1 - x ELSE 2
+        Next == (\E i \in {2} : A(i)) \/ (x < 2 /\ A(1)) \/ UNCHANGED x
+        Spec == Init /\ [][Next]_x /\ WF_x(\E i \in 1..2 : A(i))
+        Live == <>(x = 2)
+        """,
+        "violated",
+    ),
+    "fair argument in another representation": Case(
+        r"""Init == x = 0
+        A(p) == x' = p[1]
+        Next == \E p \in {<<1>>, <<2>>} : A(p)
+        Spec == Init /\ [][Next]_x /\ WF_x(A([i \in {1} |-> 1]))
+        Live == <>(x = 1)
+        """,
+        3,
+    ),
+    "LET under a name that is bound again": Case(
+        r"""Init == x = 0
+        A == \E i \in 0..2 : LET j == i + 0 IN x' = j
+        B == x = 9 /\ x' = 9
+        Next == (A \/ B) /\ ENABLED (A /\ x' = 0)
+        """,
+        3,
+    ),
+    "LET of an action that is also a test": Case(
+        r"""Init == x = 0
+        A == LET j == 1 + 0 IN x' = j
+        B == x' = 0
+        Next == (A \/ B) /\ (A => x' < 2)
+        """,
+        2,
+    ),
+    "EXCEPT on a field that some records lack": Case(
+        r"""Init == x \in {[a |-> 1], [b |-> 1]}
+        Next == x' = [x EXCEPT !.a = 3 - @]
+        """,
+        3,
+    ),
+    "zero to the power of zero": Case(
+        r"""Init == x = 0
+        Inv == x ^ x = 1
+        """,
+        "error",
+    ),
+    "sort named like a generated parameter": Case(
+        r"""CONSTANT value
+        Init == x \in value \cup {1}
+        Inv == x \in value => [v \in value |-> TRUE][x]
+        """,
+        3,
+        "CONSTANT value = {a, b}",
+    ),
 }
 CASES = TRAPS | CONSTRUCTS | EVALUATION
 
@@ -501,3 +558,60 @@ def test_a_translated_module_has_the_expected_outcome(name: str, tmp_path: Path)
 def test_a_symmetry_set_becomes_a_symmetric_sort(tmp_path: Path) -> None:
     model = load_model(*write_model(CASES["symmetry"], tmp_path))
     assert "class S(Symmetric, size=2)" in translate(model, chooses_least=False).source
+
+
+def test_a_fair_action_with_an_argument_that_next_lacks_has_a_note(tmp_path: Path) -> None:
+    text = r"""Init == x = 0
+        A(i) == x' = i
+        Next == \E i \in 0..1 : A(i)
+        Spec == Init /\ [][Next]_x /\ \A i \in 0..LAST : WF_x(A(i))
+        """
+    for last, notes in (("1", 0), ("2", 1)):
+        model = load_model(*write_model(Case(text.replace("LAST", last), 2), tmp_path))
+        assert len(translate(model, chooses_least=False).notes) == notes
+
+
+def test_a_claim_over_sparse_integers_does_not_range_over_the_gaps(tmp_path: Path) -> None:
+    case = Case("Init == x = 0\n" + r"Live == \A i \in {0, 1000000} : <>(x = i)", "violated")
+    model = load_model(*write_model(case, tmp_path))
+    assert "case in range(len(" in translate(model, chooses_least=False).source
+    assert outcome(case, tmp_path) == case.expected
+
+
+TLC_DIFFERENCES = {
+    "ChooseOrder": "violated",  # TLC chooses by its internal order
+    "FairOutsideNext": 1,  # TLC counts steps outside Next as enabled
+    "symmetry": 3,  # TLC reduces by symmetry
+    "unused constant that raises": 1,  # TLC does not need the value
+}
+TLC_SAMPLE = (
+    *TLC_DIFFERENCES,
+    "FairSubAction",
+    "action constraint without primes",
+    "invariant beyond a constraint",
+    "error before a guard",
+    "fair argument outside the domain of its disjunct",
+    "LET under a name that is bound again",
+    "EXCEPT on a field that some records lack",
+    "zero to the power of zero",
+)
+"""A run of TLC takes two seconds.  Any case that is not refused can be listed."""
+
+
+def tlc_outcome(case: Case, folder: Path) -> int | str | None:
+    entries = case.config.replace("CHECK_DEADLOCK FALSE", "")
+    module, config = write_model(case._replace(config=entries), folder)
+    with suppress(NoVerdictError):
+        result = run_tlc(folder, module.stem, config.name, may_end=entries != case.config)
+        if result.verdict is Holds:
+            return result.distinct
+    log = (folder / f"{config.name}.out").read_text()
+    assert "Computing initial states" in log, log
+    return "violated" if re.search(r"(is|were) violated|Deadlock reached", log) else "error"
+
+
+@needs_tlc
+@pytest.mark.thorough
+@pytest.mark.parametrize("name", TLC_SAMPLE)
+def test_tlc_confirms_the_expected_outcome(name: str, tmp_path: Path) -> None:
+    assert tlc_outcome(CASES[name], tmp_path) == TLC_DIFFERENCES.get(name, CASES[name].expected)
