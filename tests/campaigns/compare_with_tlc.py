@@ -85,6 +85,7 @@ def compare_library_specs(names: list[str], workers: int) -> int:
     ]
     rows: list[ComparisonRow] = []
     tally = Counter(different=0)
+    output = sys.stdout  # a worker redirects `sys.stdout` while it runs a spec
     with ThreadPoolExecutor(workers) as pool:
         futures = {
             pool.submit(_compare_in_temp_folder, *each): _qualified_name(*each) for each in chosen
@@ -93,7 +94,7 @@ def compare_library_specs(names: list[str], workers: int) -> int:
             try:
                 row = done.result()
             except Exception as error:  # noqa: BLE001  # report it and continue with the others
-                sys.stdout.write(f"{futures[done]}: {type(error).__name__}: {error}\n")
+                output.write(f"{futures[done]}: {type(error).__name__}: {error}\n")
                 tally["different"] += 1
                 continue
             counts = {"states": row.distinct, "claims": row.claims, "violated": len(row.violated)}
@@ -101,8 +102,8 @@ def compare_library_specs(names: list[str], workers: int) -> int:
             rows.append(row)
             tally.update(counts, specs=1, different=int(bool(row.differences)))
             for each in row.differences:
-                sys.stdout.write(f"{row.spec}: {each}\n")
-            sys.stdout.flush()
+                output.write(f"{row.spec}: {each}\n")
+            output.flush()
     _write_table(rows)
     _write_tally("library", tally)
     return 1 if tally["different"] else 0
