@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Final
 
 SHAPES: Final = ("broadcast", "late-swap", "multicast", "consensus")
+VIOLATED: Final = 12
 
 
 def write_log(path: Path, shape: str, process: int, processes: int, events: int) -> None:
@@ -54,20 +55,24 @@ def measure(shape: str, processes: int, events: int) -> None:
             _, status, usage = os.wait4(child.pid, 0)
     seconds, peak_mb = usage.ru_utime + usage.ru_stime, usage.ru_maxrss // 1024
     code = os.waitstatus_to_exitcode(status)
-    print(f"| {shape} | {processes:,} | {events:,} | {code} | {seconds:.1f} | {peak_mb:,} |")
+    if code != (VIOLATED if shape == "late-swap" else 0):
+        sys.exit(f"{shape}, {events} events: unexpected exit code {code}")
+    print(f"| {shape} | {processes:,} | {events:,} | {seconds:.1f} | {peak_mb:,} |")
 
 
 def main() -> None:
-    """Print a table for each shape and length."""
+    """Print a table that varies, for each shape, the length and then the number of processes."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("events", nargs="*", type=int, default=[100_000, 1_000_000])
-    parser.add_argument("--processes", type=int, default=10)
+    parser.add_argument("--processes", type=int, nargs="+", default=[10, 100])
     parser.add_argument("--shape", choices=SHAPES, action="append")
     arguments = parser.parse_args()
-    print("| log | processes | events | exit code | seconds | MB |\n|---|---|---|---|---|---|")
+    print("| log | processes | events | CPU s | MiB |\n|---|---|---|---|---|")
     for shape in arguments.shape or SHAPES:
         for events in arguments.events:
-            measure(shape, arguments.processes, events)
+            measure(shape, arguments.processes[0], events)
+        for processes in arguments.processes[1:]:
+            measure(shape, processes, arguments.events[0])
 
 
 if __name__ == "__main__":

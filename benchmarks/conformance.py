@@ -13,6 +13,7 @@ from typing import Final
 ROOT: Final = Path(__file__).parent.parent
 EXAMPLE: Final = ROOT / "examples" / "isis"
 BUGS: Final = ("stale-counter", "no-tie-break", "single-delivery")
+VERDICTS: Final = {0: "conforms", 12: "differs"}
 
 
 def measure(members: int, events: int, bug: str | None = None) -> None:
@@ -33,7 +34,10 @@ def measure(members: int, events: int, bug: str | None = None) -> None:
             _, status, usage = os.wait4(process.pid, 0)
     seconds, peak_mb = usage.ru_utime + usage.ru_stime, usage.ru_maxrss // 1024
     code = os.waitstatus_to_exitcode(status)
-    print(f"| {bug or 'none'} | {members} | {lines:,} | {code} | {seconds:.2f} | {peak_mb:,} |")
+    if code not in VERDICTS or (code and not bug):  # A bug need not show in every run.
+        sys.exit(f"{bug or 'no bug'}, {events} events: unexpected exit code {code}")
+    verdict = VERDICTS[code]
+    print(f"| {bug or 'none'} | {members} | {lines:,} | {verdict} | {seconds:.2f} | {peak_mb:,} |")
 
 
 def main() -> None:
@@ -41,7 +45,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("events", nargs="*", type=int, default=[10_000, 100_000, 1_000_000])
     lengths = parser.parse_args().events
-    print("| bug | processes | events | exit code | seconds | MB |\n|---|---|---|---|---|---|")
+    print("| bug | processes | events | verdict | CPU s | MiB |\n|---|---|---|---|---|---|")
     for events in lengths:
         measure(3, events)
     for bug in BUGS:

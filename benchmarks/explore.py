@@ -4,8 +4,7 @@
 
 Takes the steps of the longest of some seeded random walks, one request each, as the page does.  The
 time is from sending the request to having read the answer.  Each walk is repeated on a new server
-and each step counts with its minimum, because other load can only add time.  The exit code is 1 if
-a step takes longer than the target.
+and each step counts with its minimum, because other load can only add time.
 """
 
 from __future__ import annotations
@@ -29,7 +28,6 @@ from modelcheck.explorer.stepper import load_stepper
 from modelcheck.manifests.discovery import discover
 
 SPECS: Final = Path(__file__).parents[1] / "specs"
-TARGET_MS: Final = 100
 WALKS: Final = 10
 
 
@@ -41,15 +39,13 @@ def main(arguments: Sequence[str]) -> int:
     parser.add_argument("--turns", type=int, default=3, help="repetitions of each walk")
     options = parser.parse_args(arguments)
     print("| spec | steps | median | slowest |\n|---|--:|--:|--:|")
-    slowest = 0.0
     for path in options.specs or discover(SPECS).specs:
         keys = longest_walk(path, options.depth)
         turns = [time_steps_ms(path, keys) for _ in range(options.turns)]
         times = [min(each) for each in zip(*turns, strict=True)]
-        slowest = max(slowest, *times)
         row = f"`{path.stem}` | {len(times)} | {median(times):.0f} ms | {max(times):.0f} ms"
         print(f"| {row} |", flush=True)
-    return int(slowest > TARGET_MS)
+    return 0
 
 
 def longest_walk(path: Path, depth: int) -> tuple[str, ...]:

@@ -19,6 +19,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
+from comparison.markdown import format_table
+
 COLUMNS = ("module", "config", "result", "distinct")
 RESULTS = {
     0: "success",
@@ -95,6 +97,7 @@ def main() -> int:
     parser.add_argument("table", type=Path, metavar="MODELS.tsv")
     parser.add_argument("root", type=Path, metavar="ROOT")
     parser.add_argument("--only", default="", metavar="REGEX", help="select models by their paths")
+    parser.add_argument("--first", type=int, metavar="N", help="only so many models")
     parser.add_argument("--jobs", type=int, default=1, metavar="N")
     parser.add_argument("--time", type=float, default=60, metavar="S", help="limit for each check")
     parser.add_argument("--keep", type=Path, metavar="DIR", help="write the specs to this folder")
@@ -102,6 +105,10 @@ def main() -> int:
     text = args.table.read_text("utf-8").removeprefix("\t".join(COLUMNS))  # an optional header
     table = csv.DictReader(text.splitlines(), COLUMNS, delimiter="\t", restval="")
     rows = [row for row in table if re.search(args.only, f"{row['module']} {row['config']}")]
+    rows = rows[: args.first]
+    for row in rows:
+        if not (args.root / row["module"]).is_file():
+            parser.error(f"{args.root} has no {row['module']}")
 
     def measure(row: dict[str, str]) -> Outcome:
         config, start = Path(row["config"]), time.monotonic()
@@ -111,7 +118,7 @@ def main() -> int:
         if "--choose least" in outcome.detail:
             outcome, name = run_model(*task, "--choose=least"), f"{name} (least)"
         seconds, detail = time.monotonic() - start, " ".join(outcome.detail.split())
-        print(f"{outcome.status:9} {outcome.tier:8} {seconds:5.1f} s  {name}: {detail}", flush=True)
+        print(f"{outcome.status:9} {outcome.tier:8} {seconds:5.1f} s  {name}: {detail}", file=sys.stderr)
         return outcome
 
     with TemporaryDirectory() as folder, ThreadPoolExecutor(args.jobs) as pool:
@@ -119,7 +126,14 @@ def main() -> int:
     counts = Counter(outcome.status for outcome in outcomes)
     compiled = sum((status, tier) == ("agrees", "compiled") for status, _, tier in outcomes)
     totals = ", ".join(f"{status} {counts[status]}" for status in STATUSES)
-    print(f"{len(rows)} models: {totals}; {compiled} agree and compile")
+    print(f"**{len(rows)} models: {totals}; {compiled} agree and compile.**")
+    others = [
+        (Path(row["config"]).stem, status, " ".join(detail.replace("|", r"\|").split()))
+        for row, (status, detail, _) in zip(rows, outcomes, strict=True)
+        if status != "agrees"
+    ]
+    if others:
+        print(f"\n{format_table(('model', 'result', 'detail'), others)}")
     return int(counts["DIFFERENT"] > 0)
 
 

@@ -1,7 +1,7 @@
-"""Benchmark `mc prove --for-all --find`, and print the table of reports/proofs.md row by row.
+"""Benchmark `mc prove --for-all --find`, and print a table row by row.
 
 Each protocol is written in two styles: inference is tuned on A, and B is held out.  The exit code
-is 1 if a certificate fails its recheck or a broken variant is proved.
+is 1 if a spec is refuted or refused, a certificate fails its recheck or a broken variant is proved.
 """
 
 from __future__ import annotations
@@ -21,35 +21,35 @@ from typing import Any, Final, NamedTuple
 from modelcheck.runner.spec_loading import Target, load_target, prepare_spec
 
 ROOT: Final = Path(__file__).resolve().parents[1]
+INCONCLUSIVE: Final = 20
 GRACE_S: Final = 300
 """How long a command may outlast `--time`, which does not limit loading or the cross-check."""
 HEADER: Final = (
     "| protocol | style | lemmas given | lemmas inferred "
-    "| CPU s | target | recheck | variant not proved |\n"
+    "| CPU s | verdict | recheck | variant not proved |\n"
     "|---|---|---|---|---|---|---|---|"
 )
 
 
 @dataclass(frozen=True)
 class Benchmark:
-    """A spec, what to prove for every size, and its target in CPU seconds."""
+    """A spec, and what to prove for every size."""
 
     protocol: str
     style: str
     file: str
     class_name: str
     for_all: str
-    target_s: int
     claims: tuple[str, ...] = ()
     """The claims to prove, if not all."""
 
 
 def _both_styles(
-    protocol: str, class_name: str, target_s: int, *files_and_sorts: tuple[str, str]
+    protocol: str, class_name: str, *files_and_sorts: tuple[str, str]
 ) -> list[Benchmark]:
     folder = "benchmarks/specs/inference"
     return [
-        Benchmark(protocol, style, f"{folder}/{stem}.py", class_name, for_all, target_s)
+        Benchmark(protocol, style, f"{folder}/{stem}.py", class_name, for_all)
         for style, (stem, for_all) in zip("AB", files_and_sorts, strict=True)
     ]
 
@@ -61,31 +61,31 @@ _BROADCASTS: Final = (
 _LOCKS: Final = (("relational", "Node"), ("held_out_locks", "Client"))
 # fmt: off
 BENCHMARKS: Final = (
-    Benchmark("ISIS", "A", "specs/all_n/isis_priorities.py", "IsisPriorities", "Node,Msg", 15,
+    Benchmark("ISIS", "A", "specs/all_n/isis_priorities.py", "IsisPriorities", "Node,Msg",
               ("history.total_order", "history.no_duplication")),
     Benchmark("ISIS", "B", "benchmarks/specs/inference/held_out_isis.py", "Isis",
-              "Process,Message", 15),
+              "Process,Message"),
     Benchmark("Byzantine echo", "A", "specs/all_n/echo_broadcast.py", "EchoBroadcast",
-              "Node,Value,F", 15, ("history.consistency",)),
+              "Node,Value,F", ("history.consistency",)),
     Benchmark("Byzantine echo", "B", "benchmarks/specs/inference/held_out_echo.py", "EchoBroadcast",
-              "Process,Value,F", 15),
-    *_both_styles("FIFO broadcast", "FifoBroadcast", 60, *_BROADCASTS),
-    *_both_styles("vector-clock causal broadcast", "CausalBroadcast", 60, *_BROADCASTS),
-    *_both_styles("sequencer broadcast", "SequencerBroadcast", 60, *_BROADCASTS),
-    *_both_styles("lock server", "LockServer", 30, *_LOCKS),
-    *_both_styles("sharded key-value store", "ShardedStore", 30,
+              "Process,Value,F"),
+    *_both_styles("FIFO broadcast", "FifoBroadcast", *_BROADCASTS),
+    *_both_styles("vector-clock causal broadcast", "CausalBroadcast", *_BROADCASTS),
+    *_both_styles("sequencer broadcast", "SequencerBroadcast", *_BROADCASTS),
+    *_both_styles("lock server", "LockServer", *_LOCKS),
+    *_both_styles("sharded key-value store", "ShardedStore",
                   ("relational", "Node,Key,Value"), ("held_out_services", "Node,Key,Value")),
-    *_both_styles("client-server", "ClientServer", 30,
+    *_both_styles("client-server", "ClientServer",
                   ("relational", "Node,Request,Response"), ("held_out_services", "Node,Key,Value")),
-    *_both_styles("two-phase commit", "TwoPhaseCommit", 30,
+    *_both_styles("two-phase commit", "TwoPhaseCommit",
                   ("relational", "Node"), ("held_out_agreement", "Node")),
-    *_both_styles("learning switch", "LearningSwitch", 30,
+    *_both_styles("learning switch", "LearningSwitch",
                   ("relational", "Node"), ("held_out_services", "Switch")),
-    *_both_styles("decentralised lock", "DecentralisedLock", 30, *_LOCKS),
-    *_both_styles("toy consensus", "ToyConsensus", 60,
+    *_both_styles("decentralised lock", "DecentralisedLock", *_LOCKS),
+    *_both_styles("toy consensus", "ToyConsensus",
                   ("relational", "Node,Value"), ("held_out_agreement", "Node,Value")),
-    *_both_styles("ticket lock", "TicketLock", 60, *_LOCKS),
-    *_both_styles("ring election", "RingElection", 60,
+    *_both_styles("ticket lock", "TicketLock", *_LOCKS),
+    *_both_styles("ring election", "RingElection",
                   ("relational", "Station,Identity"), ("held_out_agreement", "Station")),
 )
 # fmt: on
@@ -173,7 +173,7 @@ def judge_variant(run: Run, breaks: tuple[str, ...]) -> tuple[str, bool]:
 
 
 def measure_row(benchmark: Benchmark, limit_s: float, *, with_variant: bool) -> tuple[str, bool]:
-    """Return the benchmark's row, and whether its certificate and its variant behaved."""
+    """Return the benchmark's row, and whether its proof, certificate and variant behaved."""
     contents = read_contents(benchmark)
     inferred, recheck, is_sound = "-", "-", True
     with tempfile.TemporaryDirectory() as folder:
@@ -185,9 +185,10 @@ def measure_row(benchmark: Benchmark, limit_s: float, *, with_variant: bool) -> 
             inferred = str(len(proof.report.get("found_lemmas", ())))
             is_sound = run_prove(["--recheck", certificate], limit_s).exit_code == 0
             recheck = "passes" if is_sound else "**fails**"
-            outcome = "met" if proof.cpu_s <= benchmark.target_s else "**missed**"
+            outcome = "proved"
         else:
             outcome = f"**{proof.failure}**"
+            is_sound = proof.exit_code in {None, INCONCLUSIVE}
     variant = "-"
     if with_variant:
         broken = _find_proof(benchmark, contents.variant, contents.breaks, limit_s)
@@ -195,7 +196,7 @@ def measure_row(benchmark: Benchmark, limit_s: float, *, with_variant: bool) -> 
         is_sound = is_sound and is_rejected
     cells = (
         *(benchmark.protocol, benchmark.style, str(contents.lemma_count), inferred),
-        *(f"{proof.cpu_s:.1f}", f"{benchmark.target_s} s: {outcome}", recheck, variant),
+        *(f"{proof.cpu_s:.1f}", outcome, recheck, variant),
     )
     return f"| {' | '.join(cells)} |", is_sound
 

@@ -30,7 +30,7 @@ MODELS: Final = {
 def measure_row(name: str, options: argparse.Namespace, folder: Path) -> str:
     """Return the table row of one spec."""
     invariant, small = MODELS[name]
-    mc = (str(options.mc.absolute()),) if options.mc else (sys.executable, "-m", "modelcheck")
+    mc = (sys.executable, "-m", "modelcheck")
     check = (*mc, "check", f"{SPECS / name}.py", *(("-p", small) if options.small else ()))
     check += ("--workers=1", "--cross-check=off", "--report=json", "-o", "report.json")
     counts: set[int] = set()
@@ -60,7 +60,6 @@ def main() -> int:
     parser.add_argument("--small", action="store_true", help="smaller models")
     parser.add_argument("--turns", type=int, default=2, help="the repetitions of each check")
     parser.add_argument("--time", type=float, default=600, help="wall seconds for each command")
-    parser.add_argument("--mc", type=Path, help="the `mc` of another checkout")
     options = parser.parse_args()
     if not MODELS.keys() >= set(options.specs):
         parser.error(f"the specs are: {', '.join(MODELS)}")

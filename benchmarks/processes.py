@@ -48,12 +48,13 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--turns", type=int, default=3, help="the repetitions of each search")
     parser.add_argument("--engine", choices=("native", "python"), help="measure only this engine")
+    parser.add_argument("--only", default="", help="measure only the algorithms that contain this")
     arguments = parser.parse_args()
     tune_runtime()
     print("| algorithm | engine | states | process | hand-written | speed |")
     print("|---|---|---|---|---|---|")
     for name, engine, parameters in MODELS:
-        if arguments.engine not in {None, engine.value}:
+        if arguments.engine not in {None, engine.value} or arguments.only not in name:
             continue
         specs = [
             prepare_single_spec(f"{SPECS / name}.py::{cls}", tuple(parameters.items()))

@@ -1,18 +1,16 @@
-"""Generate the table of protocols in reports/protocols.md and, without times, in the manual.
+"""Time the proofs of the library, or generate the manual's table of protocols.
 
-python benchmarks/protocols.py --write          time new and changed proofs, and write the table
-python benchmarks/protocols.py --write --all    time every proof again
+python benchmarks/protocols.py [NAME ...]       print the CPU seconds of each proof, with loading
+python benchmarks/protocols.py --write [NAME ...]
 
-The manifests declare what is proved, and `mc gate` verifies it; this script times those proofs.
-For a spec whose manifest declares no proof, it runs lemma inference.  Times are CPU seconds and
-include loading the spec.
+The manifests declare what is proved, and `mc gate` verifies it.  For a spec whose manifest declares
+no proof, this script runs inference; with `--write`, only if the spec is new or named.
 """
 
 from __future__ import annotations
 
 import argparse
 import re
-import sys
 import time
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
@@ -34,7 +32,6 @@ from modelcheck.semantics.results.verdict import Holds, Limits
 
 ROOT: Final = Path(__file__).parents[1]
 PAGE: Final = ROOT / "docs" / "reference" / "protocols.md"
-REPORT: Final = ROOT / "reports" / "protocols.md"
 SPECS: Final = ROOT / "specs"
 GROUPS: Final = {
     "links, failure detection": ("perfect_links", "perfect_failure_detector"),
@@ -87,7 +84,7 @@ PARAMETERISED_GROUP: Final = "written for parameterised proofs"
 
 _HEADER: Final = "| topic | protocol | guarantee | states | proved |\n|---|---|---|---|---|\n"
 _ROW: Final = re.compile(r"\| \[`([\w/]+)`\]\([^)]*\) \|[^|]*\|[^|]*\| ([^|]*) \|\n")
-_TIMING: Final = re.compile(r"(^.* found, |^reachable set, )?[\d.]+ s$")
+_INFERRED: Final = re.compile(r"\d+ lemmas? found|reachable set|no|")
 _PROOF_TIMEOUT_S: Final = 600.0
 _INFERENCE_TIMEOUT_S: Final = 120.0
 
@@ -110,18 +107,6 @@ def specs_by_group() -> Iterator[tuple[str, str]]:
         yield PARAMETERISED_GROUP, name
 
 
-def reusable_timings(page: str) -> dict[str, str]:
-    """Return the timings in `page` of the proofs that have not changed since it was written."""
-    cells, timings = dict(_ROW.findall(page)), parse_timings(page)
-    reusable: dict[str, str] = {}
-    for _, name in specs_by_group():
-        path = SPECS / f"{name}.py"
-        proof = _describe_proofs(lower_main_spec(path), read_manifest(path))
-        if name in cells and cells[name] == f"{proof}{timings[name]}":
-            reusable[name] = timings[name]
-    return reusable
-
-
 def lower_main_spec(path: Path) -> Module:
     """Return the IR of the file's main spec."""
     file = load_spec_file(path, {})
@@ -129,9 +114,9 @@ def lower_main_spec(path: Path) -> Module:
 
 
 def format_table(
-    timings: Mapping[str, str], load: Callable[[Path], Module] = lower_main_spec
+    inferred: Mapping[str, str], load: Callable[[Path], Module] = lower_main_spec
 ) -> str:
-    """Return the table as Markdown; `timings` has the result of `time_proof` for each spec."""
+    """Return the table as Markdown; `inferred` has the cell of each spec without a declared proof."""
     text, previous_group = _HEADER, ""
     for group, name in specs_by_group():
         path = SPECS / f"{name}.py"
@@ -140,22 +125,22 @@ def format_table(
         states = expected.distinct if expected.orbits is None else expected.orbits
         cells = [
             "" if group == previous_group else group,
-            f"[`{name}`](../specs/{name}.py)",
+            f"[`{name}`](../../specs/{name}.py)",
             first_paragraph(module.doc),
             f"{states:,}",
-            f"{_describe_proofs(module, manifest)}{timings[name]}",
+            _describe_proofs(module, manifest) or inferred[name],
         ]
         text, previous_group = f"{text}| {' | '.join(cells)} |\n", group
     return text
 
 
 def _describe_proofs(module: Module, manifest: Manifest) -> str:
-    """Return the `proved` cell up to its timing, which is that of the default model's proof."""
+    """Return the `proved` cell of the manifest's proofs; empty if it declares none."""
     default = get_model(manifest, DEFAULT_MODEL).expected
     if not default.proved:
         return ""
     lemmas = sum(claim.lemma for claim in module.claims)
-    text = f"{lemmas} {'lemma' if lemmas == 1 else 'lemmas'}, "
+    text = f"{lemmas} {'lemma' if lemmas == 1 else 'lemmas'}"
     proved, total = _count_proved_claims(module, default)
     if proved < total:
         text = f"{proved} of {total} claims, {text}"
@@ -177,26 +162,25 @@ def _count_proved_claims(module: Module, expected: Expectation) -> tuple[int, in
     return sum(claim.name in expected.proved for claim in claims), len(claims)
 
 
-def parse_timings(page: str) -> dict[str, str]:
-    """Return, for each row of the table in `page`, the text that `time_proof` produced."""
-    return {
-        name: timing[0] if (timing := _TIMING.search(cell)) else cell
-        for name, cell in _ROW.findall(page)
-    }
+def parse_inferred(page: str) -> dict[str, str]:
+    """Return the `proved` cells of the table in `page` that are results of inference."""
+    return {name: cell for name, cell in _ROW.findall(page) if _INFERRED.fullmatch(cell)}
 
 
-def time_proof(name: str) -> str:
-    """Run the manifest's proof, or lemma inference if it has none, and format the time taken."""
-    path = SPECS / f"{name}.py"
-    expected = get_model(read_manifest(path), DEFAULT_MODEL).expected
-    start = time.process_time()
+def _default_expectation(name: str) -> Expectation:
+    return get_model(read_manifest(SPECS / f"{name}.py"), DEFAULT_MODEL).expected
+
+
+def prove(name: str) -> str:
+    """Run the proof of the default model, or inference if it declares none, and describe it."""
+    path, expected = SPECS / f"{name}.py", _default_expectation(name)
     if expected.proved:
         names, for_all = expected.proved, expected.for_all
         spec = prepare_single_spec(str(path), ())
         if {*names} - reprove(spec, names, _PROOF_TIMEOUT_S, for_all).proved:
             message = f"{name} is not proved, though its manifest says so"
             raise ValueError(message)
-        return f"{time.process_time() - start:.1f} s"
+        return f"for every {', '.join(for_all)}" if for_all else "from its lemmas"
     if name.endswith("_refinement"):  # its claims are those of the spec that it extends
         return ""
     (outcome,) = prove_all(
@@ -208,9 +192,9 @@ def time_proof(name: str) -> str:
     if not all(isinstance(each.verdict, Holds) for each in result.properties):
         return "no"
     if any(proof.reachable_set for proof in result.proofs):
-        return f"reachable set, {time.process_time() - start:.1f} s"
+        return "reachable set"
     lemmas = "1 lemma" if len(result.lemmas) == 1 else f"{len(result.lemmas)} lemmas"
-    return f"{lemmas} found, {time.process_time() - start:.1f} s"
+    return f"{lemmas} found"
 
 
 def replace_table(text: str, table: str) -> str:
@@ -219,30 +203,26 @@ def replace_table(text: str, table: str) -> str:
     return text[:start] + table + text[text.index("\n\n", start) + 1 :]
 
 
-def manual_table(table: str) -> str:
-    """Return the report's `table` as the manual has it: without times, and with its own links."""
-    return re.sub(r", [\d.]+ s \|", " |", table).replace("](../", "](../../")
-
-
 def main() -> None:
-    """Print the table, or write it."""
+    """Print the times, or write the table."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--write", action="store_true", help="write it into both pages")
-    parser.add_argument("--all", action="store_true", help="time every proof again")
+    parser.add_argument("names", nargs="*", metavar="NAME", help="such as all_n/bracha")
+    parser.add_argument("--write", action="store_true", help="update the manual's table")
     args = parser.parse_args()
-    before = REPORT.read_text(encoding="utf-8")
-    timings = {} if args.all else reusable_timings(before)
-    for _, name in specs_by_group():
-        if name not in timings:
-            timings[name] = time_proof(name)
-            sys.stderr.write(f"{name}: {timings[name]}\n")
-    text = format_table(timings)
+    names = [name for _, name in specs_by_group()]
     if args.write:
-        REPORT.write_text(replace_table(before, text), encoding="utf-8")
-        page = replace_table(PAGE.read_text(encoding="utf-8"), manual_table(text))
-        PAGE.write_text(page, encoding="utf-8")
-    else:
-        sys.stdout.write(text)
+        page = PAGE.read_text(encoding="utf-8")
+        inferred = parse_inferred(page)
+        for name in names:
+            if (name in args.names or name not in inferred) and not _default_expectation(name).proved:
+                inferred[name] = prove(name)
+        PAGE.write_text(replace_table(page, format_table(inferred)), encoding="utf-8")
+        return
+    print("| spec | proved | CPU s |\n|---|---|--:|")
+    for name in args.names or names:
+        start = time.process_time()
+        if proof := prove(name):
+            print(f"| `{name}` | {proof} | {time.process_time() - start:.1f} |", flush=True)
 
 
 if __name__ == "__main__":

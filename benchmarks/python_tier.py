@@ -1,7 +1,7 @@
-"""Compare the speed of the Python tier with that of another checkout, on protocols of the tests.
+"""Measure the speed of the Python tier on protocols of the tests.
 
 Each spec is scaled up, and gains an assumption that cannot be compiled.  The time is the processor
-time of the whole command.  Exits with 1 if the two reports differ in a count, verdict or trace.
+time of the whole command.
 """
 
 from __future__ import annotations
@@ -10,7 +10,6 @@ import argparse
 import json
 import re
 import resource
-import statistics
 import subprocess
 import sys
 import tempfile
@@ -45,7 +44,7 @@ SCALED: Final[dict[str, dict[str, str]]] = {
     "rough/swim": {"size=3": "size=4"},
     "rough/three_pc": {"size=2": "size=7"},
 }
-"""The replacements that give each spec more than 100,000 states."""
+"""The replacements that scale each spec up."""
 
 _UNCOMPILED: Final = """
     @assume
@@ -53,7 +52,7 @@ _UNCOMPILED: Final = """
         with memoryview(b""):
             return True
 """
-_COMPARED: Final = ("verdict", "engine", "distinct", "generated", "depth", "properties", "actions")
+
 
 
 def scaled_text(name: str) -> str:
@@ -69,48 +68,40 @@ def scaled_text(name: str) -> str:
     return text + _UNCOMPILED
 
 
-def measure(mc: Path, spec: Path, states: int) -> tuple[float, dict[str, Any]]:
-    """Return the processor seconds of one check, and the parts of its report that must not vary."""
-    command = [mc, "check", spec, "--keep-going", "--json", "--max-states", str(states)]
+def measure(spec: Path, states: int) -> tuple[float, dict[str, Any]]:
+    """Return the processor seconds of one check, and its report."""
+    command = [sys.executable, "-m", "modelcheck", "check", str(spec)]
+    command += ["--keep-going", "--json", "--max-states", str(states)]
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    process = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603  # the given `mc`
+    process = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603  # our own command
     after = resource.getrusage(resource.RUSAGE_CHILDREN)
     if "is not compiled" not in process.stderr:
-        sys.exit(f"{mc} did not check {spec.name} on the Python tier:\n{process.stderr}")
+        sys.exit(f"{spec.name} was not checked on the Python tier:\n{process.stderr}")
     report = json.loads(process.stdout)
+    if report["reason"] not in {None, "max-states", "constraint"}:
+        sys.exit(f"the check of {spec.name} stopped early: {report['reason']}")
     seconds = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
-    return seconds, {key: report[key] for key in _COMPARED}
+    return seconds, report
 
 
-def main() -> int:
-    """Print a table of the times and their ratios."""
+def main() -> None:
+    """Print a table of the times and rates."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("other", type=Path, help="the `mc` of the other checkout")
     parser.add_argument("specs", nargs="*", default=[*SCALED], help="the specs to run, by name")
     parser.add_argument("--states", type=int, default=100_000, help="the limit of each search")
     arguments = parser.parse_args()
-    own = Path(sys.executable).with_name("mc")
-    ratios: list[float] = []
-    are_identical = True
-    print("| spec | states | steps | other s | this s | ratio | results |\n" + "|---" * 7 + "|")
+    print("| spec | states | steps | CPU s | steps/s |\n|---" + "|--:" * 4 + "|")
     with tempfile.TemporaryDirectory() as folder:
         for name in arguments.specs:
             spec = Path(folder, f"{Path(name).name}.py")
             spec.write_text(scaled_text(name), encoding="utf-8")
-            other_s, expected = measure(arguments.other, spec, arguments.states)
-            own_s, report = measure(own, spec, arguments.states)
-            ratios.append(other_s / own_s)
-            differing = [key for key in _COMPARED if report[key] != expected[key]]
-            are_identical &= not differing
+            seconds, report = measure(spec, arguments.states)
             print(
                 f"| `{spec.stem}` | {report['distinct']:,} | {report['generated']:,} "
-                f"| {other_s:.1f} | {own_s:.1f} | {ratios[-1]:.2f} "
-                f"| {'OTHER ' + ', '.join(differing) if differing else 'identical'} |",
+                f"| {seconds:.1f} | {report['generated'] / seconds:,.0f} |",
                 flush=True,
             )
-    print(f"\nmedian ratio {statistics.median(ratios):.2f}, lowest {min(ratios):.2f}")
-    return 0 if are_identical else 1
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -1,4 +1,4 @@
-"""Describe the benchmark machine: hardware, software and load."""
+"""Describe the benchmark machine: hardware and software."""
 
 from __future__ import annotations
 
@@ -12,13 +12,11 @@ _GIB = 1 << 30
 
 
 def describe_machine() -> str:
-    """Return the core count, CPU, memory, OS, Python version and current load average."""
+    """Return the core count, CPU, memory, OS and Python version."""
     memory = psutil.virtual_memory().total / _GIB
-    load = os.getloadavg()[0]
     return (
         f"{os.cpu_count()} cores ({_cpu_model()}), {memory:.0f} GiB of memory,"
-        f" {platform.system()}, CPython {platform.python_version()};"
-        f" load before the first run: {load:.1f}"
+        f" {platform.system()}, CPython {platform.python_version()}"
     )
 
 

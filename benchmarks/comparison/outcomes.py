@@ -18,7 +18,7 @@ from comparison.outputs import SearchStatistics, UnreadableOutputError
 class Outcome:
     """One run of one checker on one row.
 
-    A failed run has a `fault` and no measurement; `stopped` is set if it reached its time limit.
+    A failed run has a `fault` and no measurement.
     """
 
     row: str
@@ -26,7 +26,6 @@ class Outcome:
     measurement: Measurement | None = None
     statistics: SearchStatistics | None = None
     fault: str | None = None
-    stopped: bool = False
 
 
 @dataclass(frozen=True)
@@ -46,9 +45,7 @@ def run_job(job: Job, limit_s: float) -> Outcome:
         try:
             measurement = measure(job.commands(folder), folder, limit_s)
             statistics = job.read(measurement.output)
-        except OutOfTimeError as error:
-            return Outcome(job.row, job.checker, fault=str(error), stopped=True)
-        except (CommandFailedError, UnreadableOutputError) as error:
+        except (CommandFailedError, OutOfTimeError, UnreadableOutputError) as error:
             return Outcome(job.row, job.checker, fault=str(error))
     if not statistics.agrees_with(job.counts):
         return Outcome(job.row, job.checker, fault=_format_count_mismatch(statistics, job.counts))

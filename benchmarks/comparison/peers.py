@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import importlib.util
+import re
 import shutil
+import subprocess
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
@@ -52,6 +54,7 @@ TLC: Final = "TLC"
 SPIN: Final = "SPIN"
 RUMUR: Final = "Rumur"
 C_BASELINE: Final = "C baseline"
+PEERS: Final = (TLC, SPIN, RUMUR)
 
 
 @dataclass(frozen=True)
@@ -90,6 +93,25 @@ def describe_missing_tools(tools: Tools) -> tuple[str, ...]:
         ("a C compiler for SPIN, Rumur and the baseline: `apt-get install gcc`", tools.cc),
     )
     return tuple(line for line, tool in lines if tool is None)
+
+
+def describe_peers(tools: Tools) -> str:
+    """Return a list of the peers' versions and command lines.  Requires: all are installed."""
+    tlc = _version(tools.java, "-cp", tools.jar, "tlc2.TLC")
+    return (
+        f"- TLC {tlc} on Java {_version(tools.java, '--version')}:"
+        f" `java {' '.join(TLC_FLAGS)} tlc2.TLC {' '.join(TLC_OPTIONS)}`\n"
+        f"- SPIN {_version(tools.spin, '-V')}: `cc {' '.join(SPIN_CFLAGS)}`,"
+        f" `pan -wBITS {SPIN_DEPTH}`; for the grid, `-DBFS`\n"
+        f"- Rumur {_version(tools.rumur, '--version')}:"
+        f" `rumur {' '.join(RUMUR_FLAGS)} --set-capacity BYTES`, `cc {' '.join(RUMUR_CFLAGS)}`\n"
+        f"- C baseline: `cc {' '.join(BASELINE_CFLAGS)}`"
+    )
+
+
+def _version(*command: object) -> str:
+    done = subprocess.run([*map(str, command)], capture_output=True, text=True, check=False)  # noqa: S603  # a peer
+    return re.findall(r"\b v?(\d[\d.]*)", done.stdout)[0]
 
 
 def peer_jobs(case: Case, tools: Tools) -> tuple[Job, ...]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
@@ -29,23 +28,13 @@ from comparison.models import (
 from comparison.peers import C_BASELINE, Tools, peer_jobs
 
 
-@dataclass(frozen=True)
-class Suite:
-    """Cases in running order, their total time limit, and the name of their file in `reports/`."""
-
-    cases: tuple[Case, ...]
-    limit_s: float
-    report: str
-
-
 START_UP: Final = two_phase_commit(3)
 """A model so small that modelcheck's memory on it is that of the process alone."""
 
 _BAG: Final = measured_case("bag", BAG, (3,), Counts(186_562, 574_321), uses_symmetry=False)
 _ISIS_ORBITS: Final = Counts(623_527, 2_960_957)
 
-FULL: Final = Suite(
-    cases=(
+FULL: Final = (
         measured_case(
             "raft", RAFT, (2, 1, 2, 1, 4), Counts(2_175_983, 18_756_213), uses_symmetry=False
         ),
@@ -65,14 +54,10 @@ FULL: Final = Suite(
         measured_case(
             "2pc-20", TWO_PHASE_ALONE, (20,), Counts(54_922, 1_454_413), uses_symmetry=True
         ),
-    ),
-    limit_s=20 * 60.0,
-    report="benchmarks.md",
 )
 """Raft and Multi-Paxos are sized so that TLC needs one to two and a half minutes on two cores."""
 
-LARGE: Final = Suite(
-    cases=(
+LARGE: Final = (
         measured_case(
             "raft-large", RAFT, (3, 1, 2, 2, 1), Counts(11_371_539, 64_099_540), uses_symmetry=False
         ),
@@ -83,14 +68,10 @@ LARGE: Final = Suite(
             Counts(17_345_609, 126_160_238),
             uses_symmetry=False,
         ),
-    ),
-    limit_s=90 * 60.0,
-    report="benchmarks_large.md",
 )
 """Models with over 10 million states, whose search outweighs the fixed cost."""
 
-QUICK: Final = Suite(
-    cases=(
+QUICK: Final = (
         measured_case("raft", RAFT, (2, 1, 2, 1, 1), Counts(1_727, 6_719), uses_symmetry=False),
         measured_case("raft", RAFT, (2, 1, 2, 1, 1), Counts(872, 3_388), uses_symmetry=True),
         measured_case(
@@ -100,14 +81,11 @@ QUICK: Final = Suite(
         _BAG,
         two_phase_commit(6),
         grid(4, 7),
-    ),
-    limit_s=5 * 60.0,
-    report="benchmarks_quick.md",
+        lock(3),
 )
 """Small models, to test the harness and the peers' installation."""
 
-LIVENESS: Final = Suite(
-    cases=(
+LIVENESS: Final = (
         measured_case("isis", PLAIN_ISIS, (3, 3), _ISIS_ORBITS, uses_symmetry=True),
         measured_case(
             "bracha-10", PLAIN_BRACHA, (10, 3, 3), Counts(8_112, 65_127), uses_symmetry=True
@@ -119,27 +97,23 @@ LIVENESS: Final = Suite(
         lock(8),
         LINKS,
         two_phase_commit_liveness(8),
-    ),
-    limit_s=15 * 60.0,
-    report="benchmarks_runs.md",
 )
 
 
 def schedule_jobs(
     cases: Sequence[Case], tools: Tools, cache: Path, repetitions: int
-) -> Iterator[tuple[int, Job]]:
-    """Yield each job with its repetition, counted from 0.
+) -> Iterator[Job]:
+    """Yield the jobs in running order: every job once, and then the repetitions.
 
-    Every job runs once before any is repeated, so that a time limit drops repetitions first. Only
-    modelcheck and the C baseline are repeated: the other checkers take minutes.
+    Only modelcheck and the C baseline are repeated: the other checkers take minutes.
 
     Requires: no other process uses the `cache` folder.
     """
     if any(case.system.c_baseline is not None for case in cases):
-        yield from ((0, job) for job in our_jobs(START_UP, cache))
+        yield from our_jobs(START_UP, cache)
     for repetition in range(repetitions):
         for case in cases:
-            yield from ((repetition, job) for job in our_jobs(case, cache))
+            yield from our_jobs(case, cache)
             for job in peer_jobs(case, tools):
                 if repetition == 0 or job.checker == C_BASELINE:
-                    yield repetition, job
+                    yield job

@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from tabulate import tabulate
-
 from comparison.jobs import (
     OURS,
     OURS_CACHED,
@@ -16,6 +14,7 @@ from comparison.jobs import (
     OURS_SAFETY_ONLY,
     WORKERS,
 )
+from comparison.markdown import format_table
 from comparison.models import Case
 from comparison.outcomes import (
     Outcome,
@@ -58,7 +57,7 @@ _NONE: Final = "-"
 def format_comparison_table(outcomes: Sequence[Outcome], case: Case) -> str:
     """Format the time and memory of each checker on one case; "" if none was measured."""
     rows = [row for checker in _CHECKERS if (row := _format_row(outcomes, case, checker))]
-    return tabulate(rows, _HEADERS, tablefmt="github", disable_numparse=True) if rows else ""
+    return format_table(_HEADERS, rows) if rows else ""
 
 
 def _format_row(outcomes: Sequence[Outcome], case: Case, checker: str) -> tuple[str, ...]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import shutil
 from collections.abc import Mapping
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
@@ -13,7 +14,6 @@ from comparison.measure import Command, CommandFailedError, measure
 from comparison.models import Counts
 
 from sharding.plan import MIB, UNKNOWN_COUNTS, Run
-from sharding.records import Record
 
 _TIME_LIMIT_S: Final = 3 * 3600
 _MIN_LIMIT_BYTES: Final = 192 * MIB
@@ -21,6 +21,33 @@ _MIN_LIMIT_BYTES: Final = 192 * MIB
 
 _ISOLATION: Final = ("unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh")
 """Runs a command in a new network namespace, which has only a loopback interface."""
+
+
+@dataclass(frozen=True)
+class Record:
+    """One finished run.
+
+    `search_s` includes compilation and the start of a cluster.  `peak_bytes` is the largest
+    resident set of `mc`'s own processes, and `None` if the states were on the nodes of a cluster.
+    """
+
+    title: str
+    options: str
+    cores: int
+    distinct: int
+    generated: int
+    depth: int
+    search_s: float
+    peak_bytes: int | None
+    disk_bytes: int
+    peak_disk_bytes: int
+    checkpoints: int
+    checkpoint_s: float
+
+    @property
+    def rate(self) -> float:
+        """Distinct states per second."""
+        return self.distinct / self.search_s
 
 
 def build_command(run: Run, options: tuple[str, ...]) -> Command:
@@ -34,7 +61,7 @@ def build_command(run: Run, options: tuple[str, ...]) -> Command:
     )
 
 
-def run_once(run: Run, earlier: Mapping[str, Record], folder: Path, machine: str) -> Record:
+def run_once(run: Run, earlier: Mapping[str, Record], folder: Path) -> Record:
     """Measure `run` in the empty `folder`.
 
     Raises: `CommandFailedError` if it fails, stops early or has the wrong counts; `OutOfTimeError`.
@@ -63,14 +90,12 @@ def run_once(run: Run, earlier: Mapping[str, Record], folder: Path, machine: str
     return Record(
         title=run.case.title,
         options=" ".join(options),
-        machine=machine,
         cores=run.workers * (run.nodes or 1),
         distinct=counts.distinct,
         generated=counts.generated,
         depth=report["depth"],
         search_s=report["seconds"]["explore"],
         peak_bytes=measured.peak_bytes if run.nodes is None else None,
-        limit_bytes=limit_bytes,
         disk_bytes=sharding.get("disk_bytes", 0),
         peak_disk_bytes=sharding.get("peak_disk_bytes", 0),
         checkpoints=sharding.get("checkpoints", 0),
@@ -82,7 +107,7 @@ def _memory_limit(run: Run, earlier: Mapping[str, Record]) -> int | None:
     if run.tenth_of is None:
         return run.memory_bytes
     baseline = earlier.get(run.tenth_of)
-    if baseline is None or baseline.title != run.case.title:
-        message = f"measure {run.tenth_of} first: it determines the memory limit"
+    if baseline is None:
+        message = f"select {run.tenth_of} too: it determines the memory limit"
         raise CommandFailedError(message)
     return max(_MIN_LIMIT_BYTES, (baseline.peak_bytes or 0) // 10 // MIB * MIB)

@@ -1,32 +1,22 @@
-"""The table of protocols, in the manual and in its report, matches the specs and their manifests.
+"""The manual's table of protocols matches the specs and their manifests.
 
-`python benchmarks/protocols.py --write` regenerates it.  Timings are not compared.
+`python benchmarks/protocols.py --write` regenerates it.  Inference is not run again.
 """
 
 from __future__ import annotations
 
 import pytest
-from protocols import (
-    PAGE,
-    REPORT,
-    format_table,
-    manual_table,
-    parse_timings,
-    replace_table,
-    time_proof,
-)
+from protocols import PAGE, format_table, parse_inferred, prove, replace_table
 from support.spec_library import lower_cached_spec, main_spec_name
 
 
 @pytest.mark.thorough
 def test_the_table_of_protocols_is_up_to_date() -> None:
-    text = REPORT.read_text(encoding="utf-8")
+    text = PAGE.read_text(encoding="utf-8")
     table = format_table(
-        parse_timings(text), lambda path: lower_cached_spec(path, main_spec_name(path)).module
+        parse_inferred(text), lambda path: lower_cached_spec(path, main_spec_name(path)).module
     )
     assert replace_table(text, table) == text, "python benchmarks/protocols.py --write"
-    page = PAGE.read_text(encoding="utf-8")
-    assert replace_table(page, manual_table(table)) == page
 
 
 def test_the_states_column_is_the_count_with_symmetry_reduction() -> None:
@@ -36,5 +26,5 @@ def test_the_states_column_is_the_count_with_symmetry_reduction() -> None:
 
 
 @pytest.mark.thorough
-def test_the_proof_of_a_manifest_can_be_timed() -> None:
-    assert time_proof("two_phase_commit").endswith(" s")
+def test_the_proof_of_a_manifest_can_be_run() -> None:
+    assert prove("two_phase_commit") == "for every ResourceManager"

@@ -57,8 +57,8 @@ from comparison.peers import (
     peer_jobs,
     restrict_config,
 )
-from comparison.plan import FULL, LARGE, LIVENESS, QUICK, START_UP, Suite, schedule_jobs
-from comparison.report import ReportMetadata, format_report
+from comparison.plan import FULL, LARGE, LIVENESS, QUICK, START_UP, schedule_jobs
+from comparison.report import format_report
 
 NO_TOOLS = Tools(java=None, jar=None, spin=None, rumur=None, cc=None)
 
@@ -182,15 +182,14 @@ def test_the_report_shows_what_was_measured_and_what_was_not() -> None:
         timed_outcome("other", TLC, 99.0),
         Outcome("grid-7x7", SPIN, fault="pan ended with exit code 1"),
     )
-    about = ReportMetadata("2 cores", "python run.py", ("Rumur: get it",), ("TLC, 2pc-9",))
-    page = format_report(FULL.cases, outcomes, about)
+    page = format_report(FULL, outcomes)
     cells = [[cell.strip() for cell in line.split("|")[1:-1]] for line in page.splitlines()]
-    assert [row for row in cells if row][2:] == [
+    assert cells[2] == ["grid-7x7", "2,097,152", "2.00", "16.0", "8.0", "", ""]
+    assert [row for row in cells if row][5:] == [
         [OURS, "3", "2.00 (1.00 to 9.00)", "1.0", "2.00", "1.00", "1,048,576", "100", "50"],
         [TLC, "1", "16.00", "8.0", "16.00", "-", "131,072", "200", "100"],
     ]
-    for line in ("SPIN, grid-7x7: pan ended with exit code 1", *about.missing, *about.skipped):
-        assert f"- {line}\n" in page
+    assert "- SPIN, grid-7x7: pan ended with exit code 1\n" in page
     assert "isis" not in page
 
 
@@ -201,7 +200,7 @@ def test_the_report_compares_one_worker_with_the_c_baseline_and_with_two() -> No
         timed_outcome("2pc-9", OURS_ONE_WORKER, 3.0),
         timed_outcome("2pc-9", C_BASELINE, 1.2),
     )
-    page = format_report(FULL.cases, outcomes, ReportMetadata("", "", (), ()))
+    page = format_report(FULL, outcomes)
     assert "takes 2.50 times the CPU time of the C baseline" in page
     assert "the search is 2.00 times as fast as with one, and the whole process 1.50 times" in page
     assert "a state takes 20.3 bytes" in page
@@ -210,7 +209,7 @@ def test_the_report_compares_one_worker_with_the_c_baseline_and_with_two() -> No
 def test_the_report_separates_the_search_from_the_fixed_cost(tmp_path: Path) -> None:
     times_s = {OURS: 5.0, OURS_CACHED: 3.5, OURS_NO_CROSS_CHECK: 3.0}
     outcomes = [timed_outcome("grid-7x7", *item) for item in times_s.items()]
-    page = format_report(FULL.cases, outcomes, ReportMetadata("", "", (), ()))
+    page = format_report(FULL, outcomes)
     assert "Search: 2.00 s, or 156 ns for each generated state" in page
     assert "Fixed cost: 3.00 s with an empty cache, 1.50 s with a warm one" in page
     for job in our_jobs(grid(7, 7), tmp_path / "cache"):
@@ -224,7 +223,7 @@ def test_the_report_compares_liveness_with_safety_alone() -> None:
         timed_outcome("isis symmetry", OURS_NO_LEMMAS, 6.0, peak_mib=250),
         timed_outcome("isis symmetry", OURS_SAFETY_ONLY, 3.0, peak_mib=200),
     )
-    page = format_report(LIVENESS.cases, outcomes, ReportMetadata("", "", (), ()))
+    page = format_report(LIVENESS, outcomes)
     assert "*ours* takes 4.00 times the CPU time and 1.50 times the memory" in page
     assert "*ours, no lemmas* takes 2.00 times the CPU time and 1.25 times the memory" in page
 
@@ -259,9 +258,9 @@ def test_a_command_is_stopped_at_its_time_limit(tmp_path: Path) -> None:
         measure((sleep,), tmp_path, limit_s=0.5)
 
 
-def test_a_job_that_times_out_is_marked_as_stopped() -> None:
+def test_a_job_that_times_out_is_a_fault() -> None:
     outcome = run_job(python_job("import time; time.sleep(600)", Counts(1, 1)), limit_s=0.5)
-    assert outcome.stopped
+    assert "stopped after" in str(outcome.fault)
     assert outcome.measurement is None
 
 
@@ -301,7 +300,7 @@ def test_the_promela_model_has_an_option_for_every_resource_manager_of_every_cas
     options = re.findall(r"^ *:: ([A-Z_]+)\((\d+)\)$", text, re.MULTILINE)
     names = sorted({name for name, _ in options})
     managers = 10
-    assert all(case.sizes[0] <= managers for case in FULL.cases if case.system == TWO_PHASE)
+    assert all(case.sizes[0] <= managers for case in FULL if case.system == TWO_PHASE)
     assert len(names) == 5
     assert sorted(options) == sorted((name, str(r)) for name in names for r in range(managers))
 
@@ -351,7 +350,7 @@ def test_a_plain_command_runs_beside_its_claims_without_lemmas(tmp_path: Path) -
         return {checker: re.findall(r"--property (\w+)", line) for checker, line in lines.items()}
 
     invariants = ["agreement", "totality_when_quiet", "validity_when_quiet", "integrity"]
-    assert selections(next(case for case in LIVENESS.cases if "bracha" in case.name)) == {
+    assert selections(next(case for case in LIVENESS if "bracha" in case.name)) == {
         OURS: [],
         OURS_CACHED: [],
         OURS_NO_CROSS_CHECK: [],
@@ -399,7 +398,7 @@ def test_the_hash_tables_of_the_peers_are_presized(tmp_path: Path) -> None:
 def test_every_checker_runs_once_before_the_fast_ones_are_repeated(tmp_path: Path) -> None:
     tools = Tools("java", tmp_path / "tla2tools.jar", None, None, "cc")
     jobs = schedule_jobs((two_phase_commit(9), grid(7, 7)), tools, tmp_path, repetitions=2)
-    runs = [(job.row, job.checker) for _, job in jobs if not job.checker.startswith(OURS_CACHED)]
+    runs = [(job.row, job.checker) for job in jobs if not job.checker.startswith(OURS_CACHED)]
     assert runs == [
         (START_UP.name, OURS),
         *(("2pc-9", checker) for checker in (OURS, C_BASELINE, TLC)),
@@ -409,16 +408,16 @@ def test_every_checker_runs_once_before_the_fast_ones_are_repeated(tmp_path: Pat
     ]
 
 
-@pytest.mark.parametrize("suite", [FULL, QUICK, LIVENESS, LARGE], ids=lambda suite: suite.report)
-def test_the_cases_of_a_suite_have_distinct_names(suite: Suite) -> None:
-    names = [START_UP.name, *(case.name for case in suite.cases)]
+@pytest.mark.parametrize("suite", [FULL, QUICK, LIVENESS, LARGE])
+def test_the_cases_of_a_suite_have_distinct_names(suite: tuple[Case, ...]) -> None:
+    names = [START_UP.name, *(case.name for case in suite)]
     assert len(set(names)) == len(names)
 
 
 def test_tlc_checks_only_the_invariants_of_an_exported_model_that_we_check() -> None:
     model = "SPECIFICATION Spec\nCONSTANTS SLOTS = 2\n"
     exported = f"{model}INVARIANTS\n  TypeOK\n  NoDeadlock\n  agreement\nPROPERTIES other\n"
-    cases = {case.name: case for case in FULL.cases}
+    cases = {case.name: case for case in FULL}
     expected = f"{model}INVARIANTS agreement proposals_keep_chosen_values\n"
     assert restrict_config(exported, cases["paxos"]) == expected
     assert restrict_config(exported, cases["paxos symmetry"]) == f"{expected}SYMMETRY Symmetry\n"

@@ -3,17 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from pathlib import Path
 
 from sharding import plan
-from sharding.records import Record, load_records
 from sharding.report import format_cost_model, format_report
-from sharding.runner import build_command
+from sharding.runner import Record, build_command
 
-ROOT = Path(__file__).parents[2]
 TITLE = "two-phase commit, N=11"
 ON_DISK = Record(
-    TITLE, "", "", 2, 10**8, 10**9, 30, 100.0, 2**30 + 1, 2**30, 10**8, 2 * 10**8, 2, 4.0
+    TITLE, "", 2, 10**8, 10**9, 30, 100.0, 2**30, 10**8, 2 * 10**8, 2, 4.0
 )
 
 
@@ -23,15 +20,13 @@ def test_exactly_the_runs_that_start_ray_get_a_network_namespace() -> None:
         assert is_isolated == (run.name == plan.RAY) == (run.nodes is not None)
 
 
-def test_the_report_compares_runs_of_the_same_model_with_the_targets() -> None:
+def test_the_report_compares_only_runs_of_the_same_model() -> None:
     baseline = replace(ON_DISK, search_s=60.0)
-    report = format_report({plan.ON_DISK: ON_DISK, plan.IN_MEMORY: baseline})
-    assert "| at least half the in-memory rate | 60% | yes |" in report
-    assert "| peak memory within the limit | 1,024 of 1,024 MiB | **no** |" in report
-    assert "| checkpoints take at most 5% of the time | 4.0% | yes |" in report
-    report = format_report({plan.ON_DISK: replace(ON_DISK, title="N=8"), plan.IN_MEMORY: baseline})
-    assert "| at least half the in-memory rate | not measured |" in report
-    assert "| yes |" not in report
+    report = format_report({plan.IN_MEMORY: baseline, plan.ON_DISK: ON_DISK})
+    assert "| 100.0 | 1,000,000 | 60% | 1.0 GiB |" in report
+    assert "| 2, in 4.0% of the time |" in report
+    report = format_report({plan.IN_MEMORY: baseline, plan.ON_DISK: replace(ON_DISK, title="N=8")})
+    assert "60%" not in report
 
 
 def test_the_prediction_scales_the_measured_costs() -> None:
@@ -39,8 +34,3 @@ def test_the_prediction_scales_the_measured_costs() -> None:
     ray = replace(ON_DISK, search_s=200.0)
     text = format_cost_model({plan.ON_DISK: ON_DISK, plan.RAY: ray})
     assert f"| {TITLE} | 26 min | 186 GiB | 1.8 GiB/s |" in text
-
-
-def test_the_report_follows_from_the_records() -> None:
-    records = load_records(ROOT / "reports" / "scale.json")
-    assert (ROOT / "reports" / "scale.md").read_text("utf-8") == format_report(records)
