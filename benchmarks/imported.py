@@ -118,7 +118,10 @@ def main() -> int:
         if "--choose least" in outcome.detail:
             outcome, name = run_model(*task, "--choose=least"), f"{name} (least)"
         seconds, detail = time.monotonic() - start, " ".join(outcome.detail.split())
-        print(f"{outcome.status:9} {outcome.tier:8} {seconds:5.1f} s  {name}: {detail}", file=sys.stderr)
+        print(
+            f"{outcome.status:9} {outcome.tier:8} {seconds:5.1f} s  {name}: {detail}",
+            file=sys.stderr,
+        )
         return outcome
 
     with TemporaryDirectory() as folder, ThreadPoolExecutor(args.jobs) as pool:

@@ -54,7 +54,8 @@ def main() -> None:
     parser.add_argument("specs", nargs="*", type=Path, help="default: the project's specs")
     parser.add_argument("--time", type=float, default=60.0, help="time limit per spec")
     args = parser.parse_args()
-    sys.stdout.write("| spec | proved | lemmas | seconds |\n|---|---|---|---|\n")
+    sys.stdout.write(f"Each spec has {args.time:.0f} s of wall time.\n\n")
+    sys.stdout.write("| spec | proved | lemmas | CPU s |\n|---|---|---|---|\n")
     for path in args.specs or [each for each in discover(SPECS).specs if each.parent == SPECS]:
         sys.stdout.write(f"{benchmark_inference(path, args.time)}\n")
         sys.stdout.flush()

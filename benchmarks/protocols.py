@@ -116,7 +116,7 @@ def lower_main_spec(path: Path) -> Module:
 def format_table(
     inferred: Mapping[str, str], load: Callable[[Path], Module] = lower_main_spec
 ) -> str:
-    """Return the table as Markdown; `inferred` has the cell of each spec without a declared proof."""
+    """Return the table as Markdown; `inferred` has the cells of specs that declare no proof."""
     text, previous_group = _HEADER, ""
     for group, name in specs_by_group():
         path = SPECS / f"{name}.py"
@@ -214,7 +214,9 @@ def main() -> None:
         page = PAGE.read_text(encoding="utf-8")
         inferred = parse_inferred(page)
         for name in names:
-            if (name in args.names or name not in inferred) and not _default_expectation(name).proved:
+            if (name in args.names or name not in inferred) and not _default_expectation(
+                name
+            ).proved:
                 inferred[name] = prove(name)
         PAGE.write_text(replace_table(page, format_table(inferred)), encoding="utf-8")
         return

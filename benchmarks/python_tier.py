@@ -54,7 +54,6 @@ _UNCOMPILED: Final = """
 """
 
 
-
 def scaled_text(name: str) -> str:
     """Return the source of a spec, whose last statement is its class."""
     text = (SPECS / f"{name}.py").read_text(encoding="utf-8")

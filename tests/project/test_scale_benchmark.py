@@ -9,9 +9,7 @@ from sharding.report import format_cost_model, format_report
 from sharding.runner import Record, build_command
 
 TITLE = "two-phase commit, N=11"
-ON_DISK = Record(
-    TITLE, "", 2, 10**8, 10**9, 30, 100.0, 2**30, 10**8, 2 * 10**8, 2, 4.0
-)
+ON_DISK = Record(TITLE, "", 2, 10**8, 10**9, 30, 100.0, 2**30, 10**8, 2 * 10**8, 2, 4.0)
 
 
 def test_exactly_the_runs_that_start_ray_get_a_network_namespace() -> None:
