@@ -209,7 +209,7 @@ def write_page(page: Page, options: argparse.Namespace) -> list[str]:
         rows = [
             row for each in results if not each.exit_code for row in parse_first_table(each.output)
         ]
-        chart = draw_chart(rows, f"modelcheck {build.version} on {build.machine}")
+        chart = draw_chart(rows, f"modelcheck {build.version} on {build.machine.partition(',')[0]}")
         path.with_suffix(".svg").write_text(chart, "utf-8")
     pairs = zip(page.sections, results, strict=True)
     return [section.title for section, result in pairs if result.exit_code]
