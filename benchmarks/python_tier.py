@@ -77,8 +77,8 @@ def measure(spec: Path, states: int) -> tuple[float, dict[str, Any]]:
     if "is not compiled" not in process.stderr:
         sys.exit(f"{spec.name} was not checked on the Python tier:\n{process.stderr}")
     report = json.loads(process.stdout)
-    if report["reason"] not in {None, "max-states", "constraint"}:
-        sys.exit(f"the check of {spec.name} stopped early: {report['reason']}")
+    if report["reason"] in {"time", "memory", "cross-check"} or report["verdict"] is None:
+        sys.exit(f"the check of {spec.name} failed: {report['reason']}")
     seconds = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
     return seconds, report
 

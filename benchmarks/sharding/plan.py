@@ -42,7 +42,7 @@ def _plan(medium: Case, large: Case, raft: Run, limit_bytes: int) -> tuple[Run, 
         Run(RAY, medium, has_store=True, memory_bytes=limit_bytes, nodes=2, workers=1),
         raft,
         replace(raft, name=RAFT_ON_DISK, has_store=True, tenth_of=raft.name),
-        Run(LARGE, large, has_store=True, memory_bytes=4 * limit_bytes),
+        Run(LARGE, large, has_store=True, memory_bytes=8 * limit_bytes),
     )
 
 
@@ -53,5 +53,5 @@ def _raft(max_depth: int) -> Run:
     return Run(RAFT_IN_MEMORY, case, max_depth=max_depth)
 
 
-FULL: Final = _plan(two_phase_commit(11), two_phase_commit(12), _raft(25), GIB)
+FULL: Final = _plan(two_phase_commit(10), two_phase_commit(12), _raft(25), GIB // 2)
 SMALL: Final = _plan(two_phase_commit(8), two_phase_commit(9), _raft(16), 256 * MIB)
