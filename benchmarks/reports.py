@@ -95,7 +95,7 @@ def current_build() -> Build:
 
 
 def run_section(page: Page, build: Build, options: argparse.Namespace, section: Section) -> Result:
-    """Return the kept result of a section, or else run it.  Exits if the package has changed."""
+    """Return the cached result of a section, or else run it.  Exits if the package has changed."""
     words = shlex.split(f"{section.script} {section.quick if options.quick else section.full}")
     paths = {"MODELS": options.models, "CORPUS": options.corpus}
     command = [str(paths[word].resolve()) if word in paths else word for word in words]
