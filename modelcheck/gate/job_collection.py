@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -251,8 +252,10 @@ def _orphan_manifests(folder: DiscoveryResult) -> Iterator[GateRow]:
 
 
 def _looks_like_manifest(path: Path) -> bool:
-    """Return whether a TOML file, in any Unicode encoding, has a `[models` header."""
-    return b"[models" in path.read_bytes().replace(b"\0", b"")
+    """Return whether a TOML file, in any Unicode encoding, has `[models` or a top-level `holds`."""
+    text = path.read_bytes().replace(b"\0", b"").decode("ascii", "ignore")
+    first = re.search(r"(?m)^[ \t]*(?:\[|(holds)[ \t]*=)", text)
+    return "[models" in text or bool(first and first[1])
 
 
 def _check_minimum_counts(

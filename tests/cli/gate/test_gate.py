@@ -693,3 +693,16 @@ def test_the_longest_job_starts_first_and_keeps_its_row_position(
     assert start_order == [17, 9]
     runs = json.loads(capsys.readouterr().out)["runs"]
     assert [each["generated"] for each in runs] == [9, 17]
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_a_short_manifest_without_its_spec_is_an_orphan(encoding, tmp_path, capsys):
+    write_room_spec(tmp_path)
+    (tmp_path / "gone.toml").write_text('holds = ["safe"]\n', encoding=encoding)
+    (tmp_path / "other.toml").write_text(
+        "thresholds = [1]\n[ship]\nholds = [2]\n", encoding=encoding
+    )
+    assert run_gate(tmp_path) == 2
+    text = captured_output(capsys, tmp_path)
+    assert "`gone.toml` is an orphan manifest" in text
+    assert "other.toml" not in text
