@@ -108,7 +108,10 @@ class _Reader:
             if early := union(map(self._targets, step.expressions)) - assigned:
                 name = min(early) + ("" if self._is_initial else "'")
                 fix = f"put a conjunct `{name} = ...` or `{name} \\in ...` before this one"
-                refuse(step.node.span, f"a use of `{name}` before it has a value", fix)
+                what = f"a use of `{name}` before it has a value"
+                if not self._variables:
+                    what = f"ENABLED, WF or SF of an action with {what}"
+                refuse(step.node.span, what, fix)
             outcomes = frozenset({assigned | {step.variable} - {""}})
             if branches:
                 blocks = [self._block([branch], assigned) for branch in branches]
