@@ -37,6 +37,7 @@ class Resolver:
         self._shared: dict[Hashable, Binding | None] = {}  # `None` while it is being resolved
         self._instances: dict[Hashable, tuple[Scope, dict[str, Symbol]]] = {}
         self._recursive: set[Binding] = set()
+        self._bodies: dict[Binding, Scope] = {}
         self._depth = 0
 
     def resolve(self, syntax: Syntax, scope: Scope) -> Node:
@@ -273,11 +274,18 @@ class Resolver:
         *declared, body = symbol.syntax.children
         is_first_order = not any(parameter.children for parameter in declared)
         if target := caller.calls.get((symbol.syntax, symbol.scope)):
-            if not is_first_order:
-                refuse(span, "recursion with an operator argument", "recurse in a LET instead")
+            values = []
+            for name, arg in zip(declared, args, strict=True):
+                given = self._bodies[target].names[name.text]
+                if not name.children:
+                    values.append(arg)
+                elif arg.kind != "name" or arg.children or scope.lookup(arg) is not given:
+                    what = "recursion that changes an operator argument"
+                    refuse(arg.span, what, f"pass `{name.text}` on, and what changes as a value")
             self._recursive.add(target)
-            return Node("recur", span, self._all(args, scope), target=target)
+            return Node("recur", span, self._all(values, scope), target=target)
         target, inner = _enter(symbol, caller, is_first_order)
+        self._bodies[target] = inner
         parameters = []
         for name, arg in zip(declared, args, strict=True):
             if name.children:

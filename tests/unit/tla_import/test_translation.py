@@ -419,6 +419,22 @@ EVALUATION = {
         """,
         3,
     ),
+    "recursion that passes its operator on": Case(
+        r"""RECURSIVE Fold(_, _, _)
+        Fold(Op(_, _), s, v) == IF s = <<>> THEN v ELSE Fold(Op, Tail(s), Op(v, Head(s)))
+        Init == x \in 1..2
+        Inner(k) == Fold(LAMBDA a, b : a + k * b, <<1, 2>>, x)
+        Inv == Fold(LAMBDA a, b : a * Inner(b), <<1, 2>>, 1) = (x + 3) * (x + 6)
+        """,
+        2,
+    ),
+    "recursion that swaps its operators": Case(
+        r"""RECURSIVE F(_, _, _)
+        F(A(_), B(_), n) == IF n = 0 THEN A(0) ELSE F(B, A, n - 1)
+        Init == x = F(LAMBDA a : 1, LAMBDA b : 2, 1)
+        """,
+        "refused",
+    ),
     "recursion on both states": Case(
         r"""RECURSIVE F(_)
         F(n) == IF n = 0 THEN 0 ELSE 1 + F(n - 1)
