@@ -71,6 +71,8 @@ def render_summary_pages(
     stem = manifest.folder / manifest.pages
     if not stem.name:  # `.` takes no suffix
         stem = stem.absolute()
+    if stem.suffix == ".md":
+        return ((stem, markdown.summary_page(specs)),)
     return (
         (stem.with_suffix(".md"), markdown.summary_page(specs)),
         (stem.with_suffix(".html"), f"{summary_document(specs)}\n"),

@@ -367,3 +367,12 @@ def test_a_new_table_has_one_blank_line_above_it(tmp_path: Path) -> None:
     assert run_gate_write(path, "--yes") == 0
     text = path.with_suffix(".toml").read_text(encoding="utf-8")
     assert (text.count("\n\n["), text.count("\n\n\n")) == (2, 0)
+
+
+def test_a_summary_page_that_is_declared_as_markdown_gets_no_html(tmp_path: Path) -> None:
+    write_room_spec(tmp_path)
+    (tmp_path / "modelcheck.toml").write_text('[folder]\npages = "all.md"\n', encoding="utf-8")
+    assert run_gate(tmp_path) == 14
+    assert run_gate_write(tmp_path, "--yes") == 0
+    assert [page.name for page in tmp_path.glob("all.*")] == ["all.md"]
+    assert run_gate(tmp_path) == 0
