@@ -71,7 +71,7 @@ def render_summary_pages(
     stem = manifest.folder / manifest.pages
     if not stem.name:  # `.` takes no suffix
         stem = stem.absolute()
-    if stem.suffix == ".md":
+    if stem.suffix == ".md" and not stem.with_suffix(".html").exists():  # or it would go stale
         return ((stem, markdown.summary_page(specs)),)
     return (
         (stem.with_suffix(".md"), markdown.summary_page(specs)),

@@ -376,3 +376,5 @@ def test_a_summary_page_that_is_declared_as_markdown_gets_no_html(tmp_path: Path
     assert run_gate_write(tmp_path, "--yes") == 0
     assert [page.name for page in tmp_path.glob("all.*")] == ["all.md"]
     assert run_gate(tmp_path) == 0
+    (tmp_path / "all.html").write_text("stale", encoding="utf-8")
+    assert run_gate(tmp_path) == 14
