@@ -128,6 +128,8 @@ class Functions:
             case ":>":
                 pair = (translator.value(arg, scope) for arg in args)
                 return self._from_dict(type_, py.expr("{_0: _1}", *pair))
+            case "@@" if not of_kind(type_, "function"):
+                return self._overlaid_record(node, scope)
             case "@@":
                 right, left = (self._entries(arg, scope) for arg in args[::-1])
                 merged = ast.Dict(right.keys + left.keys, right.values + left.values)
@@ -206,6 +208,22 @@ class Functions:
         names = [ast.arg(ast.unparse(scope.bind(name))) for name in node.binders]
         parameters = ast.arguments([], names, None, [], [], None, [])
         return py.call("reduce", ast.Lambda(parameters, translator.body(node, scope)), items, first)
+
+    def _overlaid_record(self, node: Node, scope: Scope) -> ast.expr:
+        """Translate `@@` on two records, whose fields are known."""
+        translator, parts = self._translator, dict[str, ast.expr]()
+        if not translator.type_of(node):
+            return py.expr("fail('an operand of @@ has no value')")
+        for side in node.args[::-1]:
+            if side.op == "record":
+                parts.update(
+                    zip(side.fields, (translator.value(x, scope) for x in side.args), strict=True)
+                )
+                continue
+            record, type_ = translator.value(side, scope), translator.type_of(side)
+            for name in map(str, next(iter(type_)).parts):
+                parts[name] = self.item(record, type_, py.constant(name))
+        return self.structure(translator.type_of(node), tuple(parts), [*parts.values()])
 
     def _entries(self, node: Node, scope: Scope) -> ast.Dict:
         value = self._translator.operand(node, scope, *FUNCTIONS)

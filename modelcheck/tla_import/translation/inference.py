@@ -236,10 +236,7 @@ class Inference:
             case ":>":
                 return self._function(args[0], args[1])
             case "@@":
-                return self._function(
-                    self._join(*(self._keys(self._use(arg, "keys")) for arg in args)),
-                    self._join(*map(self._items, args)),
-                )
+                return self._overlay(*args)
             case "apply":
                 return self._apply(args[0], node.args[1])
             case "except":
@@ -255,6 +252,24 @@ class Inference:
                 return self._infer_sequence(node, args, bound)
             case _:
                 return None
+
+    def _overlay(self, left: Cell, right: Cell) -> Cell:
+        """Infer `@@`: a record while each side is one kind of record, and otherwise a function."""
+        result, sides = Cell(), (left, right)
+        keys, items = (self._join(*map(part, sides)) for part in (self._keys, self._items))
+        function = self._function(keys, items)
+
+        def update(shape: Shape) -> None:
+            if shape.kind != "record" or any(len(side.shapes) > 1 for side in sides):
+                self._use(self._join(*sides), "keys")
+                self._flow(function, result)
+            elif all(of_kind(side.shapes, "record") for side in sides):
+                parts = next(iter(right.shapes)).parts | next(iter(left.shapes)).parts
+                self._flow(self._structure(tuple(map(str, parts)), [*parts.values()]), result)
+
+        for side in sides:
+            self._watch(side, update)
+        return result
 
     def _infer_sequence(self, node: Node, args: list[Cell], bound: list[Cell]) -> Cell:
         items = self._items(self._use(args[0], "sequence"))

@@ -435,6 +435,20 @@ EVALUATION = {
         """,
         "refused",
     ),
+    "record over a record": Case(
+        r"""Init == x = [n |-> 0] @@ [n |-> 7, held |-> FALSE]
+        Next == x' = [held |-> ~x.held] @@ x
+        Inv == x \in [n : {0}, held : BOOLEAN]
+        """,
+        2,
+    ),
+    "record over records with other fields": Case(
+        r"""Init == x \in {[a |-> 0], [b |-> 0]}
+        Next == x' = [a |-> 1] @@ x
+        Inv == x \in [a : 0..1] \cup {[b |-> 0], [b |-> 0, a |-> 1]}
+        """,
+        4,
+    ),
     "recursion on both states": Case(
         r"""RECURSIVE F(_)
         F(n) == IF n = 0 THEN 0 ELSE 1 + F(n - 1)
