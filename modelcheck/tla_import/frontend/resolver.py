@@ -279,7 +279,7 @@ class Resolver:
                 given = self._bodies[target].names[name.text]
                 if not name.children:
                     values.append(arg)
-                elif arg.kind != "name" or arg.children or scope.lookup(arg) is not given:
+                elif not _denotes(arg, scope, given):
                     what = "recursion that changes an operator argument"
                     refuse(arg.span, what, f"pass `{name.text}` on, and what changes as a value")
             self._recursive.add(target)
@@ -380,6 +380,14 @@ def _check_arity(found: Symbol | Binding, count: int, span: Span) -> None:
     if arity not in {None, count}:
         problem = f"`{found.name or 'LAMBDA'}` takes {arity} argument{'s' * (arity != 1)}"
         reject_module(span, f"{problem}, not {count}", "pass one argument for each parameter")
+
+
+def _denotes(arg: Syntax, scope: Scope, operator: Symbol | Binding) -> bool:
+    """Check that an argument names this operator, directly or through other parameters."""
+    found = scope.lookup(arg) if arg.kind == "name" and not arg.children else None
+    if found is not operator and isinstance(found, Symbol) and found.kind == "alias":
+        return _denotes(found.syntax, found.scope, operator)
+    return found is operator
 
 
 def _enter(symbol: Symbol, caller: Scope, is_first_order: bool) -> tuple[Binding, Scope]:

@@ -129,7 +129,7 @@ class Functions:
                 pair = (translator.value(arg, scope) for arg in args)
                 return self._from_dict(type_, py.expr("{_0: _1}", *pair))
             case "@@" if not of_kind(type_, "function"):
-                return self._overlaid_record(node, scope)
+                return self._overlaid_record(node, scope.nested())
             case "@@":
                 right, left = (self._entries(arg, scope) for arg in args[::-1])
                 merged = ast.Dict(right.keys + left.keys, right.values + left.values)
@@ -214,16 +214,21 @@ class Functions:
         translator, parts = self._translator, dict[str, ast.expr]()
         if not translator.type_of(node):
             return py.expr("fail('an operand of @@ has no value')")
-        for side in node.args[::-1]:
-            if side.op == "record":
-                parts.update(
-                    zip(side.fields, (translator.value(x, scope) for x in side.args), strict=True)
-                )
+        loops = []
+        for side in node.args:
+            if side.op == "record" and parts.keys().isdisjoint(side.fields):
+                values = (translator.value(x, scope) for x in side.args)
+                parts.update(zip(side.fields, values, strict=True))
                 continue
             record, type_ = translator.value(side, scope), translator.type_of(side)
+            if side.op != "variable" and not isinstance(record, ast.Name):
+                # Evaluate it exactly once: it may recurse, or fail in a field that is hidden.
+                source, record = py.expr("[_0]", record), scope.fresh("record")
+                loops.append(ast.comprehension(record, source, [], 0))
             for name in map(str, next(iter(type_)).parts):
-                parts[name] = self.item(record, type_, py.constant(name))
-        return self.structure(translator.type_of(node), tuple(parts), [*parts.values()])
+                parts.setdefault(name, self.item(record, type_, py.constant(name)))
+        result = self.structure(translator.type_of(node), tuple(parts), [*parts.values()])
+        return py.expr("_0[0]", ast.ListComp(result, loops)) if loops else result
 
     def _entries(self, node: Node, scope: Scope) -> ast.Dict:
         value = self._translator.operand(node, scope, *FUNCTIONS)

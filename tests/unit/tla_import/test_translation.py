@@ -449,6 +449,23 @@ EVALUATION = {
         """,
         4,
     ),
+    "error in a hidden field": Case(r"Init == x = [a |-> 1] @@ [a |-> 1 \div 0]", "error"),
+    "error in a hidden record": Case(
+        r"""R(n) == [a |-> 1 \div n]
+        Init == x = [a |-> 0]
+        Next == x' = [a |-> 1] @@ R(x.a)
+        """,
+        "error",
+    ),
+    "mutual recursion that passes its operator on": Case(
+        r"""RECURSIVE A(_, _), B(_, _)
+        A(P(_), n) == IF n = 0 THEN 0 ELSE P(B(P, n - 1))
+        B(Q(_), n) == Q(A(Q, n))
+        Init == x = A(LAMBDA a : a + 1, 2)
+        Inv == x = 4
+        """,
+        1,
+    ),
     "recursion on both states": Case(
         r"""RECURSIVE F(_)
         F(n) == IF n = 0 THEN 0 ELSE 1 + F(n - 1)
@@ -583,6 +600,12 @@ def outcome(case: Case, folder: Path) -> int | str:
 @pytest.mark.parametrize("name", CASES)
 def test_a_translated_module_has_the_expected_outcome(name: str, tmp_path: Path) -> None:
     assert outcome(CASES[name], tmp_path) == CASES[name].expected
+
+
+def test_each_record_in_a_chain_of_overlays_is_evaluated_once(tmp_path: Path) -> None:
+    case = Case("Init == x = [a |-> 789, b |-> 0] @@ [c |-> 0] @@ [d |-> 0] @@ [e |-> 0]", 1)
+    model = load_model(*write_model(case, tmp_path))
+    assert translate(model, chooses_least=False).source.count("789") == 1
 
 
 def test_a_symmetry_set_becomes_a_symmetric_sort(tmp_path: Path) -> None:
