@@ -254,7 +254,7 @@ def _orphan_manifests(folder: DiscoveryResult) -> Iterator[GateRow]:
 def _looks_like_manifest(path: Path) -> bool:
     """Return whether a TOML file, in any Unicode encoding, has `[models` or a top-level `holds`."""
     text = path.read_bytes().replace(b"\0", b"").decode("ascii", "ignore")
-    first = re.search(r"(?m)^[ \t]*(?:\[|(holds)[ \t]*=)", text)
+    first = re.search(r"""(?m)^[ \t]*(?:\[|["']?(holds)["']?[ \t]*=)""", text)
     return "[models" in text or bool(first and first[1])
 
 
