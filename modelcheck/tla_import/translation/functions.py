@@ -228,7 +228,7 @@ class Functions:
             for name in map(str, next(iter(type_)).parts):
                 parts.setdefault(name, self.item(record, type_, py.constant(name)))
         result = self.structure(translator.type_of(node), tuple(parts), [*parts.values()])
-        return py.expr("_0[0]", ast.ListComp(result, loops)) if loops else result
+        return py.call("next", ast.GeneratorExp(result, loops)) if loops else result
 
     def _entries(self, node: Node, scope: Scope) -> ast.Dict:
         value = self._translator.operand(node, scope, *FUNCTIONS)
