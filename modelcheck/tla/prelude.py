@@ -145,7 +145,7 @@ _MODULES: Final = {
     "Sequences": {"Seq", "Len", "Append", "Head", "Tail", "SubSeq", "SelectSeq", "\\o"},
     "FiniteSets": {"Cardinality", "IsFiniteSet"},
     "Bags": {"(+)", "(-)", "SetToBag", "BagToSet", "CopiesIn", "BagCardinality", "EmptyBag"},
-    "TLC": {"@@", ":>", "Assert", "Permutations", "SortSeq"},
+    "TLC": {"@@", ":>", "Assert", "Permutations", "SortSeq", "TLCEval"},
 }
 """The standard modules, and the operators of each that an export may use."""
 

@@ -186,40 +186,64 @@ learn(r, news) ==
                      history_duplicated_at_2 |-> history_duplicated_at_2,
                      history_delivered_2 |-> history_delivered_2,
                      history_log_2 |-> history_log_2]
-               ELSE LET m == LET lowest ==
-                                     Least({entry.priority
-                                             : entry \in Range(queue_3[r])},
-                                           LessPriority)
-                             IN  The({m \in DOMAIN queue_3[r] :
-                                        queue_3[r][m].priority = lowest})
-                    IN  IF queue_3[r][m].agreed
-                        THEN Loop(n - 1,
-                                  [queue_3 EXCEPT
-                                    ![r] =
-                                        Without(@,
-                                                Present(m,
-                                                        DOMAIN queue_3[r]))],
-                                  [log_2 EXCEPT ![r] = Append(@, m)],
-                                  IF history__was_broadcast(m)
-                                  THEN history_created_at_2
-                                  ELSE history_created_at_2 \union {r},
-                                  IF m \in history_delivered_2[r]
-                                  THEN history_duplicated_at_2 \union {r}
-                                  ELSE history_duplicated_at_2,
-                                  [history_delivered_2 EXCEPT
-                                    ![r] = @ \union {m}],
-                                  IF Cardinality({i \in DOMAIN history_log_2[r] :
-                                                    history_log_2[r][i] = m})
-                                     <= 1
-                                  THEN [history_log_2 EXCEPT
-                                         ![r] = Append(@, m)]
-                                  ELSE history_log_2)
+               ELSE CHOOSE result \in
+                      {(IF queue_3[r][m].agreed
+                        THEN CHOOSE result2 \in
+                               {Loop(n - 1,
+                                     next_queue_3,
+                                     next_log_2,
+                                     next_history_created_at_2,
+                                     next_history_duplicated_at_2,
+                                     next_history_delivered_2,
+                                     next_history_log_2)
+                                : next_queue_3 \in
+                                      {[queue_3 EXCEPT
+                                         ![r] =
+                                             Without(@,
+                                                     Present(m,
+                                                             DOMAIN queue_3[r]))]},
+                                  next_log_2 \in
+                                      {[log_2 EXCEPT
+                                         ![r] =
+                                             Append(@, m)]},
+                                  next_history_created_at_2 \in
+                                      {IF history__was_broadcast(m)
+                                       THEN history_created_at_2
+                                       ELSE history_created_at_2
+                                            \union {r}},
+                                  next_history_duplicated_at_2 \in
+                                      {IF m \in history_delivered_2[r]
+                                       THEN history_duplicated_at_2
+                                            \union {r}
+                                       ELSE history_duplicated_at_2},
+                                  next_history_delivered_2 \in
+                                      {[history_delivered_2 EXCEPT
+                                         ![r] =
+                                             @ \union {m}]},
+                                  next_history_log_2 \in
+                                      {IF Cardinality({i \in DOMAIN history_log_2[r] :
+                                                         history_log_2[r][i]
+                                                         = m})
+                                          <= 1
+                                       THEN [history_log_2 EXCEPT
+                                              ![r] =
+                                                  Append(@,
+                                                         m)]
+                                       ELSE history_log_2}} : TRUE
                         ELSE [queue_3 |-> queue_3,
                               log_2 |-> log_2,
                               history_created_at_2 |-> history_created_at_2,
                               history_duplicated_at_2 |-> history_duplicated_at_2,
                               history_delivered_2 |-> history_delivered_2,
-                              history_log_2 |-> history_log_2]
+                              history_log_2 |-> history_log_2])
+                       : m \in
+                             {LET lowest ==
+                                      Least({entry.priority
+                                              : entry \in Range(queue_3[r])},
+                                            LessPriority)
+                              IN  The({m \in DOMAIN queue_3[r] :
+                                         queue_3[r][m].priority
+                                         = lowest})}} : TRUE
            loop == Loop(Cardinality(DOMAIN queue_2),
                         [queue EXCEPT ![r] = queue_2],
                         log,

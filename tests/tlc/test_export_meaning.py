@@ -30,6 +30,7 @@ def export_and_run_tlc(spec: str, module: str, folder: Path) -> TlcResult:
         ("constructs", "Constructs"),
         ("tuples", "Tuples"),
         ("abd", "Abd"),
+        ("laziness", "FairLoop"),
     ],
 )
 def test_tlc_finds_the_same_states_and_no_violation(file: str, name: str, tmp_path: Path) -> None:
@@ -62,6 +63,12 @@ def test_tlc_finds_the_violation_and_its_trace_replays(
     assert message in output.read_text(encoding="utf-8")
     code = run(["replay", f"{path}::{name}", str(output)])
     assert code == 0, capsys.readouterr()
+
+
+@needs_tlc
+def test_tlc_updates_a_nested_dict_that_a_refinement_computes(tmp_path: Path) -> None:
+    answer = export_and_run_tlc(f"{SPECS / 'laziness.py'}::Edges", "Edges", tmp_path)
+    assert (answer.verdict, answer.distinct) == (Holds, 4)
 
 
 def test_tuples_are_distinguished_by_length_and_model_values_are_untyped(capsys) -> None:

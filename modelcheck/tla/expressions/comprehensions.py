@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, TypeAlias
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
+from modelcheck.ir.traversal import walk
 from modelcheck.ir.type_relations import element_type, target_types, union_members
 from modelcheck.ir.types import Type
 from modelcheck.passes.expr_properties import strip_narrowing, uses_any_local
@@ -427,10 +428,22 @@ def _translate_dict_comprehension(expr: ex.MapComprehension, scope: TlaScope) ->
         and isinstance(expr.key, ex.Local)
         and expr.key.name == variable.target
     ):
-        return function_constructor(variable.head, variable.translate(expr.value))
+        value = variable.translate(expr.value)
+        if isinstance(expr.value.type, ty.MapType | ty.ListType) and _is_computed(expr.value):
+            # TLC may leave either function unevaluated, and then fails on `EXCEPT ![x][y]`.
+            inner = apply_operator("TLCEval", value)
+            return apply_operator("TLCEval", function_constructor(variable.head, inner))
+        return function_constructor(variable.head, value)
     pair = ex.MakeTuple((expr.key, expr.value), ty.TupleType((expr.key.type, expr.value.type)))
     pairs = ex.ListComprehension(pair, expr.generators, ty.ListType(pair.type), span=expr.span)
     return apply_operator("FromPairs", _translate_list_comprehension(pairs, scope))
+
+
+def _is_computed(value: Expr) -> bool:
+    """Return whether `value` may construct a function from the state."""
+    kinds = set(map(type, walk(value)))
+    constructs = not kinds.isdisjoint({ex.MapComprehension, ex.ListComprehension})
+    return ex.Call in kinds or (constructs and ex.FieldRead in kinds)
 
 
 def function_constructor(head: Doc, value: Term) -> Term:

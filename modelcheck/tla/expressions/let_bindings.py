@@ -6,6 +6,7 @@ until status != running                           IF n = 0 \/ ready = {} THEN lo
 with (log_2, left) if not ready                   ELSE Loop(n - 1, Append(log_2, first))
      else (log_2 + [first], running)      IN  Loop(TOTAL, log)
 
+The arguments of the recursive call are in fact bound first, by `_strict_let`.
 TLC evaluates a definition lazily, so it needs no guard for the case in which it is undefined.
 """
 
@@ -49,7 +50,7 @@ from modelcheck.tla.total_maps import carried_total_depths, total_depth
 from modelcheck.tla.value_encoding import unsupported_error
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
     from modelcheck.ir.traversal import Node
     from modelcheck.tla.scope import TlaScope
@@ -199,17 +200,31 @@ class Loop:
                 return if_then_else(
                     scope(test), then_term, self.translate_iteration(otherwise, scope)
                 )
+            case ex.Let(name, value, body) if use_count(body, name) > 1 and _is_search(value):
+                result, scope = scope.fresh_name("result")
+                tla_name, inner_scope = scope.bind_definition(name, value)
+                facts = _membership_facts(ex.Local(name, value.type), value)
+                rest = self.translate_iteration(body, inner_scope.assuming(*facts))
+                return _strict_let(result, {tla_name: scope(value)}, rest)
             case ex.Let(name, value, body):
                 definitions, inner_scope = define_local(name, value, [body], scope)
                 return let_in(definitions, self.translate_iteration(body, inner_scope))
             case ex.MakeTuple(items):
                 if self._continues(items):
-                    return apply_operator(
-                        self.name, self.remaining, *(scope(items[n]) for n in self.carried)
-                    )
+                    return self._next_iteration(items, scope)
                 return self.final_value(items, scope)
             case _:
                 raise unsupported_error(self.fold.span, "a loop like this one")
+
+    def _next_iteration(self, items: Sequence[Expr], scope: TlaScope) -> Term:
+        """Return the recursive call, which passes the carried values by value."""
+        names: dict[int, str] = {}
+        for n in self.carried:
+            names[n], scope = scope.fresh_name(f"next_{self.fold.names[n]}")
+        call = apply_operator(self.name, self.remaining, *map(Term, names.values()))
+        result, scope = scope.fresh_name("result")
+        values = {name: scope(items[n]) for n, name in names.items()}
+        return _strict_let(result, values, call) if values else call
 
     def final_value(self, values: Sequence[Expr], scope: TlaScope) -> Term:
         """Return the operator's final value, restricted to the results in use."""
@@ -236,6 +251,28 @@ class Loop:
         if status is not None and not isinstance(items[status], ex.Literal):
             raise unsupported_error(self.fold.span, "a loop that ends like this one")
         return status is None or items[status] == self.fold.initial[status]
+
+
+def _is_search(value: Expr) -> bool:
+    """Return whether `value` searches a collection, so that evaluating it again is costly."""
+    if isinstance(value, ex.Let):
+        return _is_search(value.body)
+    return isinstance(strip_narrowing(value), ex.MinMax | ex.UniqueElement | ex.SetComprehension)
+
+
+def _strict_let(result: str, values: Mapping[str, Term], body: Term) -> Term:
+    """Return `body` with each name bound from a singleton set; `result` must be a fresh name.
+
+    Under `ENABLED` or fairness, TLC evaluates a definition or an argument again at each use,
+    which in a loop takes exponential time.  It evaluates a bound variable once.
+    """
+    bindings = (
+        hanging_indent(rf"{name} \in", braces(value.text).text) for name, value in values.items()
+    )
+    element = body.parenthesized_for(Precedence.MERGE)
+    results = braces(group(element, bracketed_list(": ", bindings, "")))
+    head = hanging_indent(rf"CHOOSE {result} \in", concat(results.text, " : TRUE"), indent=2)
+    return Term(head, Precedence.OPEN)
 
 
 def loop_operator(

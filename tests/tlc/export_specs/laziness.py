@@ -1,0 +1,48 @@
+"""Specs on which TLC's lazy evaluation takes exponential time, or fails."""
+
+# ruff: noqa: RUF012
+from modelcheck import Spec, Symmetric, action, eventually, oneof, refines, require, temporal
+
+
+class FairLoop(Spec):
+    """Each iteration reads the previous one's set several times, in a fair action."""
+
+    waiting: set[int] = set(range(30))
+    last: int = 0
+
+    @action(fair="weak")
+    def drain(self):
+        for _ in range(len(self.waiting)):
+            first = min(self.waiting)
+            self.waiting.remove(first)
+            self.last = first
+
+    @temporal
+    def drained(self):
+        return eventually(lambda: self.last == 29)
+
+
+class Node(Symmetric, size=2): ...
+
+
+class Matrix(Spec):
+    weight: dict[Node, dict[Node, int]] = {p: dict.fromkeys(Node, 0) for p in Node}
+
+    @action
+    def connect(self, p: Node):
+        for _ in range(oneof(range(1, 3))):
+            q = oneof(Node)
+            require(self.weight[p][q] == 0)
+            self.weight[p][q] = 1
+
+
+class Edges(Spec):
+    edges: set[tuple[Node, Node]] = set()
+
+    @action
+    def connect(self, p: Node):
+        self.edges |= {(p, q) for q in Node}
+
+    @refines(Matrix)
+    def as_matrix(self, abstract: Matrix) -> None:
+        abstract.weight = {p: {q: 1 if (p, q) in self.edges else 0 for q in Node} for p in Node}
