@@ -10,7 +10,7 @@ Each disagreement is printed, followed by a tally. The exit code is 1 if there w
 
 Not generated: propositions about steps, constraints, symmetry, and graphs of more than six states.
 The TLA+ of a random graph is written directly, so only the library tests `mc export` here. That
-omits `broadcast_layers`, `tendermint` and the subfolders of `specs/`.
+omits `broadcast_layers` and `tendermint`.
 """
 
 from __future__ import annotations
@@ -75,10 +75,9 @@ def compare_random_graphs(seed: int, cases: int) -> int:
 def compare_library_specs(names: list[str], workers: int) -> int:
     """Compare the named specs (default: all), print a tally, and return the exit code."""
     files = {name.partition("::")[0] for name in names}
-    paths = [each for each in EXPORTABLE_SPECS if each.parent.name == "specs"]
     chosen = [
         (path, name)
-        for path in paths
+        for path in EXPORTABLE_SPECS
         if not names or path.stem in files
         for name in spec_names(path)
         if not names or {path.stem, _qualified_name(path, name)} & set(names)

@@ -48,8 +48,16 @@ SMALLER_PARAMETERS: Final[Mapping[str, Mapping[str, str]]] = {
 
 SAFETY_ONLY: Final = frozenset(
     {"causal_broadcast::DependingOnOwnDeliveries", "virtual_synchrony::SkipCrashed"}
+    | {
+        f"{protocol}_refinement::{name}"
+        for protocol in ("causal", "fifo", "isis", "sequencer")
+        for name in (f"{protocol.title()}Refinement", "DeliveringBackwards")
+    }
 )
-"""Variants whose own parameters make TLC's liveness check too slow, so it is skipped."""
+"""Models on which TLC's liveness check takes minutes, so it is skipped.
+
+They inherit their temporal claims from smaller models, which are compared.
+"""
 
 _IMPLIED: Final = {"evaluation": "TypeOK", "deadlock": "NoDeadlock"}
 """The TLA+ names of the implicit claims."""
