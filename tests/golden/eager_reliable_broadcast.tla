@@ -10,6 +10,12 @@ CONSTANTS
     SENDER,
     None      \* no value
 
+Range(f) == {f[x] : x \in DOMAIN f}
+
+\* The functions that take each f[x] from the set S[x].
+Product(S) ==
+    {f \in [DOMAIN S -> UNION Range(S)] : \A x \in DOMAIN S : f[x] \in S[x]}
+
 \* The broadcast message.
 Message == {"M"}
 
@@ -67,9 +73,8 @@ broadcast ==
 faults_crash(process) ==
     /\ process \notin faults_crashed
     /\ Cardinality(faults_crashed) < F
-    /\ \E links_net_source \in {f \in [Process -> SUBSET Message] :
-                                  \A q \in Process :
-                                      f[q] \subseteq links_net[process][q]} :
+    /\ \E links_net_source \in Product([q \in Process |->
+                                            SUBSET links_net[process][q]]) :
            /\ links_net' = [links_net EXCEPT ![process] = links_net_source]
            /\ faults_crashed' = faults_crashed \union {process}
     /\ UNCHANGED <<broadcasted, delivered, history_sent, history_delivered,

@@ -406,7 +406,7 @@ priorities_differ ==
         LET mine == priorities(r, first)
         IN  /\ \A priority \in mine :
                    priority.number <= largest_proposed[priority.proposer]
-            /\ first = second \/ mine \intersect priorities(other, second) = {}
+            /\ first # second => mine \intersect priorities(other, second) = {}
 
 \* By agreed priority, messages that `r` has delivered precede those it has
 \* not.
@@ -487,12 +487,12 @@ history__has_submitted(process) ==
 \* order.
 history_pairwise_total_order ==
     \A process, other \in Receiver :
-        \/ ~(never_fails(process) /\ never_fails(other))
-        \/ \A m1 \in Range(history_log[process]), m2 \in Range(history_log[process]) :
-               /\ m1 \in Range(history_log[other])
-               /\ m2 \in Range(history_log[other])
-               => ~(/\ history__delivered_before(process, m1, m2)
-                    /\ history__delivered_before(other, m2, m1))
+        never_fails(process) /\ never_fails(other)
+        => (\A m1 \in Range(history_log[process]), m2 \in Range(history_log[process]) :
+                /\ m1 \in Range(history_log[other])
+                /\ m2 \in Range(history_log[other])
+                => ~(/\ history__delivered_before(process, m1, m2)
+                     /\ history__delivered_before(other, m2, m1)))
 
 \* Of the deliveries of two correct processes, one sequence is a prefix of the
 \* other.

@@ -31,6 +31,8 @@ def export_and_run_tlc(spec: str, module: str, folder: Path) -> TlcResult:
         ("tuples", "Tuples"),
         ("abd", "Abd"),
         ("laziness", "FairLoop"),
+        ("laziness", "ShortCircuits"),
+        ("laziness", "LossyInboxes"),
     ],
 )
 def test_tlc_finds_the_same_states_and_no_violation(file: str, name: str, tmp_path: Path) -> None:

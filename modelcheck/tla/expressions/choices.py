@@ -25,7 +25,6 @@ from modelcheck.tla.syntax import Term
 
 if TYPE_CHECKING:
     from modelcheck.ir.traversal import Node
-    from modelcheck.ir.types import Type
     from modelcheck.tla.scope import TlaScope
 
 _Translator: TypeAlias = "Callable[[Expr, TlaScope], Term]"
@@ -140,9 +139,6 @@ def _function_set(key: ex.Local, value: Expr, generator: ex.Generator, scope: Tl
     """Return the set of functions whose values are chosen independently."""
     variable = comprehensions.bind_generator(generator, scope)
     inner_scope = variable.scope.assuming(*variable.conditions)
-    base = _powerset_base(value)
-    if base is not None:
-        return _subset_valued_functions(variable, base, value.type, scope)
     options = possible_values(value, inner_scope)
     if key.name in used_local_names(value):
         return syntax.apply_operator(
@@ -166,20 +162,6 @@ def _powerset_base(value: Expr) -> Expr | None:
             return base
         case _:
             return None
-
-
-def _subset_valued_functions(
-    variable: comprehensions.BoundVariable, base: Expr, type_: Type, scope: TlaScope
-) -> Term:
-    r"""Return `{f \in [S -> SUBSET T] : \A x \in S : f[x] \subseteq base}`."""
-    name, _ = variable.scope.fresh_name("f")
-    domain = variable.filtered_domain
-    functions = syntax.function_set(domain, scope.values.type_set(type_))
-    entry = syntax.apply_function(Term(name), Term(variable.name))
-    inclusion = syntax.compare(entry, r"\subseteq", comprehensions.as_set(base, variable.scope))
-    return comprehensions.set_filter(
-        name, functions, syntax.quantify(r"\A", variable.name, domain, inclusion)
-    )
 
 
 def _map_over_first_choice(expr: Expr, scope: TlaScope, outcomes: _Translator) -> Term:

@@ -7,9 +7,10 @@ from typing import TYPE_CHECKING, Final, assert_never
 
 from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
-from modelcheck.ir.traversal import free_variables, walk, walk_with_callees
+from modelcheck.ir.traversal import free_variables, is_expr, walk, walk_with_callees
 from modelcheck.ir.type_relations import interval_join
 from modelcheck.ir.types import RecordType, SetType, UnionType
+from modelcheck.passes.expr_properties import is_partial_operator
 from modelcheck.passes.range_analysis import infer_bounds
 from modelcheck.passes.simplify import negation
 from modelcheck.tla import syntax
@@ -354,17 +355,17 @@ def _translate_or(operands: tuple[Expr, ...], scope: TlaScope) -> syntax.Term:
 
 def _may_be_undefined(expr: Expr, scope: TlaScope) -> bool:
     """Return whether a subexpression may be undefined or ill-typed in TLC."""
-    for node in walk(expr):
+
+    def is_partial(node: Expr) -> bool:
         match node:
-            case ex.Narrow(operand) if isinstance(operand.type, UnionType):
-                return True
-            case ex.Lookup(operand) if not total_depth(operand, scope.total_depths):
-                return True
-            case ex.Index() | ex.IndexOf() | ex.Removed() | ex.UniqueElement(default=None):
-                return True
+            case ex.Narrow(operand):
+                return isinstance(operand.type, UnionType)
+            case ex.Lookup(operand):
+                return not total_depth(operand, scope.total_depths)
             case _:
-                pass
-    return False
+                return is_partial_operator(node)
+
+    return any(is_partial(node) for node in walk(expr) if is_expr(node))
 
 
 def _is_negation(expr: Expr) -> bool:

@@ -1,7 +1,17 @@
-"""Specs on which TLC's lazy evaluation takes exponential time, or fails."""
+"""Specs on which TLC's order of evaluation matters."""
 
 # ruff: noqa: RUF012
-from modelcheck import Spec, Symmetric, action, eventually, oneof, refines, require, temporal
+from modelcheck import (
+    Spec,
+    Symmetric,
+    action,
+    eventually,
+    oneof,
+    refines,
+    require,
+    subsets,
+    temporal,
+)
 
 
 class FairLoop(Spec):
@@ -23,6 +33,32 @@ class FairLoop(Spec):
 
 
 class Node(Symmetric, size=2): ...
+
+
+class ShortCircuits(Spec):
+    """In an action, TLC evaluates every disjunct."""
+
+    seen: set[int] = set()
+
+    def lowest(self) -> int:
+        return min(self.seen)
+
+    @action
+    def toggle(self):
+        require(len(self.seen) == 0 or max(self.seen) == 1)
+        require(len(self.seen) == 0 or 2 // len(self.seen) == 2)
+        require(len(self.seen) == 0 or self.lowest() == 1)
+        self.seen ^= {1}
+
+
+class LossyInboxes(Spec):
+    """TLC can enumerate the subsets of each inbox, but not those of its type."""
+
+    inbox: dict[Node, set[int]] = {p: {1, 2} for p in Node}
+
+    @action
+    def lose(self):
+        self.inbox = {p: set(oneof(subsets(self.inbox[p]))) for p in Node}
 
 
 class Matrix(Spec):
