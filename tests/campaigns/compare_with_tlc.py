@@ -10,7 +10,7 @@ Each disagreement is printed, followed by a tally. The exit code is 1 if there w
 
 Not generated: propositions about steps, constraints, symmetry, and graphs of more than six states.
 The TLA+ of a random graph is written directly, so only the library tests `mc export` here. That
-omits `broadcast_layers` and `tendermint`.
+omits `tendermint`, whose rounds are unbounded.
 """
 
 from __future__ import annotations

@@ -15,13 +15,11 @@ from support.nearby_states import LazyStateSpace
 
 SPECS: Final = discover(Path(__file__).parents[2] / "specs").specs
 
-EXPORTABLE_SPECS: Final = [
-    each for each in SPECS if each.stem not in {"broadcast_layers", "tendermint"}
-]
+EXPORTABLE_SPECS: Final = [each for each in SPECS if each.stem != "tendermint"]
 """The specs that have a finite TLA+ export; Tendermint's rounds are unbounded."""
 
 _UNBOUNDED: Final = {
-    *("multi_paxos", "raft_messages"),
+    *("broadcast_layers", "multi_paxos", "raft_messages"),
     *("echo_broadcast", "fifo_numbers", "isis_priorities", "sequencer", "vector_clocks"),
 }
 BOUNDED_SPECS: Final = [
