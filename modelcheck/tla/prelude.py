@@ -110,9 +110,11 @@ Quotient(a, b) == IF b > 0 THEN a \div b ELSE (-a) \div (-b)""",
     "Remainder": """
 Remainder(a, b) == IF b > 0 THEN a % b ELSE -((-a) % (-b))""",
     "Product": r"""
-\* The functions that take each f[x] from the set S[x].
+\* The functions that take each f[x] from the set S[x].  TLC would enumerate
+\* a bare UNION with repetitions.
 Product(S) ==
-    {f \in [DOMAIN S -> UNION Range(S)] : \A x \in DOMAIN S : f[x] \in S[x]}""",
+    {f \in [DOMAIN S -> {y : y \in UNION Range(S)}] :
+        \A x \in DOMAIN S : f[x] \in S[x]}""",
 }
 """The operators by name, in output order."""
 

@@ -12,9 +12,11 @@ CONSTANTS
 
 Range(f) == {f[x] : x \in DOMAIN f}
 
-\* The functions that take each f[x] from the set S[x].
+\* The functions that take each f[x] from the set S[x].  TLC would enumerate
+\* a bare UNION with repetitions.
 Product(S) ==
-    {f \in [DOMAIN S -> UNION Range(S)] : \A x \in DOMAIN S : f[x] \in S[x]}
+    {f \in [DOMAIN S -> {y : y \in UNION Range(S)}] :
+        \A x \in DOMAIN S : f[x] \in S[x]}
 
 \* The broadcast message.
 Message == {"M"}

@@ -33,6 +33,8 @@ def export_and_run_tlc(spec: str, module: str, folder: Path) -> TlcResult:
         ("laziness", "FairLoop"),
         ("laziness", "ShortCircuits"),
         ("laziness", "LossyInboxes"),
+        ("laziness", "EmptyDomain"),
+        ("laziness", "FairDisjunction"),
     ],
 )
 def test_tlc_finds_the_same_states_and_no_violation(file: str, name: str, tmp_path: Path) -> None:
@@ -71,6 +73,12 @@ def test_tlc_finds_the_violation_and_its_trace_replays(
 def test_tlc_updates_a_nested_dict_that_a_refinement_computes(tmp_path: Path) -> None:
     answer = export_and_run_tlc(f"{SPECS / 'laziness.py'}::Edges", "Edges", tmp_path)
     assert (answer.verdict, answer.distinct) == (Holds, 4)
+
+
+@needs_tlc
+def test_tlc_takes_each_choice_of_subsets_once(tmp_path: Path) -> None:
+    answer = export_and_run_tlc(f"{SPECS / 'laziness.py'}::LossyInboxes", "LossyInboxes", tmp_path)
+    assert answer.generated == 1 + 3**4  # each of four messages is absent, kept or lost
 
 
 def test_tuples_are_distinguished_by_length_and_model_values_are_untyped(capsys) -> None:

@@ -14,9 +14,13 @@ from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
-from modelcheck.ir.traversal import is_expr, replace_children
+from modelcheck.ir.traversal import is_expr, replace_children, walk
 from modelcheck.ir.types import BOOL, ListType, SetType, TupleType
-from modelcheck.passes.expr_properties import is_nondeterministic, used_local_names
+from modelcheck.passes.expr_properties import (
+    is_nondeterministic,
+    is_partial_operator,
+    used_local_names,
+)
 from modelcheck.passes.simplify import FALSE, TRUE, conjunction, disjunction
 from modelcheck.tla import syntax
 from modelcheck.tla.expressions import comprehensions
@@ -43,7 +47,9 @@ def possible_values(expr: Expr, scope: TlaScope) -> Term:
             key.name,
         ) == generator.targets and not _has_nondeterministic_domain(generator):
             return _function_set(key, value, generator, scope)
-        case ex.SetBinary() if (base := _powerset_base(expr)) is not None:
+        case ex.SetBinary(
+            ex.SetOp.DIFFERENCE, base, ex.OneOf(ex.Subsets(taken, ex.Literal(0), None))
+        ) if taken == base:
             return syntax.prefix_operation("SUBSET ", comprehensions.as_set(base, scope))
         case _ if not is_nondeterministic(expr):
             return syntax.braces(scope(expr).text)
@@ -140,28 +146,16 @@ def _function_set(key: ex.Local, value: Expr, generator: ex.Generator, scope: Tl
     variable = comprehensions.bind_generator(generator, scope)
     inner_scope = variable.scope.assuming(*variable.conditions)
     options = possible_values(value, inner_scope)
-    if key.name in used_local_names(value):
+    # `[S -> T]` evaluates T even if S is empty.
+    may_raise = any(
+        is_expr(node) and not isinstance(node, ex.OneOf) and is_partial_operator(node)
+        for node in walk(value)
+    )
+    if may_raise or key.name in used_local_names(value):
         return syntax.apply_operator(
             "Product", comprehensions.function_constructor(variable.head, options)
         )
     return syntax.function_set(variable.filtered_domain, options)
-
-
-def _powerset_base(value: Expr) -> Expr | None:
-    """Return `S` if `value` is an arbitrary subset of `S`, else `None`."""
-    match value:
-        case ex.SetBinary(
-            ex.SetOp.DIFFERENCE, base, ex.OneOf(ex.Subsets(taken, ex.Literal(0), None))
-        ):
-            return base if taken == base else None
-        case ex.Narrow(operand) | ex.Convert(operand, SetType()) if isinstance(
-            operand.type, SetType
-        ):
-            return _powerset_base(operand)
-        case ex.OneOf(ex.Subsets(base, ex.Literal(0), None)):
-            return base
-        case _:
-            return None
 
 
 def _map_over_first_choice(expr: Expr, scope: TlaScope, outcomes: _Translator) -> Term:

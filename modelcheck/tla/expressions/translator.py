@@ -340,8 +340,9 @@ def _translate_or(operands: tuple[Expr, ...], scope: TlaScope) -> syntax.Term:
     premise_count = min(premise_count, len(operands) - 1)
     if _is_negation(last):
         premise_count = 0
-    if premise_count == 0 and any(_may_be_undefined(operand, scope) for operand in operands[1:]):
-        premise_count = 1
+    # Actions stay disjuncts: under a negation, they would not determine the next state.
+    if premise_count == 0 and not all(isinstance(operand, ex.Happened) for operand in operands):
+        premise_count = int(any(_may_be_undefined(operand, scope) for operand in operands[1:]))
     if premise_count == 0:
         terms: list[syntax.Term] = []
         for operand in operands:

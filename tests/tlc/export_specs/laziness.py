@@ -6,6 +6,8 @@ from modelcheck import (
     Symmetric,
     action,
     eventually,
+    fair,
+    happened,
     oneof,
     refines,
     require,
@@ -59,6 +61,42 @@ class LossyInboxes(Spec):
     @action
     def lose(self):
         self.inbox = {p: set(oneof(subsets(self.inbox[p]))) for p in Node}
+
+
+class EmptyDomain(Spec):
+    """The options are undefined while there is no key."""
+
+    views: list[frozenset[Node]] = []
+    heard: dict[Node, frozenset[Node]] = {}
+
+    @action
+    def install(self):
+        self.views = [frozenset(Node)]
+
+    @action
+    def hear(self):
+        self.heard = {p: oneof(subsets(self.views[0])) for p in Node if self.views}
+
+
+class FairDisjunction(Spec):
+    """Each disjunct must determine the next state, although one calls a helper."""
+
+    on: bool = False
+
+    def opposite(self, on: bool) -> bool:
+        return not on
+
+    @action
+    def switch(self, on: bool):
+        self.on = on
+
+    @fair("weak")
+    def switches(self, on: bool):
+        return happened(self.switch, on) or happened(self.switch, self.opposite(on))
+
+    @temporal
+    def lit(self):
+        return eventually(lambda: self.on)
 
 
 class Matrix(Spec):
