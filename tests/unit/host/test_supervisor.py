@@ -31,7 +31,8 @@ def count_to_two(on_progress: Callable[[int], None]) -> Iterator[int]:
 def wait_for_interrupt(on_progress: Callable[[], None]) -> Iterator[str]:
     try:
         on_progress()
-        time.sleep(60)
+        for _ in range(6000):  # A signal that comes just before a sleep does not end it.
+            time.sleep(0.01)
     except KeyboardInterrupt:
         yield "partial"
 
