@@ -16,7 +16,7 @@ from modelcheck.ir.monotonic import sorts_in
 from modelcheck.ir.stmt import Parameter
 from modelcheck.ir.type_relations import nested_types
 from modelcheck.ir.types import ListType
-from modelcheck.ir.values import Record, Value
+from modelcheck.ir.values import BagValue, MapValue, Record, Value
 from modelcheck.passes.temporal_analysis import reads_state
 from modelcheck.semantics.interpreter.transition_system import reachable_steps
 from modelcheck.semantics.trace import State
@@ -60,8 +60,8 @@ def _integers(value: Value) -> Iterator[int]:
     match value:
         case int() if not isinstance(value, bool):
             yield value
-        case Record():
-            yield from _integers(value.values)
+        case Record(values=parts) | MapValue(items=parts) | BagValue(counts=parts):
+            yield from _integers(parts)
         case tuple() | frozenset():
             for part in value:
                 yield from _integers(part)

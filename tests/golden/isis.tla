@@ -245,12 +245,12 @@ learn(r, news) ==
                                          queue_3[r][m].priority
                                          = lowest})}} : TRUE
            loop == Loop(Cardinality(DOMAIN queue_2),
-                        [queue EXCEPT ![r] = queue_2],
-                        log,
+                        TLCEval([queue EXCEPT ![r] = queue_2]),
+                        TLCEval(log),
                         history_created_at,
                         history_duplicated_at,
-                        history_delivered,
-                        history_log)
+                        TLCEval(history_delivered),
+                        TLCEval(history_log))
        IN  /\ network' = network \ {news}
            /\ largest_agreed' =
                   [largest_agreed EXCEPT ![r] = Max({@, news.priority.number})]

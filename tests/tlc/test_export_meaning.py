@@ -35,6 +35,8 @@ def export_and_run_tlc(spec: str, module: str, folder: Path) -> TlcResult:
         ("laziness", "LossyInboxes"),
         ("laziness", "EmptyDomain"),
         ("laziness", "FairDisjunction"),
+        ("laziness", "LocalCounts"),
+        ("laziness", "FairClocks"),
     ],
 )
 def test_tlc_finds_the_same_states_and_no_violation(file: str, name: str, tmp_path: Path) -> None:
@@ -70,8 +72,9 @@ def test_tlc_finds_the_violation_and_its_trace_replays(
 
 
 @needs_tlc
-def test_tlc_updates_a_nested_dict_that_a_refinement_computes(tmp_path: Path) -> None:
-    answer = export_and_run_tlc(f"{SPECS / 'laziness.py'}::Edges", "Edges", tmp_path)
+@pytest.mark.parametrize("name", ["Edges", "Degrees"])
+def test_tlc_updates_a_dict_that_a_refinement_computes(name: str, tmp_path: Path) -> None:
+    answer = export_and_run_tlc(f"{SPECS / 'laziness.py'}::{name}", name, tmp_path)
     assert (answer.verdict, answer.distinct) == (Holds, 4)
 
 

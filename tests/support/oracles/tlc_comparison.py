@@ -48,6 +48,7 @@ SMALLER_PARAMETERS: Final[Mapping[str, Mapping[str, str]]] = {
 
 SAFETY_ONLY: Final = frozenset(
     {"causal_broadcast::DependingOnOwnDeliveries", "virtual_synchrony::SkipCrashed"}
+    | {f"broadcast_layers::{name}" for name in ("BroadcastLayers", "Causal", "Fifo", "Sequencer")}
     | {
         f"{protocol}_refinement::{name}"
         for protocol in ("causal", "fifo", "isis", "sequencer")
@@ -56,7 +57,7 @@ SAFETY_ONLY: Final = frozenset(
 )
 """Models on which TLC's liveness check takes minutes, so it is skipped.
 
-They inherit their temporal claims from smaller models, which are compared.
+Smaller models have the same temporal claims, and are compared.
 """
 
 _IMPLIED: Final = {"evaluation": "TypeOK", "deadlock": "NoDeadlock"}

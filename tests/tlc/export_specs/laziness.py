@@ -2,6 +2,7 @@
 
 # ruff: noqa: RUF012
 from modelcheck import (
+    Map,
     Spec,
     Symmetric,
     action,
@@ -120,3 +121,44 @@ class Edges(Spec):
     @refines(Matrix)
     def as_matrix(self, abstract: Matrix) -> None:
         abstract.weight = {p: {q: 1 if (p, q) in self.edges else 0 for q in Node} for p in Node}
+
+
+class Counts(Spec):
+    count: dict[Node, int] = dict.fromkeys(Node, 0)
+
+    @action
+    def connect(self, p: Node):
+        for _ in range(oneof(range(2, 4))):
+            require(oneof(range(3)) >= self.count[p])
+            self.count[p] += 1
+
+
+class Degrees(Edges):
+    @refines(Counts)
+    def as_matrix(self, abstract: Counts) -> None:
+        abstract.count = {p: len({q for q in Node if (p, q) in self.edges}) for p in Node}
+
+
+class LocalCounts(Spec):
+    """The choices of a loop update one computed dict, which they read first."""
+
+    count: dict[Node, int] = dict.fromkeys(Node, 0)
+
+    @action
+    def grow(self, p: Node):
+        count = {q: self.count[q] // 2 for q in Node}
+        for _ in range(oneof(range(2, 4))):
+            require(oneof(range(3)) >= count[p])
+            count[p] += 1
+        self.count = count
+
+
+class FairClocks(Spec):
+    """The only integers in the parameter of a fair action are inside a map."""
+
+    clocks: set[Map[Node, int]] = {Map(dict.fromkeys(Node, 7))}
+
+    @action(fair="weak")
+    def receive(self, clock: Map[Node, int]):
+        require(clock in self.clocks)
+        self.clocks = {Map({p: 15 - clock[p] for p in Node})}
