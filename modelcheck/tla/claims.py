@@ -19,7 +19,11 @@ from modelcheck.passes.temporal_analysis import reads_state
 from modelcheck.tla import syntax
 from modelcheck.tla.definitions import Definition, define_operator
 from modelcheck.tla.expressions.comprehensions import as_set, set_filter
-from modelcheck.tla.expressions.temporal import quantify_parameters, temporal_property
+from modelcheck.tla.expressions.temporal import (
+    determines_next_state,
+    quantify_parameters,
+    temporal_property,
+)
 from modelcheck.tla.syntax import Term
 from modelcheck.tla.value_encoding import unsupported_error
 
@@ -192,15 +196,12 @@ def _resumption_fairness(kind: FairKind, action: Term) -> Term:
 def _starts_with_action(condition: Expr) -> bool:
     """Check whether `condition` implies `Next`, and fixes the next state before reading it."""
     match condition:
-        case ex.Happened(_, arguments):
-            return not any(map(reads_state, arguments))
+        case ex.Happened():
+            return determines_next_state(condition)
         case ex.And(operands):
             return _starts_with_action(operands[0])
         case ex.Or(operands):
-            return all(
-                isinstance(operand, ex.Happened) and _starts_with_action(operand)
-                for operand in operands
-            )
+            return all(map(determines_next_state, operands))
         case ex.Quantified(ex.Quantifier.ANY, body, generators):
             return not any(map(reads_state, generators)) and _starts_with_action(body)
         case _:

@@ -35,6 +35,7 @@ def export_and_run_tlc(spec: str, module: str, folder: Path) -> TlcResult:
         ("laziness", "LossyInboxes"),
         ("laziness", "EmptyDomain"),
         ("laziness", "FairDisjunction"),
+        ("laziness", "PartialDisjunction"),
         ("laziness", "LocalCounts"),
         ("laziness", "FairClocks"),
     ],

@@ -291,6 +291,13 @@ def _apply_temporal_operator(operator: str, operand: Term) -> Term:
     return Term(concat(operator, text), Precedence.NOT)
 
 
+def determines_next_state(condition: Expr) -> bool:
+    """Return whether `condition` is an action that TLC can evaluate without a next state."""
+    return isinstance(condition, Happened) and not any(
+        map(temporal_analysis.reads_state, condition.arguments)
+    )
+
+
 def quantify_parameters(
     operator: str, parameters: Iterable[Parameter], scope: TlaScope, body: Term
 ) -> Term:

@@ -16,7 +16,7 @@ from modelcheck.passes.simplify import negation
 from modelcheck.tla import syntax
 from modelcheck.tla.expressions import collection_ops, comparisons, comprehensions
 from modelcheck.tla.expressions.let_bindings import loop_operator, loop_result, translate_let
-from modelcheck.tla.expressions.temporal import quantify_parameters
+from modelcheck.tla.expressions.temporal import determines_next_state, quantify_parameters
 from modelcheck.tla.total_maps import total_depth
 from modelcheck.tla.value_encoding import function_literal, unsupported_error
 
@@ -341,7 +341,7 @@ def _translate_or(operands: tuple[Expr, ...], scope: TlaScope) -> syntax.Term:
     if _is_negation(last):
         premise_count = 0
     # Actions stay disjuncts: under a negation, they would not determine the next state.
-    if premise_count == 0 and not all(isinstance(operand, ex.Happened) for operand in operands):
+    if premise_count == 0 and not all(map(determines_next_state, operands)):
         premise_count = int(any(_may_be_undefined(operand, scope) for operand in operands[1:]))
     if premise_count == 0:
         terms: list[syntax.Term] = []

@@ -9,6 +9,7 @@ from modelcheck import (
     eventually,
     fair,
     happened,
+    old,
     oneof,
     refines,
     require,
@@ -98,6 +99,30 @@ class FairDisjunction(Spec):
     @temporal
     def lit(self):
         return eventually(lambda: self.on)
+
+
+class PartialDisjunction(Spec):
+    """The second disjunct's argument is undefined wherever the first one holds."""
+
+    queue: list[int] = [1]
+
+    @action
+    def idle(self):
+        require(not self.queue)
+        self.queue = []
+
+    @action
+    def take(self, is_first: bool):
+        require(is_first and len(self.queue) > 0)
+        self.queue = []
+
+    @fair("weak")
+    def works(self):
+        return happened(self.idle) or happened(self.take, old(self).queue[0] == 1)
+
+    @temporal
+    def drained(self):
+        return eventually(lambda: not self.queue)
 
 
 class Matrix(Spec):
