@@ -66,6 +66,7 @@ def main(arguments: Sequence[str]) -> int:
                 "the same, cold code cache", ISIS, {"MODELCHECK_CACHE": str(cold_cache)}, cold_cache
             ),
             Benchmark("the same, cache disabled", ISIS, NO_CACHE),
+            Benchmark("the same, warm, no cross-check", (*ISIS, "--cross-check", "off"), cached),
             Benchmark("`mc check --help`", (*ISIS[:-1], "--help"), NO_CACHE),
             Benchmark("`mc --help`", (*MC, "--help"), NO_CACHE),
             Benchmark("`mc --version`", (*MC, "--version"), NO_CACHE),
