@@ -6,13 +6,18 @@ The specs in the adjacent `specs` folder test fairness, with one temporal claim 
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
 import pytest
+from support.engines import load_program
 from support.oracles.tlc import needs_tlc
-from support.oracles.tlc_comparison import tlc_disagreements
+from support.oracles.tlc_comparison import compare_verdicts, tlc_disagreements
 from support.spec_library import SPECS, spec_names
+
+from modelcheck.runner.drivers.python import explore
+from modelcheck.tla.module import export_module
 
 pytestmark = pytest.mark.thorough
 
@@ -36,3 +41,14 @@ CASES: Final = [
 @pytest.mark.parametrize(("path", "name"), CASES, ids=[name for _, name in CASES])
 def test_tlc_agrees(path: Path, name: str, tmp_path: Path) -> None:
     assert tlc_disagreements(path, name, tmp_path) == []
+
+
+@needs_tlc
+def test_an_evaluation_error_in_tlc_confirms_no_verdict(tmp_path):
+    program = load_program(Path(__file__).with_name("export_specs") / "verdicts.py", "Rides")
+    module = export_module(program.module, with_symmetry=False)
+    ill_typed = "rides == <>(place[0] = 1)"
+    body = module.body.replace(module.definitions["rides"], ill_typed)
+    claims = explore(program).properties
+    _, differences, _ = compare_verdicts(replace(module, body=body), claims, tmp_path)
+    assert differences == ["rides is violated, and TLC stops at an evaluation error"]
