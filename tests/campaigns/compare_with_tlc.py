@@ -43,17 +43,16 @@ def compare_graph(problem: LtlProblem, folder: Path) -> str:
     (folder / "Graph.cfg").write_text(CONFIG, encoding="utf-8")
     program = load_program(folder / "graph.py", "Graph")
     options = Options(properties=frozenset({"claimed"}))
-    theirs = run_tlc(folder, "Graph.tla", "Graph.cfg")
-    assert not theirs.is_error, f"TLC cannot evaluate\n\n{render_graph_module(problem)}"
+    theirs = run_tlc(folder, "Graph.tla", "Graph.cfg").verdict
     for result in (
         explore(program, options),
         explore_native(program, options, 1, (OptLevel.NONE,)),
     ):
         (claim,) = result.properties
-        assert type(claim.verdict) is theirs.verdict, (
+        assert type(claim.verdict) is theirs, (
             f"{claim}\n\nTLC: {theirs}\n\n{render_graph_module(problem)}"
         )
-    return theirs.verdict.__name__
+    return theirs.__name__
 
 
 def compare_random_graphs(seed: int, cases: int) -> int:

@@ -7,10 +7,10 @@ from pathlib import Path
 from typing import Final
 
 import pytest
-from support.oracles.tlc import needs_tlc, run_tlc
+from support.oracles.tlc import NoVerdictError, needs_tlc, run_tlc
 
 from modelcheck.cli.main import run
-from modelcheck.semantics.results.verdict import Holds, Violated
+from modelcheck.semantics.results.verdict import Holds
 
 pytestmark = pytest.mark.thorough
 
@@ -187,5 +187,5 @@ def test_tlc_agrees_or_stops_with_an_error(mc, spec: str, states: int, tmp_path:
     config = tmp_path / "System.cfg"
     larger = config.read_text(encoding="utf-8").replace("N = 3", "N = 12")
     config.write_text(larger, encoding="utf-8")
-    result = run_tlc(tmp_path, "System.tla", "System.cfg")
-    assert result.verdict is Violated
+    with pytest.raises(NoVerdictError, match=r"not in the domain|\\div is 0|Fairness omits"):
+        run_tlc(tmp_path, "System.tla", "System.cfg")

@@ -12,7 +12,7 @@ from typing import Final
 
 import pytest
 from support.engines import load_program
-from support.oracles.tlc import needs_tlc
+from support.oracles.tlc import NoVerdictError, needs_tlc
 from support.oracles.tlc_comparison import compare_verdicts, tlc_disagreements
 from support.spec_library import SPECS, spec_names
 
@@ -50,5 +50,5 @@ def test_an_evaluation_error_in_tlc_confirms_no_verdict(tmp_path):
     ill_typed = "rides == <>(place[0] = 1)"
     body = module.body.replace(module.definitions["rides"], ill_typed)
     claims = explore(program).properties
-    _, differences, _ = compare_verdicts(replace(module, body=body), claims, tmp_path)
-    assert differences == ["rides is violated, and TLC stops at an evaluation error"]
+    with pytest.raises(NoVerdictError, match="applied as a function"):
+        compare_verdicts(replace(module, body=body), claims, tmp_path)

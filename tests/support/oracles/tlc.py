@@ -25,9 +25,8 @@ _FLAGS: Final = ("-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx1g", "-Xss1
 _OPTIONS: Final = ("-workers", "1", "-lncheck", "final")
 _CPU_LIMIT_S: Final = 300
 """TLC's CPU time limit."""
-_EVALUATION_ERRORS: Final = (75, 76, 77)
-_VERDICTS: Final = {0: Holds, **dict.fromkeys((11, 12, 13, *_EVALUATION_ERRORS), Violated)}
-"""By exit code. A false claim and an evaluation error both count as violations."""
+_VERDICTS: Final = {0: Holds, **dict.fromkeys((11, 12, 13), Violated)}
+"""By exit code. An evaluation error is no verdict."""
 _COUNTED: Final = re.compile(
     r"^(\d+) states generated, (\d+) distinct states found, 0 states left on queue", re.MULTILINE
 )
@@ -49,8 +48,6 @@ class TlcResult:
     """The depth at which each watched claim is first false."""
     seconds: float = field(default=0.0, compare=False)
     """CPU time."""
-    is_error: bool = False
-    """Whether the violation is an evaluation error."""
 
 
 class NoVerdictError(Exception):
@@ -91,10 +88,10 @@ def run_tlc(folder: Path, module: str, config: str, *, may_end: bool = True) -> 
         return TlcResult(Violated, None, None, 0)
     if process.returncode not in _VERDICTS or re.search("StackOverflowError|Overflow when", text):
         raise NoVerdictError(text)
-    # TLC exits with 0 if it cannot evaluate a temporal claim in an initial state.
-    code = process.returncode
-    is_error = code in _EVALUATION_ERRORS or (code == 0 and "\nError: " in text)
-    verdict = Violated if is_error else _VERDICTS[code]
+    verdict = _VERDICTS[process.returncode]
+    # TLC also exits with 0 if it cannot evaluate a temporal claim in an initial state.
+    if verdict is Holds and "No error has been found" not in text:
+        raise NoVerdictError(text)
     counted, deep, steps = _COUNTED.search(text), _DEPTH.search(text), _STATE.findall(text)
     generated, distinct = (None, None) if counted is None else map(int, counted.groups())
     depth = None if deep is None else int(deep[1]) - 1
@@ -102,4 +99,4 @@ def run_tlc(folder: Path, module: str, config: str, *, may_end: bool = True) -> 
         depth = max(map(int, steps), default=1) - 1
     watched = {name: int(level) for name, level in _WATCHED.findall(text)}
     seconds = usage.ru_utime + usage.ru_stime
-    return TlcResult(verdict, generated, distinct, depth, watched, seconds, is_error)
+    return TlcResult(verdict, generated, distinct, depth, watched, seconds)

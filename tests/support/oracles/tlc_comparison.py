@@ -238,8 +238,6 @@ def _violation_differences(claim: PropertyResult, theirs: TlcResult) -> Iterator
     assert isinstance(claim.verdict, Violated)
     if theirs.verdict is not Violated:
         yield f"{claim.name} is violated, and holds in TLC"
-    elif theirs.is_error and claim.name != "evaluation":
-        yield f"{claim.name} is violated, and TLC stops at an evaluation error"
     elif claim.kind is not ClaimKind.TEMPORAL:
         depth = claim.verdict.trace.depth
         # TLC's trace omits a final stuttering step.
