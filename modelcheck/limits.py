@@ -13,6 +13,7 @@ from modelcheck.host.overrun import acknowledge_deadline, cooperating, postpone_
 from modelcheck.host.resources import available_bytes, resident_bytes
 from modelcheck.host.watchdog import LimitExceeded, run_with_watchdog
 from modelcheck.semantics.results.verdict import Limits, PropertyResult, Reason, Sharding
+from modelcheck.source.frozen import frozen
 
 RESERVED_BYTES: Final = 128 << 20
 """The memory that a search leaves to the rest of the machine."""
@@ -32,7 +33,7 @@ _MEMORY_MARGIN_DIVISOR: Final = 8
 """Work after a limit may exceed the memory limit by one part in this many."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Progress:
     """A progress report.  `frontier` counts the states that wait to be expanded."""
 

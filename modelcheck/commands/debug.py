@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from contextlib import suppress
 from contextvars import copy_context
-from dataclasses import dataclass
 from functools import partial
 from operator import attrgetter
 from typing import TYPE_CHECKING
@@ -23,6 +22,7 @@ from modelcheck.runner.cross_check import live_state, silenced, spec_file, to_mo
 from modelcheck.runner.drivers.cross_check_views import to_plain
 from modelcheck.runner.errors import NoSuchStep, NothingToDebug
 from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.frozen import frozen
 from modelcheck.traces.debugger_setup import DebugCall, prepare_claim, prepare_step
 from modelcheck.traces.false_guards import LoggedChoices
 
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import State
 
 
-@dataclass(frozen=True)
+@frozen
 class Breakpoint:
     """Where the debugger starts: in step `number`, or in the `claim` that raises after it."""
 
@@ -125,7 +125,7 @@ def _live_module(spec: PreparedSpec) -> LiveModule:
     return module
 
 
-@dataclass(frozen=True)
+@frozen
 class LogBreakpoint:
     """The step of a blamed event, ready to run.  `show` formats an object with the log's names."""
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import shutil
 import subprocess
 import sys
-from dataclasses import dataclass
 from importlib.util import find_spec
 from pathlib import Path
 from textwrap import wrap
@@ -15,6 +14,7 @@ from wcwidth import wcswidth
 
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import escape_controls
 from modelcheck.source.span import file_span
 from modelcheck.tla_import.errors import refuse
@@ -39,7 +39,7 @@ class MissingTool(Diagnostic):
     advice: str
 
 
-@dataclass(frozen=True)
+@frozen
 class ImportRequest:
     """The arguments of `mc import`."""
 
@@ -51,7 +51,7 @@ class ImportRequest:
     jar: Path | None = None
 
 
-@dataclass(frozen=True)
+@frozen
 class ImportedModel:
     """A model, its translation, and the formatted code of that."""
 

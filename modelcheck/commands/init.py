@@ -7,7 +7,6 @@ import keyword
 import os
 import re
 from contextlib import suppress
-from dataclasses import dataclass
 from importlib.resources import files
 from pathlib import Path
 from typing import Final
@@ -15,6 +14,7 @@ from unicodedata import normalize
 
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.source.diagnostic import SpecError
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import did_you_mean
 from modelcheck.starter.library import import_closure, library_protocols
 
@@ -24,7 +24,7 @@ _CLASS: Final = re.compile(r"\bOnce\b")
 _USUAL_IMPORTS: Final = frozenset({"__future__", "annotated_types", "modelcheck", "typing"})
 
 
-@dataclass(frozen=True)
+@frozen
 class NewSpec:
     """The files that `mc init` creates."""
 

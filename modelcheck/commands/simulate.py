@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from modelcheck.engines.random_walk import SimulationOptions
 from modelcheck.host.supervisor import keep
@@ -16,9 +16,10 @@ from modelcheck.runner.request import SpecRequest
 from modelcheck.runner.spec_loading import PreparedSpec, relevant_lemmas
 from modelcheck.runner.spec_runner import SpecContext
 from modelcheck.semantics.results.verdict import Method, Result
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, kw_only=True)
+@frozen(kw_only=True)
 class SimulateRequest(SpecRequest):
     """The arguments of `mc simulate`."""
 

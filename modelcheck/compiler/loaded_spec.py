@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import TYPE_CHECKING
 
 from modelcheck.compiler.lowering.declarations.decorated_methods import PyDomain
@@ -13,13 +13,14 @@ from modelcheck.lang.components import Wiring
 from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.runtime.searches import Site
 from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import SourceFile, Span
 
 if TYPE_CHECKING:
     from modelcheck.runtime.description import SpecDescription
 
 
-@dataclass(frozen=True)
+@frozen
 class LoadedSpec:
     """A spec with its parameters fixed: the typed IR and the Python class."""
 

@@ -7,7 +7,7 @@ import operator
 from bisect import bisect_left
 from collections.abc import Callable, Generator, Mapping
 from contextlib import contextmanager
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from pathlib import Path
 from types import ModuleType
 from typing import Final, NamedTuple
@@ -34,6 +34,7 @@ from modelcheck.loader.syntax.traversal import module_classes
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.runner import spec_loading
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, ModelcheckError, SpecError
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import did_you_mean, quote_names
 from modelcheck.source.span import Span, file_span
 
@@ -42,7 +43,7 @@ _OPERATORS: Final = {op: apply for op, apply in INTEGER_OPERATORS.items() if op 
 """A remainder does not grow with its operands."""
 
 
-@dataclass(frozen=True)
+@frozen
 class SequentialClass:
     """A plain class whose methods are the operations of a concurrent object."""
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
 
 from modelcheck.conformance import growth
@@ -21,11 +21,12 @@ from modelcheck.manifests.parameters import RawParameters
 from modelcheck.runner.errors import UnknownProperty
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import did_you_mean, quote_names
 from modelcheck.source.span import SourceFile
 
 
-@dataclass(frozen=True)
+@frozen
 class RawLog:
     """The files that get one verdict together.
 
@@ -38,7 +39,7 @@ class RawLog:
     other_files: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True)
+@frozen
 class LoadedLog:
     """A log in terms of `subject`, the spec at the log's sizes or a sequential class."""
 
@@ -197,7 +198,7 @@ def _with_other_sizes(loaded: LoadedLog, spec: growth.GrowableSpec) -> LoadedLog
     )
 
 
-@dataclass(frozen=True)
+@frozen
 class MappedLog:
     """A log in terms of one load of a spec."""
 

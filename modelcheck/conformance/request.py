@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 from modelcheck.semantics.results.verdict import Limits
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from modelcheck.logs.mapping import Log
@@ -14,7 +15,7 @@ if TYPE_CHECKING:
 NamedPatterns: TypeAlias = tuple[tuple[str, tuple[str, ...]], ...]
 
 
-@dataclass(frozen=True)
+@frozen
 class LogKeys:
     """The keys that hold an entry's event, process and time; those that are `None` are inferred.
 
@@ -34,7 +35,7 @@ class LogKeys:
         )
 
 
-@dataclass(frozen=True)
+@frozen
 class LogOptions:
     """How the entries of logs become ordered events; fields match the options of `mc conform`."""
 
@@ -46,7 +47,7 @@ class LogOptions:
     keys: LogKeys = field(default_factory=LogKeys)
 
 
-@dataclass(frozen=True)
+@frozen
 class ConformRequest:
     """Logs, as files or folders, to check against a spec.  The limits apply to each log."""
 
@@ -63,7 +64,7 @@ class ConformRequest:
     """If any, the only claims to check, whatever that costs."""
 
 
-@dataclass(frozen=True)
+@frozen
 class ClassifyRequest:
     """Logs to classify without a spec; fields match the options of `mc classify`."""
 

@@ -10,6 +10,7 @@ from modelcheck.engines.options import Options, ShownCovers
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.trace import Binding, Trace
+from modelcheck.source.frozen import frozen
 
 _Location = TypeVar("_Location")
 
@@ -21,7 +22,7 @@ class ClaimInfo(NamedTuple):
     kind: ClaimKind
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Hit:
     """A violation of a claim, or a reached cover, with the binding of its parameters.
 
@@ -41,7 +42,7 @@ class Hit:
         return verdicts.Violated(trace, self.binding, self.message, self.raiser, self.unmatched)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class LocatedHit(Generic[_Location]):
     """A hit with its depth and an engine-specific location in the search."""
 

@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from contextlib import AbstractContextManager, nullcontext
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
 
 from modelcheck.logs.events import matches
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Iterator
@@ -26,7 +26,7 @@ ModelState: TypeAlias = Any
 """A state in the model's own representation: any hashable value but `None` or a `StepError`."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class StepError:
     """The outcome of a step that raised or left a bound; only the latter has a `state`."""
 

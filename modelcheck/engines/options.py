@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from enum import Enum
 from typing import TYPE_CHECKING, Any, Final
 
 from modelcheck.host.resources import usable_cpus
 from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Result
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -33,7 +34,7 @@ class ShownCovers(Enum):
     ALL = "all"
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@frozen(slots=True, kw_only=True)
 class SearchFlags:
     """The options that a request passes to both engines as they are."""
 
@@ -43,7 +44,7 @@ class SearchFlags:
     """Whether to compute the fairness that each liveness claim needs."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Options(SearchFlags):
     """Which claims one search checks, and within which limits."""
 
@@ -84,7 +85,7 @@ class Engine(Enum):
     PYTHON = "python"
 
 
-@dataclass(frozen=True)
+@frozen
 class EngineOptions:
     """Which engine searches, and with which resources."""
 

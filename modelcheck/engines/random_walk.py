@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
 from itertools import islice
 from random import Random
 from typing import Final, Protocol, TypeAlias
@@ -20,6 +19,7 @@ from modelcheck.limits import STOP_EXCEPTIONS, Deadline, Progress, stop_reason
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.results.verdict import Result
 from modelcheck.semantics.trace import Trace
+from modelcheck.source.frozen import frozen
 
 _SHORTCUT_STATE_LIMIT: Final = 1000
 """How many states a BFS visits in search of traces shorter than those of the walks."""
@@ -34,7 +34,7 @@ _MAX_REPLAYED_STEPS: Final = 4096
 """The budget of replayed steps for shrinking one trace."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class SimulationOptions:
     """The number of walks, their maximum length, and the random seed.
 

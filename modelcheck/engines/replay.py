@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TypeAlias
 
 from modelcheck.engines.claim_hits import Hit
@@ -11,9 +11,10 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.values import Value, format_value
 from modelcheck.semantics.trace import Binding, Step, Trace, state_diff
 from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class _Path:
     """A linked list of transitions."""
 
@@ -21,7 +22,7 @@ class _Path:
     last: Transition
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class UnknownAction:
     """The model has no action of this name."""
 
@@ -33,7 +34,7 @@ class UnknownAction:
         return f"there is no action {self.action}; there are {', '.join(self.known)}"
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class WrongArguments:
     """The step's argument names do not match the action's parameters."""
 
@@ -47,7 +48,7 @@ class WrongArguments:
         return f"{self.action} takes ({expected}), not ({given})"
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ActionDisabled:
     """A guard of the action is false for these arguments in this state."""
 
@@ -60,7 +61,7 @@ class ActionDisabled:
         return f"{self.action}({inner}) is disabled here"
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class InvalidChoice:
     """The action is enabled, but does not offer these choices."""
 
@@ -76,7 +77,7 @@ class InvalidChoice:
         return f"the choices ({given}) are not offered; there are {offered}"
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class StateMismatch:
     """The step leads to a different state; each field has its recorded and its actual value."""
 
@@ -89,7 +90,7 @@ class StateMismatch:
         return f"{name} is {format_value(actual)} after it, not {format_value(given)}"
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class UnexpectedError:
     """The step is an evaluation error, but the trace records none."""
 
@@ -100,7 +101,7 @@ class UnexpectedError:
         return f"it is an evaluation error: {self.error}"
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class MissingError:
     """The trace records an evaluation error, but the step completes."""
 
@@ -111,7 +112,7 @@ class MissingError:
         return f"it succeeds, but the trace records this error: {self.error}"
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class MisplacedStep:
     """An initial state after a step, a step before any state, or a step after an error."""
 
@@ -131,7 +132,7 @@ RejectionReason: TypeAlias = (
 """Each has a `message` for a report."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class AcceptedTrace:
     """The model allows every step; `trace` has all choices and states filled in.
 
@@ -142,7 +143,7 @@ class AcceptedTrace:
     loop: int | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class RejectedStep:
     """The first step that the model rejects, 0 being the initial state."""
 

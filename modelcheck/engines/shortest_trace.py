@@ -7,7 +7,6 @@ Ties are broken by the model's order of transitions, so the result depends on th
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
-from dataclasses import dataclass
 from functools import cache, lru_cache, partial
 from itertools import count
 from typing import Final, Protocol, TypeAlias, TypeVar
@@ -17,6 +16,7 @@ from modelcheck.engines.model import Model, ModelState, StepError, Transition
 from modelcheck.engines.options import Options
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.trace import Trace
+from modelcheck.source.frozen import frozen
 
 BEAM_WIDTH: Final = 1024
 """The budget of partial traces; a deeper trace has a narrower beam."""
@@ -113,7 +113,7 @@ def trace_targets(
         yield TraceTarget(model, key, located.depth, frozenset(names), is_terminal=ends_stuck)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class NextStep:
     """A step on a shortest path, with its index among the steps from its source.
 
@@ -159,7 +159,7 @@ def steps_on_shortest_paths(
     return tuple(viable)
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class _BeamEntry:
     """A partial trace in the beam, linked from its last step.
 

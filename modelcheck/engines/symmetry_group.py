@@ -11,7 +11,6 @@ is a product of such swaps, so it preserves the constants too.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
 from math import factorial, prod
 from typing import Final, TypeAlias, assert_never
 
@@ -26,6 +25,7 @@ from modelcheck.ir.types import Type
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value, scalars_in
 from modelcheck.semantics.results.slowdown import Cause
 from modelcheck.semantics.trace import State
+from modelcheck.source.frozen import frozen
 
 _PAIR: Final = 2
 
@@ -142,7 +142,7 @@ def _mentioned_sorts(value: Value) -> set[str]:
     return {scalar.type_name for scalar in scalars_in(value) if isinstance(scalar, Atom)}
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class SortPartition:
     """A sort's elements, by index, partitioned into classes of interchangeable ones.
 
@@ -153,7 +153,7 @@ class SortPartition:
     classes: tuple[tuple[int, ...], ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class SymmetryGroup:
     """The symmetries of a spec: the sorts that have interchangeable elements."""
 

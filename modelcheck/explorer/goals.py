@@ -6,7 +6,7 @@ The model checker runs with the last state of the trace as its only initial stat
 from __future__ import annotations
 
 import time
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final
 
 from modelcheck.engines.options import Engine, EngineOptions, Options
@@ -21,6 +21,7 @@ from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.results.verdict import Result
 from modelcheck.semantics.trace import Binding, Trace
 from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.frozen import frozen
 from modelcheck.traces.why.explainer import is_counterexample
 
 SEARCH_LIMITS: Final = verdicts.Limits(seconds=30.0)
@@ -29,7 +30,7 @@ _PYTHON_ENGINE_S: Final = 0.3
 """How long the Python engine searches before the spec is compiled."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Goal:
     """A cover to reach, or a claim to violate."""
 
@@ -37,7 +38,7 @@ class Goal:
     kind: ClaimKind
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class PathResult:
     """The outcome of `find_path`, with a sentence for the user.
 

@@ -28,6 +28,7 @@ from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.verdict import Limits
 from modelcheck.semantics.trace import Step, Trace
 from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.frozen import frozen
 from modelcheck.traces.safety_monitor import SafetyMonitor
 from modelcheck.traces.shifted_traces import NormalisedProgram
 from modelcheck.traces.why.avoidability import (
@@ -55,7 +56,7 @@ class Outlook(Enum):
     UNKNOWN = "unknown"
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Mark:
     """The outlook after a step, and the claims that are or will be violated.
 
@@ -77,7 +78,7 @@ class Mark:
         return ""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Marks:
     """A mark for each step of a trace, and for each step that may follow it."""
 

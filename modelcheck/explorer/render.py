@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from base64 import b64encode
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from hashlib import sha256
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -13,6 +13,7 @@ from markupsafe import Markup
 from modelcheck.report.html import render
 from modelcheck.report.html.trace_view import plain_trace_view
 from modelcheck.report.html.view_model import ClaimTimeline, TraceView
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from modelcheck.explorer.position import Position
@@ -82,7 +83,7 @@ def _with_short_labels(trace: TraceView) -> TraceView:
     return replace(trace, steps=steps)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ModelView:
     """The spec's name and parameters, and the `covers` and `claims` that a search can aim for."""
 
@@ -94,7 +95,7 @@ class ModelView:
     claims: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ViolationView:
     """A claim that is false, or fails to evaluate, in the selected state."""
 
@@ -104,7 +105,7 @@ class ViolationView:
     raises: bool
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class StatusView:
     """What is true of the selected state.
 
@@ -119,7 +120,7 @@ class StatusView:
     assertion: tuple[Line, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class StepButton:
     """An enabled step.  `arguments` omits the process, and `detail` has its choices."""
 
@@ -131,7 +132,7 @@ class StepButton:
     tags: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class StepListView:
     """One page of the steps of a state that match the filter, grouped by process.
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import linecache
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 from pathlib import Path
 
@@ -14,10 +14,11 @@ from modelcheck.manifests.parameters import RawParameters
 from modelcheck.runner import spec_loading
 from modelcheck.semantics.results.state_analysis import EnabledStep
 from modelcheck.semantics.trace import Step, Trace
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import escape_controls
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Followed:
     """The end of the longest possible prefix of a trace, and why the other steps were dropped."""
 

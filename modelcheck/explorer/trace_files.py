@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final
 
 from modelcheck.commands.replay.command import LoadedTrace, replay_trace
@@ -21,6 +21,7 @@ from modelcheck.semantics.results.verdict import LassoLoop, Method, Reason, Viol
 from modelcheck.semantics.trace import Binding
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.exit_codes import ExitCode
+from modelcheck.source.frozen import frozen
 from modelcheck.traces.why.explainer import is_counterexample
 
 _PLAIN_TRACE: Final = ClaimValue(saved_traces.PLAIN_TRACE_NAME, ClaimKind.COVER, value=True)
@@ -154,7 +155,7 @@ def _follow_actions(stepper: Stepper, saved: saved_traces.SavedTrace) -> Followe
 # The page keeps it beside the trace, as text, and the server checks it again on each use.
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class TemporalViolation:
     """A violated temporal claim or fair refinement; in a lasso, the steps after `loop` repeat."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.ir.module import Module
@@ -26,6 +26,7 @@ from modelcheck.semantics.results.vacuity import RecoveryByFault
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Result
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.exit_codes import ExitCode
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import did_you_mean, quote_names
 from modelcheck.source.span import Span
 
@@ -37,7 +38,7 @@ _RESULT_KINDS = {
 }
 
 
-@dataclass(frozen=True)
+@frozen
 class ActualResult:
     """The results of checking a class without and, if applicable, with symmetry reduction.
 
@@ -226,7 +227,7 @@ def holding_names(result: Result) -> list[str]:
     return [name for name, verdict in verdicts if isinstance(verdict, Holds) or verdict == within]
 
 
-@dataclass(frozen=True)
+@frozen
 class _Comparison:
     """One search and what is expected of it; `command` reproduces the search."""
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from pathlib import Path
 
 from modelcheck.manifests.manifest import NO_RESOURCES, Expectation, Resources
@@ -11,10 +10,11 @@ from modelcheck.report.results.gate import GateRow
 from modelcheck.semantics.results.verdict import NO_LIMITS, Limits
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.exit_codes import ExitCode
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import shell_quote
 
 
-@dataclass(frozen=True)
+@frozen
 class Job:
     """One check for the gate to run: a spec or variant, parameter values and the expected result.
 
@@ -50,7 +50,7 @@ class Job:
         return f"mc check {shell_quote(self.spec)}{model} --keep-going"
 
 
-@dataclass(frozen=True)
+@frozen
 class GateRequest:
     """The arguments of `mc gate`. `path` is a folder or a spec.
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
 from typing import TypeAlias
 
@@ -28,13 +28,14 @@ from modelcheck.runner.exit_status import exit_code_for_error, required_breaks
 from modelcheck.runner.isolation import call_isolated
 from modelcheck.runner.spec_loading import Target, applicable_parameters, find_variants, load_target
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import NO_SPAN, file_span
 
 _Step: TypeAlias = Job | GateRow | SkippedModel
 _Jobs: TypeAlias = Mapping[Path, Sequence[Job]]
 
 
-@dataclass(frozen=True)
+@frozen
 class GatePlan:
     """The gate's jobs in a fixed order. A spec that cannot be checked has an error row instead."""
 

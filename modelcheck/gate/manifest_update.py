@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import tomllib
 from collections.abc import Collection, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -28,6 +28,7 @@ from modelcheck.runner.isolation import call_isolated
 from modelcheck.source.decoding import TomlValue
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.exit_codes import ExitCode
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import file_span
 
 _HOLDS: Final = "holds"
@@ -36,7 +37,7 @@ _VIOLATION_RECORDED: Final = (
 )
 
 
-@dataclass(frozen=True)
+@frozen
 class ManifestUpdate:
     """The old and new text of a manifest or summary page. `before` is empty for a new file."""
 
@@ -47,7 +48,7 @@ class ManifestUpdate:
     warnings: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True)
+@frozen
 class UpdatePlan:
     """The files to write, and the checks whose results cannot be recorded."""
 
@@ -55,7 +56,7 @@ class UpdatePlan:
     failed: tuple[GateRow, ...]
 
 
-@dataclass(frozen=True)
+@frozen
 class _SpecPlan:
     """The jobs needed to regenerate one spec's manifest."""
 

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from functools import lru_cache, reduce
 from typing import Final, TypeAlias
 
 from modelcheck.ir import types as ty
 from modelcheck.ir.types import Type
+from modelcheck.source.frozen import frozen
 
 SATURATION_LIMIT: Final = 1 << 62
 """Cardinalities and widths are exact below this value and saturate at it."""
@@ -132,28 +132,28 @@ def set_bits(mask: int) -> list[int]:
 # not a claim: a state that exceeds it needs a wider layout.
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class SparseSetType(ty.SetType):
     """A set of at most `capacity` members."""
 
     capacity: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class SparseMapType(ty.MapType):
     """A map of at most `capacity` keys."""
 
     capacity: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class SparseBagType(ty.BagType):
     """A bag of at most `capacity` distinct elements."""
 
     capacity: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class SparseListType(ty.ListType):
     """A list of at most `capacity` elements, far fewer than its declared `max_length`."""
 

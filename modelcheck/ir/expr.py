@@ -6,12 +6,13 @@ nondeterministic choice.  Operands are evaluated from left to right.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from enum import Enum
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.ir import types as ty
 from modelcheck.ir.types import Type
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import NO_SPAN, Span
 
 if TYPE_CHECKING:
@@ -91,7 +92,7 @@ class Extremum(Enum):
     MAX = "max"
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Located:
     """A node with a source span, which equality and the digest ignore."""
 
@@ -101,7 +102,7 @@ class Located:
 # --- Variables, records, Boolean logic, comparison and arithmetic.
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Literal(Located):
     """A literal value."""
 
@@ -109,7 +110,7 @@ class Literal(Located):
     type: Type
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Constant(Located):
     """A reference to a module constant, with its value in this model.
 
@@ -128,7 +129,7 @@ class Constant(Located):
         return self.given_in or self.span.path
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class FieldRead(Located):
     """A read of the state field `name`; with `old`, from the pre-state."""
 
@@ -137,7 +138,7 @@ class FieldRead(Located):
     type: Type
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Local(Located):
     """A parameter, local variable or comprehension variable."""
 
@@ -145,7 +146,7 @@ class Local(Located):
     type: Type
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Domain(Located):
     """All values of a sort or enum: `Process` in `for p in Process`."""
 
@@ -153,7 +154,7 @@ class Domain(Located):
     type: ty.IterableType
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class MakeRecord(Located):
     """A record constructor call, with values in field order."""
 
@@ -161,7 +162,7 @@ class MakeRecord(Located):
     type: ty.RecordType
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Attribute(Located):
     """A field of a record."""
 
@@ -170,7 +171,7 @@ class Attribute(Located):
     type: Type
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Not(Located):
     """`not operand`."""
 
@@ -178,7 +179,7 @@ class Not(Located):
     type: ty.BoolType = ty.BOOL
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class And(Located):
     """Short-circuiting conjunction of at least two operands."""
 
@@ -186,7 +187,7 @@ class And(Located):
     type: ty.BoolType = ty.BOOL
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Or(Located):
     """Short-circuiting disjunction of at least two operands."""
 
@@ -194,7 +195,7 @@ class Or(Located):
     type: ty.BoolType = ty.BOOL
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Conditional(Located):
     """`then if test else otherwise`; only the branch taken is evaluated."""
 
@@ -204,7 +205,7 @@ class Conditional(Located):
     type: Type
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Compare(Located):
     """`left op right`.  The front end expands chains such as `a < b < c`."""
 
@@ -214,7 +215,7 @@ class Compare(Located):
     type: ty.BoolType = ty.BOOL
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Membership(Located):
     """`element in container`, for a set, map (its keys), list, bag or iterable."""
 
@@ -223,7 +224,7 @@ class Membership(Located):
     type: ty.BoolType = ty.BOOL
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class IsInstance(Located):
     """`isinstance(operand, options)`."""
 
@@ -232,7 +233,7 @@ class IsInstance(Located):
     type: ty.BoolType = ty.BOOL
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Narrow(Located):
     """A cast to a narrower `type` that the context guarantees; the value is unchanged."""
 
@@ -240,7 +241,7 @@ class Narrow(Located):
     type: Type
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class CoverageProbe(Located):
     """Evaluates `operand` and records a hit of probe `number`.  Only passes create this node."""
 
@@ -249,7 +250,7 @@ class CoverageProbe(Located):
     type: ty.BoolType = ty.BOOL
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Arith(Located):
     """`left op right` on integers; division by zero is an evaluation error."""
 
@@ -259,7 +260,7 @@ class Arith(Located):
     type: ty.IntType = ty.INT
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Negate(Located):
     """`-operand`."""
 
@@ -267,7 +268,7 @@ class Negate(Located):
     type: ty.IntType = ty.INT
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class MakeTuple(Located):
     """A tuple, as produced by the step of a `Fold`."""
 
@@ -275,7 +276,7 @@ class MakeTuple(Located):
     type: ty.TupleType
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class TupleItem(Located):
     """The item `index` of a tuple."""
 
@@ -287,7 +288,7 @@ class TupleItem(Located):
 # --- Operations on sets, bags, lists and maps.
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class SetBinary(Located):
     """`left op right` on sets."""
 
@@ -297,7 +298,7 @@ class SetBinary(Located):
     type: ty.SetType
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class BagBinary(Located):
     """`left op right` on bags."""
 
@@ -307,7 +308,7 @@ class BagBinary(Located):
     type: ty.BagType
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Merge(Located):
     """`left | right` on maps; for duplicate keys `right` wins."""
 
@@ -316,7 +317,7 @@ class Merge(Located):
     type: ty.MapType
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Concat(Located):
     """`left + right` on lists."""
 
@@ -325,7 +326,7 @@ class Concat(Located):
     type: ty.ListType
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Size(Located):
     """`len(operand)` of a set, map, list or iterable."""
 
@@ -333,7 +334,7 @@ class Size(Located):
     type: ty.IntType = ty.INT
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Total(Located):
     """`operand.total()` of a bag."""
 
@@ -341,7 +342,7 @@ class Total(Located):
     type: ty.IntType = ty.INT
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Lookup(Located):
     """`operand[key]` of a map; a missing key is an evaluation error."""
 
@@ -366,7 +367,7 @@ class Lookup(Located):
         return self.is_presumed or (self.is_tabulated and self.key.type == ty.BOOL)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class GetOr(Located):
     """`operand.get(key, default)`."""
 
@@ -376,7 +377,7 @@ class GetOr(Located):
     type: Type
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Index(Located):
     """`operand[index]` of a list, as in Python; an index out of range is an evaluation error."""
 
@@ -385,7 +386,7 @@ class Index(Located):
     type: Type
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Slice(Located):
     """`operand[start:stop]` of a list, with the bounds clamped as in Python."""
 
@@ -395,7 +396,7 @@ class Slice(Located):
     type: ty.ListType
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class CountOf(Located):
     """The multiplicity of `element` in a bag or list: `bag[element]`, `items.count(element)`."""
 
@@ -404,7 +405,7 @@ class CountOf(Located):
     type: ty.IntType = ty.INT
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class IndexOf(Located):
     """`operand.index(element)`; a missing element is an evaluation error."""
 
@@ -413,7 +414,7 @@ class IndexOf(Located):
     type: ty.IntType = ty.INT
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class SetLiteral(Located):
     """`{a, b}`, or `set()`."""
 
@@ -421,7 +422,7 @@ class SetLiteral(Located):
     type: ty.SetType
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ListLiteral(Located):
     """`[a, b]`."""
 
@@ -429,7 +430,7 @@ class ListLiteral(Located):
     type: ty.ListType
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class MapLiteral(Located):
     """`{k: v}`; for duplicate keys the last value wins."""
 
@@ -437,7 +438,7 @@ class MapLiteral(Located):
     type: ty.MapType
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Keys(Located):
     """`operand.keys()`, or direct iteration over a map."""
 
@@ -445,7 +446,7 @@ class Keys(Located):
     type: ty.IterableType
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class MapValues(Located):
     """`operand.values()`."""
 
@@ -453,7 +454,7 @@ class MapValues(Located):
     type: ty.IterableType
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Items(Located):
     """`operand.items()`."""
 
@@ -461,7 +462,7 @@ class Items(Located):
     type: ty.IterableType
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Range(Located):
     """`range(start, stop, step)`; a step of 0 is an evaluation error."""
 
@@ -471,7 +472,7 @@ class Range(Located):
     type: ty.IterableType
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Sorted(Located):
     """`sorted(operand, reverse=descending)`."""
 
@@ -480,7 +481,7 @@ class Sorted(Located):
     type: ty.ListType
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Reversed(Located):
     """`reversed(operand)` of a list."""
 
@@ -488,7 +489,7 @@ class Reversed(Located):
     type: ty.IterableType
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Convert(Located):
     """`set(x)`, `frozenset(x)`, `list(x)`, `dict(x)`, `Map(x)`, `Counter(x)`, `x.copy()`."""
 
@@ -496,7 +497,7 @@ class Convert(Located):
     type: ty.SetType | ty.ListType | ty.MapType | ty.BagType
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Store(Located):
     """Functional update: a copy of the map, list or bag `operand` with `value` at `key`."""
 
@@ -506,7 +507,7 @@ class Store(Located):
     type: ty.MapType | ty.ListType | ty.BagType
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Removed(Located):
     """A copy of `operand` without a member, key or index; a missing one is an evaluation error."""
 
@@ -518,7 +519,7 @@ class Removed(Located):
 # --- Comprehensions, quantifiers, folds, calls and nondeterministic choice.
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Generator(Located):
     """`for targets in iterable if conditions`; with `unpack`, each element is destructured."""
 
@@ -528,7 +529,7 @@ class Generator(Located):
     conditions: tuple[Expr, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class SetComprehension(Located):
     """A set comprehension."""
 
@@ -537,7 +538,7 @@ class SetComprehension(Located):
     type: ty.SetType
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ListComprehension(Located):
     """A list comprehension, or a generator expression that another expression consumes."""
 
@@ -551,7 +552,7 @@ class ListComprehension(Located):
     """
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class MapComprehension(Located):
     """A dict comprehension; for duplicate keys the last value wins."""
 
@@ -561,7 +562,7 @@ class MapComprehension(Located):
     type: ty.MapType
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Quantified(Located):
     """`all(body for ...)` or `any(body for ...)`, with short-circuit evaluation."""
 
@@ -571,7 +572,7 @@ class Quantified(Located):
     type: ty.BoolType = ty.BOOL
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Sum(Located):
     """`sum(operand)` of integers."""
 
@@ -579,7 +580,7 @@ class Sum(Located):
     type: ty.IntType = ty.INT
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class MinMax(Located):
     """`min(operand)` or `max(operand)`; if it is empty, `default` or an evaluation error."""
 
@@ -589,7 +590,7 @@ class MinMax(Located):
     type: Type
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class UniqueElement(Located):
     """The only element of `operand`; if it is empty, `default` or an evaluation error."""
 
@@ -598,7 +599,7 @@ class UniqueElement(Located):
     type: Type
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Call(Located):
     """A call of a helper function; with `old`, it is evaluated in the pre-state."""
 
@@ -608,7 +609,7 @@ class Call(Located):
     type: Type
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class OneOf(Located):
     """Nondeterministic choice, in canonical order; empty `options` disable the step."""
 
@@ -616,7 +617,7 @@ class OneOf(Located):
     type: Type
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Subsets(Located):
     """The subsets of `operand` with `minimum` to `maximum` members (`None`: no upper bound)."""
 
@@ -626,7 +627,7 @@ class Subsets(Located):
     type: ty.ListType
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Let(Located):
     """`let name = value in body`."""
 
@@ -636,7 +637,7 @@ class Let(Located):
     type: Type
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Fold(Located):
     """A loop as an expression: the tuple of the final values of the accumulators `names`.
 
@@ -658,7 +659,7 @@ class Fold(Located):
 # --- The action predicates `happened` and `possible` (ENABLED in TLA+).
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Happened(Located):
     """True if `action` leads from the previous state to the current one.
 
@@ -673,7 +674,7 @@ class Happened(Located):
     or_spins: bool = ty.added_field(False)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Possible(Located):
     """True if `action` is enabled and would change the state.
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import TYPE_CHECKING, Any, Final, Literal, NewType, NoReturn, TypeAlias
 
 from modelcheck.ir.claims import STUCK, ClaimKind, ClaimNames
@@ -11,6 +11,7 @@ from modelcheck.ir.processes import Instance, Process, interrupted_instance, res
 from modelcheck.ir.types import DIGEST_IF_SET, NEVER, IterableType, added_field
 from modelcheck.ir.values import Record, Value
 from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
 
 if TYPE_CHECKING:
@@ -22,7 +23,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.types import MonotonicSort, Type, TypeDeclaration
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Field(Located):
     """A state variable."""
 
@@ -31,7 +32,7 @@ class Field(Located):
     ghost: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Action:
     """An atomic step, with one outcome per argument binding and nondeterministic choice.
 
@@ -84,7 +85,7 @@ class Action:
         return value
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Claim:
     """A predicate method; `over_steps` if it also reads the pre-state.
 
@@ -104,7 +105,7 @@ class Claim:
         return self.function.name
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Refinement:
     """A refinement mapping from this spec's states to those of the spec `abstract`.
 
@@ -130,7 +131,7 @@ class Refinement:
         return ClaimKind.REFINEMENT
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class NamedConstant(Located):
     """A module constant; `parameter` if the user can override it."""
 
@@ -139,7 +140,7 @@ class NamedConstant(Located):
     parameter: bool
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class History:
     """The component at `path`, whose class is or extends the class `kind` of `guarantees`.
 
@@ -153,7 +154,7 @@ class History:
     promises: tuple[tuple[str, Span], ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class TrackedParameter:
     """The parameter at `position` of a temporal claim, which the state holds in its place.
 
@@ -172,7 +173,7 @@ class TrackedParameter:
         return -self.margin - self.sort.period
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Module(Located):
     """A model: a spec with values for its parameters.  See also `NormalModule`."""
 
@@ -334,7 +335,7 @@ class Module(Located):
 Typed = NewType("Typed", Module)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Bind(Located):
     """Binds `name` to `value` in the following clauses and in the updates."""
 
@@ -342,14 +343,14 @@ class Bind(Located):
     value: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Guard(Located):
     """Disables the step if `test` is false."""
 
     test: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class FailIf(Located):
     """Raises an evaluation error with the message `why` if `test` is true."""
 
@@ -360,7 +361,7 @@ class FailIf(Located):
 Clause = Bind | Guard | FailIf
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class GuardedCommand(Located):
     """A step in normal form: clauses evaluated in order, then a parallel assignment.
 
@@ -374,7 +375,7 @@ class GuardedCommand(Located):
     updates: tuple[tuple[str, Expr], ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class NormalClaim(Located):
     """A claim in normal form: one expression."""
 
@@ -385,7 +386,7 @@ class NormalClaim(Located):
     lemma: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class NormalModule:
     """A model whose actions are guarded commands; `module` is the typed IR it came from."""
 
@@ -401,7 +402,7 @@ class NormalModule:
 # Reading a body raises, so that no analysis can mistake a missing body for an empty one.
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class OpaqueType(IterableType):
     """The type of any Python object.  Like an iterable, it has no layout and no enumeration."""
 
@@ -441,7 +442,7 @@ NO_BODY: Final[tuple[Any, ...]] = _MissingBody()
 # parameter values.  These bounds must not be relied on when a parameter is symbolic.
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class IntBounds:
     """Inclusive bounds of an integer; `None` means unbounded."""
 
@@ -449,21 +450,21 @@ class IntBounds:
     high: Expr | None
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class MapBounds:
     """The bounds of every value of a dict."""
 
     of: Bounds
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class RecordBounds:
     """The bounds of each field of a record, in field order."""
 
     fields: tuple[tuple[str, Bounds], ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class NoSymbolicBounds:
     """No bound depends on a symbolic parameter, so the type alone describes the value."""
 
@@ -472,7 +473,7 @@ Bounds: TypeAlias = IntBounds | MapBounds | RecordBounds | NoSymbolicBounds
 """The symbolic integer bounds in a field's annotation."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class SymbolicParameters:
     """The constants `names`, which range over all integers, and what depends on them.
 

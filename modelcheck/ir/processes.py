@@ -6,7 +6,6 @@ No engine reads this description: it lets reports speak of labels, lines and loc
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
 from pathlib import PurePath
 from typing import Final
 from unicodedata import normalize
@@ -21,6 +20,7 @@ from modelcheck.ir.values import (
     is_tuple,
     mangle_label,
 )
+from modelcheck.source.frozen import frozen
 
 BUNDLED_COMPONENTS: Final = "modelcheck/components/"
 """For code that is inlined from this folder, reports give the line of the user's call."""
@@ -40,7 +40,7 @@ def frame_name(process: str, label: str) -> str:
     return f"{process}__at__{label if is_plain else mangle_label(label)}"
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class WaitingPlace:
     """Where an instance waits if its frame is a record named `frame`, and the `action` from there.
 
@@ -72,7 +72,7 @@ class WaitingPlace:
         return self.label if self.is_fault else f"at {self.title}"
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Process:
     """A `@process` at `line` of `path`, whose frames are in the field `name`.
 
@@ -109,7 +109,7 @@ class Process:
                     yield Instance(self, identifier, place, frame)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Instance:
     """An instance of a process at one of its places; `frame` is `None` if no state is at hand."""
 

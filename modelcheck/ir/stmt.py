@@ -5,14 +5,15 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import TypeAlias
 
 from modelcheck.ir.expr import Call, Expr, FieldRead, Local, Located
 from modelcheck.ir.types import Type, added_field
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class FieldPlace(Located):
     """A state variable as an assignment target."""
 
@@ -20,7 +21,7 @@ class FieldPlace(Located):
     type: Type
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class LocalPlace(Located):
     """A local variable as an assignment target."""
 
@@ -28,7 +29,7 @@ class LocalPlace(Located):
     type: Type
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class KeyPlace(Located):
     """`base[key]` of a map, list or bag."""
 
@@ -52,7 +53,7 @@ def read_variable(place: FieldPlace | LocalPlace) -> Expr:
     return Local(place.name, place.type, span=place.span)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Assign(Located):
     """`place = value`; the value is evaluated before the keys of the place.
 
@@ -67,14 +68,14 @@ class Assign(Located):
     is_move: bool = added_field(False, compare=False)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Require(Located):
     """A guard: the step is disabled if `test` is false."""
 
     test: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Fail(Located):
     """`fail(why)`: raises an evaluation error.  `asserted` if it comes from an `assert`.
 
@@ -88,7 +89,7 @@ class Fail(Located):
     is_recursion: bool = added_field(False, compare=False)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class If(Located):
     """`if test: then else: otherwise`."""
 
@@ -97,7 +98,7 @@ class If(Located):
     otherwise: tuple[Stmt, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class For(Located):
     """`for targets in iterable: body`; with `unpack`, each element is destructured."""
 
@@ -107,24 +108,24 @@ class For(Located):
     body: tuple[Stmt, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Break(Located):
     """`break`."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Continue(Located):
     """`continue`."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Return(Located):
     """`return value`."""
 
     value: Expr | None
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class CallStmt(Located):
     """A call of a helper that may modify the state; its return value is stored in `result`."""
 
@@ -135,7 +136,7 @@ class CallStmt(Located):
 Stmt: TypeAlias = Assign | Require | Fail | If | For | Break | Continue | Return | CallStmt
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Parameter(Located):
     """A parameter of an action, claim or helper.
 
@@ -148,7 +149,7 @@ class Parameter(Located):
     domain: Expr | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Function(Located):
     """The parameters and body of an action, claim or helper.
 

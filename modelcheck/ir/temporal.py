@@ -9,17 +9,18 @@ is `TemporalOp(ALL, Implies(p, TemporalOp(ANY, q)))`, where `p` and `q` are `Sta
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Literal, TypeAlias, assert_never
 
 from modelcheck.ir.expr import Expr, Generator, Located, Quantifier
 from modelcheck.ir.stmt import Function, Parameter
+from modelcheck.source.frozen import frozen
 
 FairKind: TypeAlias = Literal["weak", "strong"]
 """Weak or strong fairness."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class StatePredicate:
     """An atomic proposition: `condition` holds at the current position."""
 
@@ -28,7 +29,7 @@ class StatePredicate:
     """Whether it is the test of an `if` or `require`: what it guards is built only if it holds."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class TemporalOp:
     """`always` (`ALL`) or `eventually` (`ANY`), including the current position."""
 
@@ -36,7 +37,7 @@ class TemporalOp:
     of: Formula
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Implies:
     """Implication between formulas."""
 
@@ -44,7 +45,7 @@ class Implies:
     then: Formula
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Junction:
     """Conjunction (`all_of`) or disjunction (`any_of`) of formulas."""
 
@@ -52,7 +53,7 @@ class Junction:
     of: tuple[Formula, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class QuantifiedFormula:
     """`all_of` or `any_of` over a comprehension whose generators read no state."""
 
@@ -61,7 +62,7 @@ class QuantifiedFormula:
     of: Formula
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class FormulaCall:
     """The formula that a helper returns for `arguments`, which read no state."""
 
@@ -99,7 +100,7 @@ def state_conditions(formula: Formula) -> Iterator[Expr]:
     return (part.condition for part in subformulas(formula) if isinstance(part, StatePredicate))
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Temporal(Located):
     """An LTL claim: the formula holds on every fair behaviour, for all parameter values.
 
@@ -119,7 +120,7 @@ class Temporal(Located):
         return Function(self.name, self.parameters, (), None, doc=self.doc, span=self.span)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class FairnessConstraint:
     """A fairness constraint for each binding of the parameters of `function`.
 

@@ -6,7 +6,7 @@ A type is a finite set of values, except where a bound is `None`.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from enum import Enum
 from math import lcm
 from operator import lt
@@ -14,6 +14,7 @@ from types import MappingProxyType
 from typing import Any, Final, TypeAlias
 
 from modelcheck.ir.values import Value, format_value, is_dict_name, is_tuple, tuple_name
+from modelcheck.source.frozen import frozen
 
 DIGEST_IF_SET: Final = MappingProxyType({"digest_if_set": True})
 """Metadata of an attribute that enters the digest only if it differs from its default.
@@ -27,12 +28,12 @@ def added_field(default: object, *, compare: bool = True) -> Any:  # noqa: ANN40
     return field(default=default, kw_only=True, compare=compare, repr=False, metadata=DIGEST_IF_SET)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class BoolType:
     """`bool`."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class MonotonicSort:
     """A counter of which only differences, and remainders by `periods`, are observable."""
 
@@ -45,7 +46,7 @@ class MonotonicSort:
         return lcm(*self.periods)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class IntType:
     """`int` from `low` to `high` inclusive; `None` means unbounded."""
 
@@ -57,12 +58,12 @@ class IntType:
     """Set in a declared type that comes from a `Literal`."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class NoneType:
     """The type of `None`."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class EnumType:
     """An `Enum` with its member names in definition order."""
 
@@ -77,7 +78,7 @@ class EnumType:
         return bool(self.values) and all(map(lt, self.values, self.values[1:]))
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class StrType(EnumType):
     """`str`, as an enum of sorted strings.  Its values are `str` objects, not atoms.
 
@@ -99,7 +100,7 @@ def literal_type(strings: Iterable[str]) -> StrType:
     return StrType(members=tuple(sorted(set(strings))), is_literal=True)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class SortType:
     """A sort of `size` elements; those of a symmetric one are interchangeable."""
 
@@ -108,7 +109,7 @@ class SortType:
     symmetric: bool
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class RecordType:
     """A `NamedTuple`, a tuple, a class, or a dict with fixed keys."""
 
@@ -130,14 +131,14 @@ class RecordType:
         return dict(self.fields).get(name)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class UnionType:
     """A union of disjoint types, none of which is itself a union."""
 
     options: tuple[Type, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class SetType:
     """`set`, or `frozenset` if `frozen`."""
 
@@ -145,14 +146,14 @@ class SetType:
     frozen: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class DefaultFactory:
     """The factory of a `defaultdict`, which returns a new copy of `value`."""
 
     value: Value
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class MapType:
     """`dict`, or `Map` if `frozen`."""
 
@@ -177,7 +178,7 @@ class ListKind(Enum):
     """A string that grows, as a list of one-character strings."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ListType:
     """A sequence of at most `max_length` elements; `None` means unbounded."""
 
@@ -192,7 +193,7 @@ class ListType:
     """False for a local whose order comes from an unordered collection."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class BagType:
     """`Counter`: a multiset with multiplicities of at most `max_count`."""
 
@@ -207,14 +208,14 @@ def tuple_type(items: tuple[Type, ...]) -> RecordType:
     return RecordType(tuple_name(len(items)), tuple((str(n), item) for n, item in enumerate(items)))
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class TupleType:
     """A transient tuple, such as a pair from `items()`: unpacked at once and never stored."""
 
     items: tuple[Type, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class IterableType:
     """A value that can only be iterated: a range, a sort, a dict view or a generator.
 
@@ -225,7 +226,7 @@ class IterableType:
     ordered: bool
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class NeverType:
     """The bottom type, e.g. the element type of `[]` before inference."""
 
@@ -341,7 +342,7 @@ def show_type(type_: Type) -> str:
             return "nothing"
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class TypeDeclaration:
     """A sort, enum or record of a module, with the first line of its docstring."""
 

@@ -11,10 +11,11 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Final, TypeAlias
 
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import escape_controls, string_literal
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Atom:
     """An element of a sort, or a member of an enum; `index` counts from 0."""
 
@@ -23,7 +24,7 @@ class Atom:
     index: int
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Record:
     """A `NamedTuple`: its class name, its fields' names and values."""
 

@@ -7,7 +7,6 @@ see `engines.shortest_trace`.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from itertools import islice
 
 from modelcheck.engines.model import StepError, target_states
@@ -24,9 +23,10 @@ from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.results.verdict import Violated
 from modelcheck.semantics.trace import Binding
 from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True)
+@frozen
 class LivenessViolation:
     """A fair lasso that violates one binding of a claim."""
 

@@ -7,7 +7,7 @@ If it violates other constraints, these become active and the search is repeated
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final, TypeAlias
 
 from modelcheck.engines.options import Options
@@ -49,6 +49,7 @@ from modelcheck.semantics.results.verdict import (
     Violated,
 )
 from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.frozen import frozen
 
 _MAX_ACTIVE_CONSTRAINTS: Final = 40
 """The most active constraints that carry over from one binding to the next."""
@@ -476,7 +477,7 @@ class _ExploredBehaviours:
 # --- Greedily minimise the fairness that a claim needs, or that would make it hold.
 
 
-@dataclass(frozen=True)
+@frozen
 class NoLasso:
     """The explored graph has no fair counterexample; only a complete graph makes that `Holds`."""
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from math import inf
 from typing import Final, Generic, TypeAlias, TypeVar
 
@@ -19,6 +19,7 @@ from modelcheck.limits import STOP_EXCEPTIONS, Deadline, Prefix, Progress, stop_
 from modelcheck.liveness.result import LivenessResult
 from modelcheck.passes.effects import is_trivially_safe
 from modelcheck.semantics.results.verdict import Inconclusive, PropertyResult, Reason, Violated
+from modelcheck.source.frozen import frozen
 
 _GROWTH: Final = 3
 _LAG: Final = 6
@@ -241,7 +242,7 @@ class EarlyDetection:
         return liveness.cutoff if liveness.cutoff in RESOURCE_LIMITS else None
 
 
-@dataclass(frozen=True)
+@frozen
 class EarlyCheck(Generic[_Search]):
     """A schedule, and how to check a prefix of a native search.  It is a `SearchObserver`."""
 

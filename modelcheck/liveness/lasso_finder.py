@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
 from functools import cache
 from itertools import pairwise
 from typing import Protocol
@@ -28,6 +27,7 @@ from modelcheck.semantics.ltl import GroundFormula, atom_holds_at
 from modelcheck.semantics.results.verdict import FairnessWitness, LassoLoop, Spin, Violated
 from modelcheck.semantics.trace import Binding, Trace
 from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.frozen import frozen
 
 
 class StateGraph(Protocol):
@@ -55,7 +55,7 @@ class StateGraph(Protocol):
         ...
 
 
-@dataclass(frozen=True)
+@frozen
 class LassoResult:
     """A lasso, if one was found.
 
@@ -283,7 +283,7 @@ class LabelledStateGraph:
         return sum(1 << bit for bit, constraint in constraints if test(constraint, *states))
 
 
-@dataclass(frozen=True)
+@frozen
 class LivenessContext:
     """The graph, fairness and lasso finder of one liveness check."""
 

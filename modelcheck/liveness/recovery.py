@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
 from itertools import chain
 from typing import Final, Protocol, TypeAlias
 
@@ -41,6 +40,7 @@ from modelcheck.semantics.results.verdict import (
     Violated,
 )
 from modelcheck.source.diagnostic import InternalError, SpecError
+from modelcheck.source.frozen import frozen
 
 _FIRST_PREFIX, _PREFIX_GROWTH = 256, 4
 """After a limit, the states in the first prefix that is checked, and the factor to the next."""
@@ -49,7 +49,7 @@ _FUTURE_STATES: Final = 1000
 """The states beyond a counterexample that CPython visits, to confirm and to explain it."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class BackwardSearch:
     """The outcome for one condition: state ids, and whether any explored state satisfies it."""
 

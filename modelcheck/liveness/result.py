@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TypeAlias
 
 from modelcheck.engines.options import Options
@@ -11,9 +11,10 @@ from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.results.slowdown import Slowdown
 from modelcheck.semantics.results.vacuity import VacuousPass
 from modelcheck.semantics.results.verdict import Result
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class LivenessResult:
     """The liveness verdicts and their vacuity notes.
 

@@ -8,7 +8,7 @@ import os
 import sys
 import traceback
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from enum import Enum
 from functools import cached_property
 from pathlib import Path
@@ -42,6 +42,7 @@ from modelcheck.loader.syntax.parsed_module import cached_ast, cached_code, with
 from modelcheck.loader.user_modules import PACKAGE_FOLDER, is_component_file, is_component_module
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.exit_codes import ExitCode
+from modelcheck.source.frozen import frozen
 from modelcheck.source.render import render_diagnostics
 from modelcheck.source.span import NO_SPAN, HasLocation, SourceFile, Span, char_column, file_span
 
@@ -53,7 +54,7 @@ _MAX_MESSAGE_LENGTH = 200
 """For each value of the parameter, the constant of `HISTORY_MODULE` that it makes true."""
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class UserModule:
     """An executed user module; `name` is the `__module__` of its classes and functions."""
 
@@ -75,7 +76,7 @@ class UserModule:
         return self.source.span(node)
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class ExecutedModule:
     """The globals of an executed file, and the user modules that it imported.
 
@@ -103,7 +104,7 @@ class ExecutedModule:
             return None
 
 
-@dataclass(frozen=True)
+@frozen
 class ModuleRunner:
     """Executes a spec file; `path` is the real path, for debuggers and tracebacks.
 

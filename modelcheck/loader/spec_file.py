@@ -6,7 +6,7 @@ import ast
 import hashlib
 import sys
 from collections.abc import Callable, Collection, Iterable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from enum import Enum
 from functools import cache, cached_property
 from pathlib import Path
@@ -33,6 +33,7 @@ from modelcheck.loader.syntax.parser import read_source
 from modelcheck.loader.syntax.traversal import module_classes
 from modelcheck.loader.user_modules import is_component_module
 from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import did_you_mean, quote_names
 from modelcheck.source.span import SourceFile, Span, file_span
 
@@ -111,7 +112,7 @@ def _is_abstract_method(node: ast.stmt) -> TypeGuard[ast.FunctionDef]:
             return False
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class LoadedFile:
     """A spec file, executed with its parameters.
 

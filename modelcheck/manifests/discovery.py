@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import field
 from itertools import islice
 from pathlib import Path
 from typing import Final
@@ -17,6 +17,7 @@ from modelcheck.loader.syntax import base_classes
 from modelcheck.loader.syntax.parser import read_source
 from modelcheck.manifests.folder_config import FOLDER_MANIFEST, FolderManifest, read_folder_manifest
 from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.frozen import frozen
 
 _IGNORED_DIRS: Final = ("__pycache__", "node_modules", "site-packages")
 """Skipped in addition to hidden folders and virtual environments."""
@@ -29,7 +30,7 @@ _MAX_PATH_BYTES: Final = 1024
 _MAX_PATHS_SHOWN: Final = 3
 
 
-@dataclass(frozen=True)
+@frozen
 class DiscoveryResult:
     """The specs and manifests under a folder, sorted.
 
@@ -76,7 +77,7 @@ def discover(folder: Path) -> DiscoveryResult:
     )
 
 
-@dataclass(frozen=True)
+@frozen
 class _WalkState:
     files: list[Path] = field(default_factory=list[Path])
     tables: list[Path] = field(default_factory=list[Path])
@@ -163,7 +164,7 @@ def format_paths(paths: list[Path]) -> str:
     return ", ".join(names[:_MAX_PATHS_SHOWN]) + (f" and {more} more" if more > 0 else "")
 
 
-@dataclass(frozen=True)
+@frozen
 class Undetermined:
     """A file might define a spec, but nothing in it suggests so."""
 

@@ -6,7 +6,7 @@ The name cannot clash with a spec's manifest, because no spec can be called `mod
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Final
@@ -14,6 +14,7 @@ from typing import Final
 from modelcheck.manifests.parser import parse_root_table, read_manifest_source
 from modelcheck.manifests.toml_tables import Table
 from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
 
 FOLDER_MANIFEST: Final = "modelcheck.toml"
@@ -22,7 +23,7 @@ _TABLE: Final = "folder"
 _SPECS, _RUNS, _LEAVE_OUT, _PAGES = "leastSpecs", "leastRuns", "leaveOut", "pages"
 
 
-@dataclass(frozen=True)
+@frozen
 class FolderManifest:
     """A parsed `modelcheck.toml`. `spans` maps each key to its source span."""
 

@@ -6,10 +6,11 @@ Key names follow the manifests of the TLA+ Examples repository where possible.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from enum import Enum
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias
 
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import NO_SPAN, Span
 
 if TYPE_CHECKING:
@@ -54,7 +55,7 @@ ViolationLengths: TypeAlias = tuple[tuple[str, TraceLength | None], ...]
 """Claim names with the length of their counterexample; `None` accepts any length."""
 
 
-@dataclass(frozen=True)
+@frozen
 class Expectation:
     """The expected result of checking one model of a spec or variant.
 
@@ -145,7 +146,7 @@ class Resources(NamedTuple):
 NO_RESOURCES: Final = Resources()
 
 
-@dataclass(frozen=True)
+@frozen
 class Model:
     """A named set of parameter values, with the expected results of the spec and its variants."""
 
@@ -158,7 +159,7 @@ class Model:
     resources: Resources = NO_RESOURCES
 
 
-@dataclass(frozen=True)
+@frozen
 class ClassifyModel:
     """The model for `mc classify`.  `parameters` and `within` include those of the model `name`."""
 
@@ -168,7 +169,7 @@ class ClassifyModel:
     span: Span = field(default=NO_SPAN, compare=False, repr=False)
 
 
-@dataclass(frozen=True)
+@frozen
 class Manifest:
     """The models of a spec, one of which is named `default`.
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import tomllib
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from enum import Enum
 from functools import cached_property
 from typing import TypeGuard, TypeVar
@@ -14,6 +14,7 @@ from modelcheck.manifests.errors import InvalidManifestValue, MissingKey, Unknow
 from modelcheck.manifests.manifest import LOOP, CoverDepths, TraceLength, ViolationLengths
 from modelcheck.source.decoding import TomlValue
 from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import did_you_mean
 from modelcheck.source.span import SourceFile, Span, file_span
 
@@ -27,7 +28,7 @@ _KEY = re.compile(r"\s*([\w.\"'\- ]+?)\s*=(?!=)")
 _ERROR_POSITION = re.compile(r"\s*\(at (?:line (\d+), column (\d+)|end of document)\)$")
 
 
-@dataclass(frozen=True)
+@frozen
 class Table:
     """A TOML table with validating accessors.
 
@@ -183,7 +184,7 @@ def _describe_value(value: TomlValue) -> str:
 # point too early, but never affects a value.
 
 
-@dataclass(frozen=True)
+@frozen
 class KeySpans:
     """Index of the key spans in a valid TOML file."""
 

@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from collections.abc import Set as AbstractSet
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import partial
 from typing import NamedTuple
 
@@ -33,6 +33,7 @@ from modelcheck.semantics.results.vacuity import (
     UnreachedClause,
     UnreachedReason,
 )
+from modelcheck.source.frozen import frozen
 
 
 class Clause(NamedTuple):
@@ -98,7 +99,7 @@ def _instrument_claim(claim: Claim, clauses: list[Clause]) -> Claim:
     return replace(claim, function=replace(claim.function, body=body))
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class _PathContext:
     """The path to a program point at which the claim requires the result `expected`.
 
@@ -110,7 +111,7 @@ class _PathContext:
     reason: UnreachedReason | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class _Instrumenter:
     """Inserts probes into a claim's body and into the helpers that decide it."""
 

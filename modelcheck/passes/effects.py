@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import assert_never
 
 from modelcheck.ir import stmt as st
@@ -22,9 +22,10 @@ from modelcheck.ir.type_relations import interval_join, unbounded_join
 from modelcheck.ir.types import NONE, Type
 from modelcheck.passes.expr_properties import is_partial_operator
 from modelcheck.passes.temporal_analysis import uses_action_predicates
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True)
+@frozen
 class Effects:
     """What a body writes, in source order, and how it may exit early.
 

@@ -15,7 +15,7 @@ require(all(n[p] > p for p in P))               for p in P:
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TypeAlias
 
 from modelcheck.ir import expr as ex
@@ -32,6 +32,7 @@ from modelcheck.passes.expr_properties import (
     used_local_names,
 )
 from modelcheck.passes.simplify import substitute
+from modelcheck.source.frozen import frozen
 
 _Variable: TypeAlias = tuple[bool, str]
 """A field or local, as `(is_field, name)`."""
@@ -40,7 +41,7 @@ _TotalMaps: TypeAlias = Mapping[_Variable, tuple[Type, ...]]
 """The maps known to be total, with the key type at each level of nesting that is total."""
 
 
-@dataclass(frozen=True)
+@frozen
 class _AnnotatedStmt:
     """A statement with the maps that are known to be total before it."""
 

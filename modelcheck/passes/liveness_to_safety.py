@@ -13,7 +13,7 @@ claim holds if no such state is pending, and no step escapes.  See docs/explanat
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final
 
 from modelcheck.ir import expr as ex
@@ -39,12 +39,13 @@ from modelcheck.passes.temporal_analysis import (
     is_step_dependent,
     reads_state,
 )
+from modelcheck.source.frozen import frozen
 
 _TRUE: Final = ex.Literal(True, ty.BOOL)
 _FALSE: Final = ex.Literal(False, ty.BOOL)
 
 
-@dataclass(frozen=True)
+@frozen
 class Obligation:
     """One conjunct of a temporal claim, as conditions over the claim's parameters.
 

@@ -19,12 +19,13 @@ from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.traversal import children_with_binders, free_variables
 from modelcheck.passes.expr_properties import is_nondeterministic
+from modelcheck.source.frozen import frozen
 
 Component: TypeAlias = tuple[int, ...]
 """The indexes that lead into nested tuples and records."""
 
 
-@dataclass(frozen=True)
+@frozen
 class Field:
     """A field of a record, or without `record` an accumulator of the fold."""
 
@@ -32,7 +33,7 @@ class Field:
     index: int
 
 
-@dataclass(frozen=True)
+@frozen
 class Partition:
     """The keys of the collections at `path` belong to the iteration that their `component` names.
 
@@ -43,7 +44,7 @@ class Partition:
     component: Component
 
 
-@dataclass(frozen=True)
+@frozen
 class _Key:
     """A subscript or member, and its components that are the loop variable."""
 
@@ -52,7 +53,7 @@ class _Key:
     components: tuple[Component, ...]
 
 
-@dataclass(frozen=True)
+@frozen
 class _Location:
     path: tuple[Field | _Key, ...]
 
@@ -64,7 +65,7 @@ _Abstract: TypeAlias = "_Location | tuple[_Abstract, ...] | None"
 """A version of a location, a tuple that may contain some, or an ordinary value."""
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class _Binding:
     value: _Abstract = None
     components: tuple[Component, ...] = ()

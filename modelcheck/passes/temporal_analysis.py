@@ -8,7 +8,7 @@ This is antecedent failure: D. Beatty and R. Bryant, DAC 1994.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final, NamedTuple, assert_never, cast
 
 from modelcheck.ir import expr as ex
@@ -20,6 +20,7 @@ from modelcheck.ir.stmt import Function, Parameter, Return, Stmt
 from modelcheck.ir.traversal import Node, free_variables, replace_children, walk_with_callees
 from modelcheck.ir.types import BOOL
 from modelcheck.ir.values import Value
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from modelcheck.semantics.ltl import GroundAtom
@@ -33,7 +34,7 @@ SEPARATOR: Final = "/"
 """Separates the name of a mapping from a name in its abstract spec."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Premise:
     """The left side of an implication in a claim."""
 

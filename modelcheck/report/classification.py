@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import accumulate, takewhile
 from typing import Final, TypeAlias
 
@@ -18,6 +18,7 @@ from modelcheck.report.results import classification
 from modelcheck.report.results.classification import GuaranteeVerdict
 from modelcheck.report.sweep import point_text
 from modelcheck.report.terminal import LabeledRows, RenderOptions, Style, wrap_words
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import escape_controls
 
 _LEGEND: Final = {
@@ -49,7 +50,7 @@ _STYLES: Final = {
 }
 
 
-@dataclass(frozen=True)
+@frozen
 class LabeledRow:
     """A row with a label that tells it from the others, and its textbook name."""
 
@@ -60,7 +61,7 @@ class LabeledRow:
     """The label in a matrix, where a variant stands under its spec."""
 
 
-@dataclass(frozen=True)
+@frozen
 class Matrix:
     """The rows whose histories have the same guarantees."""
 
@@ -208,7 +209,7 @@ def model_label(model: classification.Unclassified) -> str:
 # --- Name a set of guarantees as Cachin, Guerraoui and Rodrigues do: "reliable, FIFO; not causal".
 
 
-@dataclass(frozen=True)
+@frozen
 class _Level:
     """An abstraction, and the guarantees that it adds to the level below."""
 

@@ -7,12 +7,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
 from textwrap import dedent
 from typing import Final
 
 from tabulate import tabulate
 
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import escape_controls, escape_controls_multiline, quote_names
 
 COMMENT_LIMIT: Final = 60_000
@@ -125,7 +125,7 @@ def _escape_pipes(cell: str) -> str:
 # here or in `verified.html`, fails their gates unless `gate/summary_pages.py` allows for it.
 
 
-@dataclass(frozen=True)
+@frozen
 class ClaimSummary:
     """A claim, its description, and the models in which it does not hold.
 
@@ -138,7 +138,7 @@ class ClaimSummary:
     proof: str = ""
 
 
-@dataclass(frozen=True)
+@frozen
 class ModelSummary:
     """An exhaustively checked model, with its parameters as they are typed."""
 
@@ -148,7 +148,7 @@ class ModelSummary:
     is_passing: bool
 
 
-@dataclass(frozen=True)
+@frozen
 class VariantSummary:
     """A variant, its description, and the claims that it violates."""
 
@@ -157,7 +157,7 @@ class VariantSummary:
     breaks: tuple[str, ...]
 
 
-@dataclass(frozen=True)
+@frozen
 class SpecSummary:
     """A spec whose results all match its manifest."""
 

@@ -6,12 +6,12 @@ They tell a reader who does not see the exit code that nothing was established.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from enum import Enum
 
 from modelcheck.report.json_diagnostics import diagnostic_json, json_line
 from modelcheck.report.json_values import Json
 from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import escape_controls
 from modelcheck.source.render import render_diagnostics
 from modelcheck.source.span import SourceFile
@@ -30,7 +30,7 @@ class NoVerdictReason(Enum):
     MEMORY = "memory"
 
 
-@dataclass(frozen=True)
+@frozen
 class NoVerdict:
     """A command that produced no verdict, with at least one diagnostic.
 

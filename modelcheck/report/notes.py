@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.claims import ClaimKind
@@ -11,6 +11,7 @@ from modelcheck.report.phrases import count_text
 from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
 from modelcheck.semantics.results.verdict import Method, Reason
 from modelcheck.source.diagnostic import Diagnostic, NotCompilable
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import escape_controls, format_size
 from modelcheck.source.span import NO_SPAN
 
@@ -39,7 +40,7 @@ _VACUITY_CHECKS: Final = {
 """The vacuity checks that need the IR: their names in JSON, and what they look for."""
 
 
-@dataclass(frozen=True)
+@frozen
 class PythonTierNote:
     """Why a spec is not compiled, and what the check lacks.  `reasons` has one for each line."""
 

@@ -9,7 +9,6 @@ from __future__ import annotations
 import json
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
-from dataclasses import dataclass
 from typing import Final
 
 from modelcheck.ir.claims import ClaimNames
@@ -26,6 +25,7 @@ from modelcheck.report.json_values import DecodeError, decode, describe_json, en
 from modelcheck.semantics.trace import Binding, ProjectedStep, State, Step, Trace
 from modelcheck.source.decoding import is_json_list, is_json_object
 from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import quote_names, quote_tuple_item
 
 PLAIN_TRACE_NAME: Final = "trace"
@@ -37,7 +37,7 @@ _MAX_NESTING: Final = 100
 _SAVE_AGAIN: Final = "save a new report: `mc check SPEC --report json -o NEW_FILE`"
 
 
-@dataclass(frozen=True)
+@frozen
 class SavedTrace:
     """An undecoded trace from a report, with its claim or cover and its parameters."""
 
@@ -194,7 +194,7 @@ def decode_trace(saved: SavedTrace, module: Module) -> Trace:
     return Trace(tuple(steps))
 
 
-@dataclass(frozen=True)
+@frozen
 class TraceSubject:
     """The binding of a trace's claim; for an evaluation error, also the claim that raises."""
 

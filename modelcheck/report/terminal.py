@@ -5,10 +5,12 @@ from __future__ import annotations
 import re
 import textwrap
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from enum import Enum
 from itertools import zip_longest
 from typing import Final, TypeAlias
+
+from modelcheck.source.frozen import frozen
 
 _HEADLINE_WIDTH = 80
 _LABEL_WIDTH = 11
@@ -73,7 +75,7 @@ def wrap_words(
     )
 
 
-@dataclass(frozen=True)
+@frozen
 class RenderOptions:
     """The width, colors and level of detail of a text report.
 

@@ -6,11 +6,11 @@ Those covers exist only under `History.promises`, so they change nothing in a sp
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.loader.parameter_overrides import HISTORY_MODULE, PROMISES_PARAMETER
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from modelcheck.compiler.pipeline import LoadedSpec
@@ -95,7 +95,7 @@ def restart_notes(
         )
 
 
-@dataclass(frozen=True)
+@frozen
 class HistoryField:
     """A history's dotted path, its kind (see `Row`), and its claims in the order of definition."""
 

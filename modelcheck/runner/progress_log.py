@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import io
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.limits import Progress
 from modelcheck.report.notes import PythonTierNote, resume_note
 from modelcheck.report.progress import ProgressLine
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.results.verdict import Sharding
 
 
-@dataclass(frozen=True, kw_only=True)
+@frozen(kw_only=True)
 class PythonTierStart(Progress):
     """The report that precedes the search of a spec that is not compiled."""
 
@@ -26,7 +26,7 @@ class PythonTierStart(Progress):
     tier_note: PythonTierNote
 
 
-@dataclass(frozen=True, kw_only=True)
+@frozen(kw_only=True)
 class StageProgress(Progress):
     """What the search for lemmas, or the cross-check, is doing."""
 

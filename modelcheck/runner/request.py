@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, field
 from typing import TypeAlias
 
 from modelcheck.engines.options import DEFAULT_ENGINE_OPTIONS, EngineOptions, Options, SearchFlags
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.semantics.results.verdict import NO_LIMITS, Limits
+from modelcheck.source.frozen import frozen
 
 NoteCallback: TypeAlias = Callable[[str], None]
 """Receives notes for the user, such as which files of a folder were skipped."""
@@ -18,7 +19,7 @@ def ignore_note(note: str) -> None:
     """Drop the note."""
 
 
-@dataclass(frozen=True)
+@frozen
 class SpecRequest:
     """What every command that runs specs is given."""
 
@@ -39,7 +40,7 @@ class SpecRequest:
         return self.limits
 
 
-@dataclass(frozen=True, kw_only=True)
+@frozen(kw_only=True)
 class Presentation:
     """What the reports of a check will show.  Analyses that none of them shows are skipped."""
 
@@ -57,7 +58,7 @@ class Presentation:
     """Whether to build a small state graph in place of a missing trace."""
 
 
-@dataclass(frozen=True, kw_only=True)
+@frozen(kw_only=True)
 class CheckRequest(SpecRequest):
     """The arguments of `mc check`, `check()` and `mc bmc`."""
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -27,6 +27,7 @@ from modelcheck.runner.exit_status import exit_code_for_error
 from modelcheck.runner.request import NoteCallback, ignore_note
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.exit_codes import ExitCode
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import did_you_mean, quote_names
 from modelcheck.source.span import SourceFile, Span
 
@@ -35,7 +36,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import State
 
 
-@dataclass(frozen=True)
+@frozen
 class Target:
     """A spec file and optionally a class; a file from a folder may define several specs."""
 
@@ -53,7 +54,7 @@ class Target:
         return str(self.path) if self.class_name is None else f"{self.path}::{self.class_name}"
 
 
-@dataclass(frozen=True)
+@frozen
 class Enumerations:
     """What the proofs of one command take from searches.  Copies and reloads of a spec share it."""
 
@@ -65,7 +66,7 @@ class Enumerations:
     """Whether to search as soon as a list seems to have no inductive bound."""
 
 
-@dataclass(frozen=True)
+@frozen
 class PreparedSpec:
     """A lowered spec with its `path::Class` name, its overrides and the time taken to load it."""
 
@@ -388,7 +389,7 @@ def select_variants(
     return [variants[wanted]]
 
 
-@dataclass(frozen=True)
+@frozen
 class RejectedSpec:
     """A spec that could not be checked, because it or the arguments are invalid."""
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Collection, Generator, Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from typing import Final, TypeAlias, TypeVar
 
@@ -29,6 +29,7 @@ from modelcheck.runner.spec_loading import PreparedSpec, RejectedSpec, prepare_s
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.results.verdict import Result
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import did_you_mean, quote_names
 
 _T = TypeVar("_T")
@@ -40,7 +41,7 @@ _EXPLANATION_LIMITS: Final = verdicts.Limits(seconds=5.0)
 """The verdict stands without this explanation, so it is not worth a long wait."""
 
 
-@dataclass(frozen=True)
+@frozen
 class SpecContext:
     """A spec class in a loaded file, with its limits and the time when work on it started."""
 

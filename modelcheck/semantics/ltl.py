@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
 from itertools import pairwise
 from typing import Literal, TypeAlias, TypeVar, assert_never
 
@@ -18,30 +17,31 @@ from modelcheck.semantics.interpreter.environment import Env, EvaluationError
 from modelcheck.semantics.interpreter.evaluation import comprehension_envs, evaluate, evaluate_bool
 from modelcheck.semantics.interpreter.transition_system import named_fields
 from modelcheck.semantics.trace import Binding, State, Trace
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Proposition:
     """The atomic proposition with this index."""
 
     number: int
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Always:
     """G: `of` holds at this and every later position."""
 
     of: Formula
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Eventually:
     """F: `of` holds at this or some later position."""
 
     of: Formula
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Implies:
     """`first` implies `then`."""
 
@@ -49,14 +49,14 @@ class Implies:
     then: Formula
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Conjunction:
     """N-ary conjunction; the empty one is true."""
 
     of: tuple[Formula, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Disjunction:
     """N-ary disjunction; the empty one is false."""
 
@@ -99,7 +99,7 @@ Fairness: TypeAlias = tuple[Literal["weak", "strong"], ...]
 """The kind of each fairness constraint, by index."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Position:
     """A position in a trace: a state and the step that led to it, as bit masks.
 
@@ -113,7 +113,7 @@ class Position:
     enabled: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Lasso:
     """An ultimately periodic trace: the positions from index `loop` on repeat forever.
 
@@ -256,7 +256,7 @@ def refuted_positions(
 # `all_of(*(self.served(c) for c in Client))` becomes a conjunction with separate atoms per client.
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class GroundAtom:
     """An atomic proposition, with values for the names in its scope."""
 
@@ -264,7 +264,7 @@ class GroundAtom:
     names: Binding
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class GroundFormula:
     """A propositional formula whose `Proposition`s are indexes into `conditions`."""
 

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import Final, TypeAlias
+
+from modelcheck.source.frozen import frozen
 
 BitSlice: TypeAlias = int
 """One bit per state; the first state is the least significant bit."""
@@ -13,7 +14,7 @@ _BIT_TO_DIGIT_TABLES: Final = tuple(
 )
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class BitField:
     """The location of an integer in a packed state: `width` bits at `offset`, biased by `low`.
 
@@ -28,7 +29,7 @@ class BitField:
     numbers: tuple[int, ...] | None = None
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class PackedStates:
     """`size` packed states in one buffer.
 

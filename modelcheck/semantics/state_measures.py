@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import math
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass
 from enum import Enum
 from typing import Final, NamedTuple, TypeAlias, assert_never
 
@@ -30,6 +29,7 @@ from modelcheck.ir.values import (
     is_tuple,
     written_name,
 )
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import string_literal
 
 
@@ -177,7 +177,7 @@ def _types_at(type_: Type, path: Path) -> Iterator[Type]:
             yield from _types_at(inner, path[1:])
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ConstraintSuggestion:
     """The import that a suggested `@constraint` needs, and the lines of the method."""
 

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Final, TypeAlias
 
 from modelcheck.ir.values import Atom, Value, format_value
+from modelcheck.source.frozen import frozen
 
 State: TypeAlias = tuple["Value", ...]
 """One value per field, in the module's field order."""
@@ -15,7 +16,7 @@ Binding: TypeAlias = tuple[tuple[str, "Value"], ...]
 """A name and value per parameter, in parameter order."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Step:
     """A step and its post-state.  The first step of a trace is the initial state.
 
@@ -36,7 +37,7 @@ NO_INITIAL_STATE: Final = Step(None, (), (), None, "@init gives no initial state
 """The outcome of an `@init` whose guards are false for every choice."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Trace:
     """An initial state and the steps that follow it."""
 
@@ -75,7 +76,7 @@ def state_diff(
     return tuple(row for row in rows if row[1] != row[2])
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ProjectedStep:
     """A step of another spec class, to be replayed in this one.
 
@@ -93,7 +94,7 @@ class ProjectedStep:
 # --- The interface events that a history records, and the explanation of a violation by them.
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Event:
     """A call of the method `name` on the history at the path `history`.
 
@@ -111,7 +112,7 @@ class Event:
     allowed: tuple[tuple[str, tuple[Value, ...]], ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class GuaranteeViolation:
     """A sentence without a final period, and the events that it mentions."""
 

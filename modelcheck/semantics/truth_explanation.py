@@ -9,7 +9,7 @@ Formatting is left to the report.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from typing import TypeAlias, TypeVar, assert_never, cast
 
@@ -33,12 +33,13 @@ from modelcheck.semantics.interpreter.evaluation import (
 )
 from modelcheck.semantics.interpreter.transition_system import claim_env, claim_holds
 from modelcheck.semantics.trace import Binding, State
+from modelcheck.source.frozen import frozen
 
 MAX_SHOWN_ELEMENTS = 3
 """The maximum number of examples in `Elements.shown`."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Fact:
     """A leaf: `expr` has the value `truth`, as `values` show.
 
@@ -52,7 +53,7 @@ class Fact:
     selector: str = ""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class AllOperands:
     """An `or` is false, or an `and` is true, because all its operands are."""
 
@@ -61,7 +62,7 @@ class AllOperands:
     parts: tuple[Explanation, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Witness:
     """One element decides `expr`: `body` explains the result under the binding `names`."""
 
@@ -71,7 +72,7 @@ class Witness:
     body: Explanation
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ElementExplanation:
     """The explanation for one binding of a quantifier's variables."""
 
@@ -79,7 +80,7 @@ class ElementExplanation:
     why: Explanation
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Elements:
     """An `any` is false, or an `all` is true, because every element agrees.
 
@@ -93,7 +94,7 @@ class Elements:
     more: int
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Branch:
     """`tests` selected the result `expr`, which `taken` explains unless it is a literal.
 
@@ -106,7 +107,7 @@ class Branch:
     taken: Explanation | None
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class CallExplanation:
     """The helper call `expr` returns `truth` for `arguments`, as `body` explains."""
 
@@ -324,7 +325,7 @@ def explain_claim(
     return _explain_function_result(claim.function, claim_env(module, binding, state, old))
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ErrorExplanation:
     """The operation `expr` raises under the binding `names`, for the operands `values`."""
 
@@ -380,7 +381,7 @@ def _explain_function_result(function: Function, env: Env) -> Explanation:
     return end.taken or Fact(end.expr, end.truth, ())
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class _BranchTest:
     """The test of an `if` that contains a `return`.
 
@@ -395,7 +396,7 @@ class _BranchTest:
         return self.otherwise is None or _may_return(self.otherwise, not truth)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class _Return:
     """The body returned `expr`; `taken` explains it, and is `None` for a literal."""
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -18,6 +18,7 @@ from modelcheck.runner.isolation import stream_isolated
 from modelcheck.runner.request import NoteCallback
 from modelcheck.runner.speculation import prepare_compiled
 from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.frozen import frozen
 from modelcheck.tla.module import TlaModule, export_module, variant_module
 
 _PRESUMPTIONS: Final = (
@@ -30,7 +31,7 @@ _OMITTED_HANDLERS: Final = (
 )
 
 
-@dataclass(frozen=True)
+@frozen
 class ExportRequest:
     """The arguments of `mc export`: a spec or folder, and the variants to include."""
 

@@ -9,11 +9,11 @@ Symmetry == Permutations(...)    of the interchangeable elements
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
 
 from modelcheck.ir.types import EnumType, RecordType, SortType
 from modelcheck.ir.values import Atom, MapValue, Record, Value
 from modelcheck.semantics.interpreter.domains import enumerate_type
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import NO_SPAN
 from modelcheck.tla import syntax, value_encoding
 from modelcheck.tla.definitions import Definition, ExportContext, define_operator
@@ -22,7 +22,7 @@ from modelcheck.tla.expressions.ordering import is_numeric, lexicographic_less_t
 from modelcheck.tla.union_representation import element_names
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Constant:
     """A constant whose value is set in the TLC configuration."""
 

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import textwrap
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.graph_search import depth_first
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import NO_SPAN, Span
 from modelcheck.tla import syntax
 
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
 COLUMNS: Final = 79
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Definition:
     """A top-level definition of a module, as formatted text."""
 
@@ -31,7 +32,7 @@ class Definition:
     """Its source location, which orders independent definitions."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ExportContext:
     """The inputs shared by all generators of one module."""
 

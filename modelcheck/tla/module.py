@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import Final
 
 from modelcheck.ir.claims import ClaimKind
@@ -13,6 +13,7 @@ from modelcheck.ir.monotonic import has_monotonic_parameter
 from modelcheck.ir.stmt import Function
 from modelcheck.ir.traversal import Node, walk
 from modelcheck.passes.normal_form import function_as_expression, normalise
+from modelcheck.source.frozen import frozen
 from modelcheck.tla import claims, state_machine
 from modelcheck.tla.constants import (
     Constant,
@@ -47,7 +48,7 @@ GENERATED_MARKER: Final = "Written by `mc export`, which replaces this file."
 _SEPARATOR: Final = "-" * COLUMNS
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class TlaModule:
     """A TLA+ module, its TLC configuration, and the abstract modules that it instantiates."""
 
@@ -354,7 +355,7 @@ def _called_helpers(module: Typed, normal: NormalModule) -> Iterator[Function]:
                     pending.append(function_as_expression(module, node.function))
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class TlcConfig:
     """A TLC configuration: constants and claims, by their TLA+ names."""
 

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.ir.expr import And, Compare, Expr, Literal, Local, Relation
 from modelcheck.ir.types import IntType, Type
 from modelcheck.passes.expr_properties import use_count
 from modelcheck.passes.range_analysis import infer_bounds
+from modelcheck.source.frozen import frozen
 from modelcheck.tla.syntax import Term
 from modelcheck.tla.total_maps import TotalDepths, bind_total_depth
 
@@ -20,7 +21,7 @@ if TYPE_CHECKING:
 Translator: TypeAlias = "Callable[[Expr, TlaScope], Term]"
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class TlaScope:
     """An immutable translation environment. Calling it translates an expression."""
 

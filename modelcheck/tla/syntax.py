@@ -8,10 +8,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Container, Iterable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from enum import IntEnum
 from typing import Final, TypeAlias
 
+from modelcheck.source.frozen import frozen
 from modelcheck.tla.prelude import KEYWORDS
 
 
@@ -37,7 +38,7 @@ _MAX_SHORT_OPERAND = 4
 """A left operand up to this length is never left alone on a line."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Term:
     """A document with its precedence; `operator` is set for an associative operator.
 
@@ -197,7 +198,7 @@ EMPTY_SET = Term("{}")
 WIDTH = 80
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Word:
     """Unbreakable text that refers to `symbols`: constants, definitions or standard operators."""
 
@@ -205,7 +206,7 @@ class Word:
     symbols: frozenset[str]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Concat:
     """Horizontal concatenation: each part starts where the previous part's last line ends."""
 
@@ -213,7 +214,7 @@ class Concat:
     flat: str
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Group:
     """Parts separated by spaces if they fit, and otherwise by newlines and `indent`."""
 
@@ -223,7 +224,7 @@ class Group:
     always_breaks: bool = field(default=False, kw_only=True)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Hanging:
     """A body beside its head if all its lines fit there, else below it with a hanging indent."""
 
@@ -233,7 +234,7 @@ class Hanging:
     indent: int
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Filled:
     """Words separated by spaces, wrapped greedily."""
 

@@ -5,16 +5,16 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
 from typing import Final, TypeAlias, TypeVar
 
 from modelcheck.source.decoding import is_json_list, is_json_object
+from modelcheck.source.frozen import frozen
 
 _QUINT_PREFIX: Final = "mbt::"
 """Starts the variables that `quint run --mbt` adds to describe a step."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class RawFunction:
     """A function, or a record keyed by field name."""
 
@@ -25,7 +25,7 @@ RawValue: TypeAlias = "bool | int | str | RawFunction | tuple[RawValue, ...]"
 """A number, a name or string, a function, or the items of a set or sequence."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class RawTrace:
     """The states of a trace, each with the name of the action that led to it, if known."""
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass
 
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Call
@@ -19,11 +18,12 @@ from modelcheck.ir.type_relations import is_unassigned, union_members
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import is_tuple
 from modelcheck.passes.expr_properties import compared_types
+from modelcheck.source.frozen import frozen
 from modelcheck.tla.prelude import KEYWORDS, RESERVED
 from modelcheck.tla.syntax import escape_non_ascii, is_verbatim_string, to_identifier, unique_name
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Encoding:
     """The representation of values, shared by a spec and the specs that it refines."""
 

@@ -12,7 +12,6 @@ set, dict, list      a set, a function, a sequence
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass
 from typing import Final
 
 from modelcheck.ir import types as ty
@@ -22,6 +21,7 @@ from modelcheck.ir.type_relations import unorderable_component
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import Value
 from modelcheck.source.diagnostic import Diagnostic, SpecError
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import NO_SPAN, Span
 from modelcheck.tla.prelude import RESERVED
 from modelcheck.tla.syntax import (
@@ -47,7 +47,7 @@ _MAX_CHAIN_LENGTH: Final = 32
 """Longer `@@` chains become balanced trees, since printing and parsing them is recursive."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ValueEncoding:
     """The TLA+ names and value representations of one spec."""
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from contextvars import Context, copy_context
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from operator import attrgetter
 
 from modelcheck.engines.python.choice_enumeration import InstanceFactory
@@ -20,9 +20,10 @@ from modelcheck.lang.intrinsics import OutsideRunError, current_run
 from modelcheck.lang.order import place_of
 from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.trace import Binding, State, Trace
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True)
+@frozen
 class DebugCall:
     """A method that is ready to be called as `context.run(method, *arguments)`.
 

@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from contextvars import copy_context
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from enum import Enum
 from itertools import islice
 from pathlib import Path
@@ -29,6 +29,7 @@ from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.results.state_analysis import DisabledAction, FalseGuard
 from modelcheck.semantics.threads import Threads
 from modelcheck.semantics.trace import Binding, State, Step, Trace
+from modelcheck.source.frozen import frozen
 from modelcheck.traces import false_guards
 from modelcheck.traces.formatter import ObjectFormatter
 
@@ -109,7 +110,7 @@ def _without_choices(work: Callable[[], _T]) -> _T:
     return context.run(work)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class _Unbound:
     """The argument of a parameter for which its guard offers no value."""
 

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import ctypes
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
 from enum import IntEnum, auto
 from functools import partial
 from typing import Final, TypeAlias
@@ -47,6 +46,7 @@ from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.transition_system import StepTarget
 from modelcheck.host.cache import Cache
 from modelcheck.runtime.structure import PyObject
+from modelcheck.source.frozen import frozen
 
 _MAX_SUCCESSORS: Final = 1 << 14
 """A state with more successors is expanded by the Python engine."""
@@ -84,7 +84,7 @@ _Sweep: TypeAlias = Callable[[int, int, int, int], int]
 """Labels a range of state ids; returns its end, or the first id on which it bails out."""
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class SweepFunctions:
     """The compiled sweeps, which take addresses and state ids."""
 

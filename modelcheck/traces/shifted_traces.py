@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass, fields, is_dataclass, replace
+from dataclasses import fields, is_dataclass, replace
 from typing import Any, TypeVar, cast
 
 from modelcheck.engines.model import INIT_ACTION
@@ -36,6 +36,7 @@ from modelcheck.semantics.results.verdict import (
 from modelcheck.semantics.shifts import binding_sorts, cycle_shift, shift_binding, shift_state
 from modelcheck.semantics.trace import Binding, Step, Trace
 from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.frozen import frozen
 
 _T = TypeVar("_T")
 _Base = dict["MonotonicSort", int]
@@ -219,7 +220,7 @@ class NormalisedProgram:
         return Trace(tuple(steps))
 
 
-@dataclass(frozen=True)
+@frozen
 class NormalisedCounterexample:
     """A trace of `normalised.program`, with the binding that the claim has there."""
 

@@ -22,6 +22,7 @@ from modelcheck.semantics.results import analyses
 from modelcheck.semantics.results.analyses import MAX_NODES
 from modelcheck.semantics.results.verdict import Limits, Reason
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import did_you_mean, quote_names
 
 if TYPE_CHECKING:
@@ -263,7 +264,7 @@ def _generators(group: SymmetryGroup) -> Iterator[Permutation]:
                 yield {sort.sort.name: tuple(images)}
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Column:
     """The part of the field with index `field` that the keys and attributes in `path` lead to."""
 
@@ -280,7 +281,7 @@ class Column:
         return value
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Projection:
     """The parts of a state that a graph shows; `is_whole` if these are simply all fields."""
 

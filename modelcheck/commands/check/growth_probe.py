@@ -32,6 +32,7 @@ from modelcheck.semantics import state_measures
 from modelcheck.semantics.results.verdict import Growth, Limits
 from modelcheck.semantics.state_measures import Measure
 from modelcheck.source.diagnostic import SpecError
+from modelcheck.source.frozen import frozen
 
 _WALKS: Final = 5
 _MAX_STEPS: Final = 2500
@@ -85,7 +86,7 @@ def find_growth(
     return Growth(names, state_measures.suggest_constraint(module, probe.limits, probe.classes))
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class _Node:
     state: ModelState
     values: tuple[Value, ...]

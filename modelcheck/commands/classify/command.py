@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator
 from contextlib import closing, suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from itertools import product
 from typing import Final, TypeAlias
@@ -41,6 +41,7 @@ from modelcheck.runner.spec_runner import SpecContext
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.exit_codes import ExitCode
+from modelcheck.source.frozen import frozen
 
 _Job: TypeAlias = "tuple[spec_loading.Target, Point]"
 
@@ -195,7 +196,7 @@ def _classify_isolated(
                 raise KeyboardInterrupt
 
 
-@dataclass(frozen=True)
+@frozen
 class _SpecRows:
     rows: tuple[Row, ...]
     is_interrupted: bool

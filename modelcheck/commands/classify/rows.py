@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.claims import ClaimKind
@@ -29,6 +29,7 @@ from modelcheck.runner.history_covers import (
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.results.vacuity import ForcedFault
 from modelcheck.source.exit_codes import ExitCode
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from modelcheck.report.results.outcome import Outcome
@@ -102,7 +103,7 @@ def _notes(outcome: Outcome) -> Iterator[str]:
     yield from cross_check_notes(result)
 
 
-@dataclass(frozen=True)
+@frozen
 class _Judge:
     outcome: Outcome
     history: HistoryField

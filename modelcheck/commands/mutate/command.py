@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final, TypeAlias
 
 from modelcheck.commands.mutate.operators import find_mutations
@@ -24,6 +24,7 @@ from modelcheck.runner.request import SpecRequest, ignore_note
 from modelcheck.runner.spec_loading import RejectedSpec, Target
 from modelcheck.semantics.results.verdict import Limits, Reason
 from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import SourceFile
 
 ProgressCallback: TypeAlias = Callable[[int, int], None]
@@ -33,7 +34,7 @@ _BATCH_SIZE: Final = 12
 """Mutants per job; each job reloads the spec."""
 
 
-@dataclass(frozen=True, kw_only=True)
+@frozen(kw_only=True)
 class MutateRequest(SpecRequest):
     """The arguments of `mc mutate`. `limits` apply to each mutant.
 
@@ -45,7 +46,7 @@ class MutateRequest(SpecRequest):
     processes: int | None = None
 
 
-@dataclass(frozen=True)
+@frozen
 class _MutationPlan:
     """A spec that passes its baseline check, and its mutations."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from enum import Enum
 
 from modelcheck.ir.module import Typed
@@ -17,6 +17,7 @@ from modelcheck.report.traces.step_table import step_table
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.exit_codes import ExitCode
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import escape_controls
 from modelcheck.source.span import SourceFile, Span, diff_lines
 
@@ -32,7 +33,7 @@ class MutationKind(Enum):
     CRASH = "stops half way"
 
 
-@dataclass(frozen=True)
+@frozen
 class Mutation:
     """A source edit that replaces `span` with `text`."""
 
@@ -54,7 +55,7 @@ class MutantStatus(Enum):
     """A limit was reached."""
 
 
-@dataclass(frozen=True)
+@frozen
 class Mutant:
     """A mutated spec and its status.
 
@@ -69,7 +70,7 @@ class Mutant:
     lacks_trace: bool = False
 
 
-@dataclass(frozen=True)
+@frozen
 class MutationResult:
     """A spec with all its mutants, in source order.
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import cached_property
 from pathlib import Path
 from typing import Final, TypeAlias
@@ -47,6 +47,7 @@ from modelcheck.semantics.results.verdict import Result
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.exit_codes import ExitCode
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import quote_names, shell_quote
 from modelcheck.source.span import apply_edit
 from modelcheck.traces.shifted_traces import NormalisedProgram
@@ -96,7 +97,7 @@ def _check_interruptibly(spec: PreparedSpec, limits: verdicts.Limits) -> Result:
     return verdicts.relative_to_constraints(result, spec.loaded.module, ())
 
 
-@dataclass(frozen=True)
+@frozen
 class MutantRunner:
     """Checks the mutants of one spec, each within `limits`."""
 
@@ -210,7 +211,7 @@ def _killed_by(result: Result) -> tuple[str, ...]:
     )
 
 
-@dataclass(frozen=True)
+@frozen
 class StateGraph:
     """The reachable states of a spec in BFS order, with their successors.
 

@@ -8,7 +8,7 @@ own path or no path is left.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import partial
 from operator import attrgetter
 from typing import Final, TypeAlias, cast
@@ -25,6 +25,7 @@ from modelcheck.ir.values import Value
 from modelcheck.logs.events import LogEvent, Observation, Origin, StepPattern
 from modelcheck.semantics.interpreter.domains import bounds_violation
 from modelcheck.semantics.trace import Step, Trace
+from modelcheck.source.frozen import frozen
 
 PartialState: TypeAlias = "Mapping[str, Value]"
 """The observed fields of a state."""
@@ -33,7 +34,7 @@ MAX_LOOP_ROUNDS: Final = 1000
 """How often a loop is unrolled: an omitted counter may never repeat in practice."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class NoMatchingStep:
     """No step leads to the observation with this index; `before` is the trace up to it.
 
@@ -49,14 +50,14 @@ class NoMatchingStep:
     rounds: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Undecided:
     """The loop can be taken `rounds` times, but its omitted fields have not repeated yet."""
 
     rounds: int
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class _Path:
     """An execution, linked from its end, with one link per observation; equal by its outcome.
 

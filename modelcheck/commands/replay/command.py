@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -30,9 +30,10 @@ from modelcheck.semantics.shifts import cycle_shift, shift_state
 from modelcheck.semantics.trace import Binding, Trace, state_diff
 from modelcheck.source.decoding import read_text
 from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True)
+@frozen
 class LoadedTrace:
     """A trace of a spec that violates the claim, or reaches the cover, `name` for `binding`.
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from enum import Enum
 from typing import TYPE_CHECKING
 
@@ -25,6 +25,7 @@ from modelcheck.runner.histories import explain_trace, with_events
 from modelcheck.semantics.shifts import cycle_shift
 from modelcheck.semantics.trace import Binding, ProjectedStep, Step, Trace
 from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.frozen import frozen
 from modelcheck.traces.safety_monitor import SafetyMonitor
 from modelcheck.traces.shifted_traces import normalise_counterexample
 from modelcheck.traces.why.explainer import DEFAULT_STATE_LIMIT
@@ -50,7 +51,7 @@ class ClaimStatus(Enum):
     UNKNOWN = "is not defined"
 
 
-@dataclass(frozen=True)
+@frozen
 class CrossReplay:
     """A trace saved from the class `saved_class`, replayed against another spec.
 
@@ -201,7 +202,7 @@ def _claim_status_text(replay: CrossReplay, spec: str) -> str | None:
             return f"{replay.name} {replay.claim_status.value}"
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Divergence:
     """The fields that differ after this step, with their recorded and actual values."""
 
@@ -209,7 +210,7 @@ class Divergence:
     fields: tuple[tuple[str, Value, Value], ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class CrossReplayResult:
     """How far a spec follows the trace of another.
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Generator, Mapping
 from contextlib import contextmanager
-from dataclasses import dataclass
 from pathlib import Path
 
 from modelcheck.commands.replay.action_inference import NoMatchingStep, Undecided, infer_actions
@@ -18,13 +17,14 @@ from modelcheck.runner.errors import UnreadableTrace
 from modelcheck.runner.spec_loading import PreparedSpec, load_target, resolve_single_target
 from modelcheck.runner.speculation import prepare_compiled, with_presumptions
 from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.frozen import frozen
 from modelcheck.tla.trace_decoder import decode_value, rename_identifiers
 from modelcheck.tla.trace_parser import RawTrace, TraceParseError, parse_trace
 from modelcheck.tla.union_representation import choose_encoding
 from modelcheck.tla.value_encoding import fields_by_variable
 
 
-@dataclass(frozen=True)
+@frozen
 class ExternalReplay:
     """The result of replaying another checker's trace against a spec."""
 

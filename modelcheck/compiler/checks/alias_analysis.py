@@ -11,7 +11,7 @@ be dead or rebound before they are read.  Fields are always live, so they must n
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import combinations
 from typing import Final, TypeAlias
 
@@ -55,10 +55,11 @@ from modelcheck.ir.types import BagType
 from modelcheck.loader.errors import checks
 from modelcheck.passes.effects import may_recurse
 from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import NO_SPAN, Span
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Root:
     """A heap root: a field, or a local or loop iterator in the call stack `frame`."""
 
@@ -69,7 +70,7 @@ class Root:
     frame: tuple[int, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Mutation:
     """An in-place mutation through `name`, and the level at which an alias sees it."""
 
@@ -78,7 +79,7 @@ class Mutation:
     level: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class PointsTo:
     """A root's shape, where it was bound, and any later mutation through an alias."""
 

@@ -7,17 +7,17 @@ handles branches, loops and jumps.
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from dataclasses import dataclass
 from typing import Generic, TypeVar, assert_never
 
 from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Expr, Literal
 from modelcheck.ir.stmt import Stmt
+from modelcheck.source.frozen import frozen
 
 S = TypeVar("S")
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Exits(Generic[S]):
     """The abstract state at each kind of exit from a body; `None` if there is no such exit."""
 

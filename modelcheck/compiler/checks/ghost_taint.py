@@ -40,6 +40,7 @@ from modelcheck.loader.syntax.leading_guards import MUTATING_METHODS
 from modelcheck.loader.syntax.traversal import child_nodes, scope_statements
 from modelcheck.loader.user_modules import is_component_module
 from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
 
 _SELECTING: Final = frozenset(
@@ -82,7 +83,7 @@ class _Instance:
     """The class of each field's first value, which stands in for a missing annotation."""
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class _Function:
     """A function, with the class that defines it, its bound `self`, or the frame it closes over."""
 
@@ -105,7 +106,7 @@ class _Reference(NamedTuple):
     annotation: object = None
 
 
-@dataclass(frozen=True)
+@frozen
 class _Value:
     source: _Source | None = None
     references: tuple[_Reference, ...] = ()

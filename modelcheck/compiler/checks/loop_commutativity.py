@@ -11,7 +11,7 @@ If they commute, the iteration order is unobservable and symmetry is preserved.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TypeAlias
 
 from modelcheck.compiler.checks import update_patterns
@@ -30,10 +30,11 @@ from modelcheck.ir.types import RecordType
 from modelcheck.loader.errors import checks
 from modelcheck.passes.expr_properties import may_choose, uses_any_local
 from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Root:
     """A field (`self.view`), or a local in the call stack `frame`."""
 
@@ -41,17 +42,17 @@ class Root:
     frame: tuple[int, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Insertion:
     """Iterations insert into a set or bag, or add to a number, which commutes."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Removal:
     """Iterations remove members from a set, which commutes."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Grouping:
     """Iterations add to the sets in a dict, creating those that are missing, which commutes."""
 
@@ -61,7 +62,7 @@ KeyPosition: TypeAlias = tuple[tuple[int, ...], ...]
 """
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class DisjointWrite:
     """Iterations write under distinct keys: the key at `depth` contains the loop element."""
 
@@ -69,7 +70,7 @@ class DisjointWrite:
     position: KeyPosition
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ConstantWrite:
     """Iterations store the same literal under `depth` keys, as in `found = True`."""
 
@@ -80,7 +81,7 @@ class ConstantWrite:
 WritePattern: TypeAlias = Insertion | Removal | Grouping | DisjointWrite | ConstantWrite
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class WriteSummary:
     """The commutative patterns that all of a loop's writes to one root follow.
 

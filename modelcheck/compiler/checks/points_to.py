@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import combinations, zip_longest
 from typing import TypeAlias, assert_never
 
@@ -19,9 +19,10 @@ from modelcheck.ir.expr import Expr
 from modelcheck.ir.traversal import children, is_expr, walk
 from modelcheck.ir.types import Type
 from modelcheck.passes.expr_properties import uses_any_local
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True)
+@frozen
 class ShapeEnv:
     """The environment for computing shapes.
 
@@ -286,7 +287,7 @@ def _takes_distinct_values(generator: ex.Generator, variable: Expr) -> bool:
 # share the level below it.
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Region:
     """An abstract heap object that summarises a set of concrete ones.
 
@@ -301,7 +302,7 @@ class Region:
     recent: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Level:
     """The points-to set of one level; `repeated` if an object may occur in it more than once."""
 

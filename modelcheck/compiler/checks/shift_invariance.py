@@ -27,6 +27,7 @@ from modelcheck.ir.values import BagValue, MapValue, Record, Value, is_tuple, tu
 from modelcheck.loader.errors import checks
 from modelcheck.semantics.interpreter.operations import arithmetic
 from modelcheck.source.diagnostic import Diagnostic, InternalError
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
 
 _USE_A_DIFFERENCE: Final = "use the difference between two of them, or a remainder by a period"
@@ -47,7 +48,7 @@ VALUE: Final[Step] = ("<value>", -1)
 """A value of a map, or a count of a bag."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Leaf:
     """An integer at `path`: a counter of `sort`, or else a number, which may be a `constant`."""
 

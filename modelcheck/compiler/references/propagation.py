@@ -33,6 +33,7 @@ from modelcheck.ir.type_relations import is_assignable, is_consistent, union_mem
 from modelcheck.ir.types import BOOL, NONE, IntType, Type, is_mutable
 from modelcheck.passes.expr_properties import may_choose
 from modelcheck.passes.simplify import FALSE, TRUE, simplify_root
+from modelcheck.source.frozen import frozen
 
 _N = TypeVar("_N", bound=Node)
 
@@ -54,7 +55,7 @@ _CONSTANTS: Final[Mapping[Expr, _Fact]] = {
 }
 
 
-@dataclass(frozen=True)
+@frozen
 class _Reference:
     """A local's object is the one at `place`, whose keys depend on locals only."""
 

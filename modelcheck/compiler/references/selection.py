@@ -9,7 +9,7 @@ job = self.jobs.get(n)       ->    if n in self.jobs:
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final
 
 from modelcheck.compiler.lowering.core.access_paths import (
@@ -31,6 +31,7 @@ from modelcheck.ir.traversal import Node, rename, walk
 from modelcheck.ir.type_relations import element_type, union_members
 from modelcheck.ir.types import INT, IntType, IterableType, ListType, MapType, TupleType, is_mutable
 from modelcheck.passes.expr_properties import may_choose
+from modelcheck.source.frozen import frozen
 
 _ZERO: Final = ex.Literal(0, IntType(0, 0))
 
@@ -145,7 +146,7 @@ def _may_borrow(value: Expr) -> bool:
 #                                        job.age += 1
 
 
-@dataclass(frozen=True)
+@frozen
 class KeyedLoop:
     """A loop over keys, and the places whose elements it binds to the original targets."""
 

@@ -13,7 +13,7 @@ Dicts are distinguished by their types, which covers aliases.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TypeAlias, TypeGuard, TypeVar, cast
 
 from modelcheck.compiler.checks.call_graph import CallGraph
@@ -32,6 +32,7 @@ from modelcheck.ir.types import Type
 from modelcheck.loader.errors.checks import DefaultInsertion
 from modelcheck.passes.expr_properties import may_choose, uses_any_local
 from modelcheck.source.diagnostic import SpecError
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
 
 _N = TypeVar("_N", bound=Node)
@@ -65,7 +66,7 @@ def insert_defaults(module: Typed) -> Typed:
     return Typed(replace(claims, init=init, actions=actions))
 
 
-@dataclass(frozen=True)
+@frozen
 class _Site:
     """What is known where an expression is evaluated."""
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Hashable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final, TypeAlias, cast
 
 from modelcheck.compiler.lowering.primitives.itertools_functions import combined_items, selections
@@ -19,6 +19,7 @@ from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.traversal import Node, children, is_expr, replace_children, walk
 from modelcheck.ir.types import NONE, ListType, RecordType, SetType
 from modelcheck.passes.expr_properties import may_choose
+from modelcheck.source.frozen import frozen
 
 _AT_MOST_ONE: Final = {
     True: {("==", 1), ("<=", 1), ("<", 2)},
@@ -162,7 +163,7 @@ _Env: TypeAlias = Mapping[str, Hashable]
 """The normal forms of variables."""
 
 
-@dataclass(frozen=True)
+@frozen
 class _Tuple:
     """The normal form of the tuple that is being permuted."""
 

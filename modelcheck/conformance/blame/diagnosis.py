@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextvars import copy_context
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from heapq import heappop, heappush, nlargest
 from itertools import count, islice
@@ -20,6 +20,7 @@ from modelcheck.loader.syntax.parsed_module import running_tree
 from modelcheck.logs.events import ANY, Chains, LogEvent, StepPattern, matches
 from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.results.state_analysis import Cause, FalseGuard
+from modelcheck.source.frozen import frozen
 from modelcheck.traces.false_guards import LoggedChoices, explain_disabled
 from modelcheck.traces.formatter import ObjectFormatter, elements_of
 
@@ -38,7 +39,7 @@ _MAX_BINDINGS: Final = 8
 _MAX_ALTERNATIVES: Final = 4
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Diagnosis:
     """Why an event is blocked in `state`, which the `hidden` steps reach from the farthest trace.
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
 from itertools import islice
 from typing import Final, NamedTuple, TypeAlias
 
@@ -15,6 +14,7 @@ from modelcheck.engines.python.value_conversion import format_exception
 from modelcheck.logs.events import ANY, LogEvent, Observation, StepPattern, all_match, matches
 from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.results.state_analysis import Cause
+from modelcheck.source.frozen import frozen
 from modelcheck.traces.formatter import Missing, elements_of
 
 Arguments: TypeAlias = tuple["PyObject", ...]
@@ -35,7 +35,7 @@ class Difference(NamedTuple):
     is_rewritten: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Attempt:
     """An outcome of a pattern of an event.  `cause` is `UNREACHED` if it explains the event."""
 

@@ -7,7 +7,7 @@ Claims that fail only jointly are reduced to a minimal set by deletion, as for a
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from typing import Final, NamedTuple
 
@@ -33,6 +33,7 @@ from modelcheck.engines.python.spec_model import SpecModel
 from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.limits import Deadline
 from modelcheck.report.results.conformance import BrokenClaim, ClaimResults
+from modelcheck.source.frozen import frozen
 from modelcheck.traces.formatter import ObjectFormatter
 
 _MISLED: Final = SearchResult(
@@ -81,7 +82,7 @@ class _Trace(NamedTuple):
         return [violation.claim for violation in self.claims.violations]
 
 
-@dataclass(frozen=True)
+@frozen
 class ClaimDecider:
     """Decides the claims in `properties`, or else all but the lemmas, for one key of a log."""
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final
 
 from modelcheck.conformance.guarantees import diagnosis, procedure
@@ -24,6 +24,7 @@ from modelcheck.report.results.conformance import Counts, Skipped
 from modelcheck.runner.exit_status import InconclusiveError
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.exit_codes import ExitCode
+from modelcheck.source.frozen import frozen
 
 _JUDGES: Final = {"broadcast": procedure.judge_broadcast, "consensus": procedure.judge_consensus}
 _SEVERITY: Final = ("violated", "outstanding", "holds", "vacuous")
@@ -34,7 +35,7 @@ _ALIASES: Final = {
 }
 
 
-@dataclass(frozen=True)
+@frozen
 class History:
     """The verdicts on the broadcast or the consensus events of a log.
 
@@ -52,7 +53,7 @@ class History:
     notes: tuple[str, ...]
 
 
-@dataclass(frozen=True)
+@frozen
 class LogClassification:
     """The histories of the log in `request`, and what was left out of them."""
 

@@ -10,10 +10,12 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import cache, partial
 from itertools import islice
 from typing import Any, Final, Literal, NamedTuple, TypeAlias
+
+from modelcheck.source.frozen import frozen
 
 _MAX_WITNESSES: Final = 10
 
@@ -47,7 +49,7 @@ class Group(NamedTuple):
     name: str
 
 
-@dataclass(frozen=True)
+@frozen
 class Run:
     """The events of each process in its own order.  A process without events still counts.
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import Final, NamedTuple, NotRequired, Required, get_args, get_origin, is_typeddict
 
 from modelcheck.compiler.pipeline import LoadedSpec
@@ -17,6 +17,7 @@ from modelcheck.loader.declarations.annotations import evaluate_annotation, raw_
 from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.runtime.description import ObjectDescription, TypeHint
 from modelcheck.runtime.structure import PyObject
+from modelcheck.source.frozen import frozen
 
 REQUIRED: Final = inspect.Parameter.empty
 """The default of a parameter that has none."""
@@ -30,7 +31,7 @@ class Parameter(NamedTuple):
     default: object
 
 
-@dataclass(frozen=True)
+@frozen
 class Operation:
     """An action of a spec, or a public method of a sequential class."""
 
@@ -108,7 +109,7 @@ class Hints(HintAnalyser):
         return replace(hint, cls=cls, attributes=hint.attributes | attributes)
 
 
-@dataclass(frozen=True)
+@frozen
 class Interface:
     """What a log can refer to.  Fields of components have dotted names."""
 

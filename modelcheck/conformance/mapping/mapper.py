@@ -6,7 +6,7 @@ import inspect
 import re
 from collections import Counter
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, fields, is_dataclass
+from dataclasses import field, fields, is_dataclass
 from fnmatch import fnmatchcase
 from typing import Final, NamedTuple, TypeAlias
 
@@ -27,13 +27,14 @@ from modelcheck.logs.mapping import Log, Order
 from modelcheck.runtime.description import TypeHint
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import did_you_mean
 from modelcheck.source.span import NO_SPAN, Span
 
 _DIGITS: Final = re.compile(r"(^-[0-9]{1,100}$|[0-9]{1,100})")
 
 
-@dataclass(frozen=True)
+@frozen
 class Identifiers:
     """The identifiers in a log, by the name of their sort, in a deterministic order."""
 
@@ -210,7 +211,7 @@ def find_mapping(namespace: Mapping[str, object], path: str) -> MappingFile:
     return MappingFile(*logs.values(), namespace=namespace, span=span)
 
 
-@dataclass(frozen=True)
+@frozen
 class Translation:
     """The entries that became steps, by their key, which is `None` unless the log is split."""
 

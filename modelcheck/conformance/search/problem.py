@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING, NamedTuple
+
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from modelcheck.logs.events import Chains, LogEvent
     from modelcheck.report.results.conformance import ClaimResults
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Problem:
     """Events to explain, starting from any initial state of a model."""
 
@@ -56,7 +57,7 @@ class SearchStatus(Enum):
     LIMIT = "limit"
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class SearchResult:
     """A trace that explains the log, or else the one that got farthest.
 

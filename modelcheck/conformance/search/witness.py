@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from itertools import islice
 from math import inf, prod
 from types import CodeType, FrameType
@@ -35,6 +35,7 @@ from modelcheck.ir.types import SortType
 from modelcheck.logs.events import ANY, LogEvent, Observation, all_match, matches
 from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.trace import Binding
+from modelcheck.source.frozen import frozen
 
 _COMPARED_PREFIX: Final = 256
 MAX_EVALUATIONS: Final = 500_000
@@ -49,7 +50,7 @@ class RecordedCall(NamedTuple):
     arguments: tuple[PyObject, ...]
 
 
-@dataclass(frozen=True)
+@frozen
 class Witness:
     """The outcome of a replay.  The moves explain the log only if `failure` is `None`."""
 
@@ -270,7 +271,7 @@ def _read(observation: Observation, plain: PlainInstance) -> PyObject:
 # step is evaluated in the last state only, where it may be seen to fail but cannot be said to hold.
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ClaimViolation:
     """A claim that is false, or raises `error`, after the move with the index `move`."""
 
@@ -280,7 +281,7 @@ class ClaimViolation:
     error: str | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class TraceClaims:
     """The claims that hold at every step, the first violation of the others, and the rest.
 

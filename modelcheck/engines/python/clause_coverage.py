@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Final, Generic, TypeAlias, TypeVar
 
 from modelcheck.ir.module import Claim, Module
@@ -21,6 +21,7 @@ from modelcheck.semantics.interpreter import transition_system
 from modelcheck.semantics.interpreter.environment import ActionDisabled, Env, EvaluationError
 from modelcheck.semantics.interpreter.evaluation import execute
 from modelcheck.semantics.trace import State
+from modelcheck.source.frozen import frozen
 
 _S = TypeVar("_S", bound=tuple[object, ...])
 _Projection: TypeAlias = tuple[object, ...]
@@ -30,7 +31,7 @@ _STRIDE: Final = 2_654_435_761
 """Knuth's multiplicative hashing prime, whose multiples scatter evenly."""
 
 
-@dataclass(frozen=True)
+@frozen
 class _PendingClaim(Generic[_S]):
     """A claim with uncovered clauses, and the indexes of the fields that it reads.
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from functools import partial
 from typing import TypeAlias
 
@@ -25,6 +25,7 @@ from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.interpreter.domains import bounds_violation
 from modelcheck.semantics.interpreter.environment import Misspeculation
 from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.frozen import frozen
 
 Thaw: TypeAlias = Callable[[PyObject], PyObject]
 
@@ -33,7 +34,7 @@ def _identity(frozen: PyObject) -> PyObject:
     return frozen
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Codec:
     """Freezes and thaws the values of one type.
 
@@ -50,7 +51,7 @@ class Codec:
         return self.thaw is not _identity
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Codecs:
     """A program's codecs, one per type, so that values of a type share their intern tables."""
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
-from dataclasses import dataclass
 from itertools import pairwise
 from math import prod
 from typing import Final
@@ -25,12 +24,13 @@ from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.shifts import binding_sorts
 from modelcheck.semantics.trace import Binding
 from modelcheck.source.diagnostic import SpecError
+from modelcheck.source.frozen import frozen
 
 _BATCH_SIZE: Final = 16
 """A method or action with at most this many constraints has them all activated together."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class FairnessConstraint:
     """Weak or strong fairness for the steps of a method or action with these arguments."""
 

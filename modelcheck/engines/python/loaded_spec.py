@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from functools import wraps
 from operator import attrgetter
 from types import FunctionType
@@ -17,6 +17,7 @@ from modelcheck.lang import Disabled, Spec, all_of
 from modelcheck.lang.components import Wiring
 from modelcheck.lang.marks import MARK, Role
 from modelcheck.lang.sorts import Sort
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from modelcheck.engines.python.claims import BoundClaim
@@ -83,7 +84,7 @@ class Runtime(Protocol):
     def value(self, obj: object) -> Value: ...
 
 
-@dataclass(frozen=True)
+@frozen
 class Program:
     """A spec as CPython runs it.
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
 from functools import cache
 from itertools import product
 from operator import call
@@ -27,11 +26,12 @@ from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.interpreter.domains import enumerate_type, is_excluded_integer
 from modelcheck.semantics.trace import Binding
 from modelcheck.source.diagnostic import InternalError, SpecError
+from modelcheck.source.frozen import frozen
 
 Arguments: TypeAlias = tuple[PyObject, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class DomainError:
     """Evaluating the domain of the parameter after `arguments` raised `error`."""
 

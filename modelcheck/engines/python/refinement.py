@@ -7,7 +7,6 @@ their successors are memoised.
 from __future__ import annotations
 
 from collections.abc import Container
-from dataclasses import dataclass
 from typing import Final, TypeAlias
 
 from modelcheck.engines.claim_hits import Hit
@@ -26,12 +25,13 @@ from modelcheck.ir.module import Refinement
 from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.results.verdict import AbstractActionCoverage, RefinementViolation
 from modelcheck.source.diagnostic import SpecError
+from modelcheck.source.frozen import frozen
 
 _IMAGE_CACHE_SIZE: Final = 1 << 17
 """The number of states whose images are cached; most are needed again soon."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class MappingError:
     """The refinement mapping raised, or produced an invalid abstract state."""
 

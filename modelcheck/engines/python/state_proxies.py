@@ -7,7 +7,7 @@ therefore holds everything that a method may have changed.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import field
 from operator import attrgetter
 
 from modelcheck.engines.python.codec import Codec
@@ -17,6 +17,7 @@ from modelcheck.ir.types import Type
 from modelcheck.ir.values import Value
 from modelcheck.lang.components import Component, Wiring
 from modelcheck.runtime.structure import PyObject
+from modelcheck.source.frozen import frozen
 
 _MAX_REPR_WIDTH = 100
 """The longest `repr` that stays on one line."""
@@ -59,7 +60,7 @@ class InternTable:
         return self._decoded[value_id]
 
 
-@dataclass(frozen=True)
+@frozen
 class ObjectLayout:
     """The fields of a spec or component, with their indexes in a state, and its components."""
 

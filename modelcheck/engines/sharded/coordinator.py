@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final
 
 from modelcheck.engines.native.abi.kernel_structs import DEADLOCK
@@ -42,6 +42,7 @@ from modelcheck.host.overrun import exempt
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline, Progress, stop_reason
 from modelcheck.semantics.results.verdict import Reason, Sharding
 from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.frozen import frozen
 
 CHECKPOINT_INTERVAL_S: Final = 50.0
 """Leaves time to finish a slice and to write the checkpoint within a minute."""
@@ -56,7 +57,7 @@ _SAMPLE_SIZE: Final = 24
 """The states of the frontier from which a widening looks ahead."""
 
 
-@dataclass(frozen=True)
+@frozen
 class ShardedSearch:
     """What to search, and where.  Without a `folder` there are no checkpoints."""
 

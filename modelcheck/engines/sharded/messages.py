@@ -6,7 +6,7 @@ A state is a packed state as an integer, and "least" is the order of integers.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from itertools import zip_longest
 from pathlib import Path
 from typing import Any, Final, TypeAlias, TypeVar
@@ -17,6 +17,7 @@ from modelcheck.engines.native.abi.monitor import MISSED
 from modelcheck.engines.native.abi.state_layout import WORD_BITS
 from modelcheck.engines.options import OptLevel
 from modelcheck.host.cache import Cache
+from modelcheck.source.frozen import frozen
 
 SHARD_COUNT: Final = 64
 ALL_BITS: Final = (1 << MASK_BITS) - 1
@@ -33,7 +34,7 @@ ShardSnapshot: TypeAlias = dict[str, Any]
 _T = TypeVar("_T", int, tuple[int, int])
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class NodeConfig:
     """The resources of each node.
 
@@ -48,7 +49,7 @@ class NodeConfig:
     shard_count: int = SHARD_COUNT
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class NodeProgram:
     """A spec in one layout, as LLVM IR that each node compiles for its own processor.
 
@@ -70,7 +71,7 @@ class NodeProgram:
     monitor_ir: str | None = field(default=None, repr=False)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Tally:
     """Counts and least hits within one level: a commutative monoid under `+`.
 
@@ -147,7 +148,7 @@ class Tally:
         )
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Report:
     """What a node did in one call.  Nothing is reported twice."""
 

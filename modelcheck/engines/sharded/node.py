@@ -21,7 +21,7 @@ import time
 from array import array
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from itertools import islice
 from threading import Lock
@@ -44,6 +44,7 @@ from modelcheck.engines.sharded.visited.storage import Storage
 from modelcheck.engines.sharded.worker import Sink, TieredKernel, Worker
 from modelcheck.host.resources import resident_bytes
 from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.frozen import frozen
 
 _PARALLEL_STATES: Final = 2048
 """A smaller level is processed by the calling thread alone."""
@@ -66,7 +67,7 @@ _OLD_LEVELS_DIVISOR: Final = 8
 """While they are re-encoded, the old levels keep at most this part of the memory budget."""
 
 
-@dataclass(frozen=True)
+@frozen
 class _Reencoding:
     """The levels in the old layout, and the function that converts their states."""
 
@@ -416,7 +417,7 @@ def _exclude_all(_states: int, count: int, excluded: int) -> None:
     ctypes.memset(excluded, 1, count)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Batch:
     """The runs that one node sends to another in the exchange `number`, by shard."""
 

@@ -48,9 +48,10 @@ from modelcheck.ir.bit_width import set_bits
 from modelcheck.ir.module import Module, Typed
 from modelcheck.passes.coverage_instrumentation import instrument_claims
 from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class SpecCode:
     """`program` is for the nodes; the rest serves the slow path and the traces."""
 

@@ -7,7 +7,6 @@ the state that follows it, for all paths in one sweep.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass
 from itertools import chain
 from typing import Final
 
@@ -26,6 +25,7 @@ from modelcheck.engines.sharded.node import Node
 from modelcheck.engines.sharded.spec_code import SpecCode
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.frozen import frozen
 
 SLICE_S: Final = 0.2
 """The target duration of a call on the nodes."""
@@ -63,7 +63,7 @@ def _first_known(end: records.LevelState, record: records.SearchRecord) -> recor
     return end
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class StoredLevels(StoredStates):
     """An id is a state with its depth in the bits above it, so no table of ids is needed.
 

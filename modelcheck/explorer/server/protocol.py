@@ -10,11 +10,12 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import field, fields, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias, TypeVar
 
 from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.frozen import frozen
 from modelcheck.source.render import render_diagnostics
 from modelcheck.source.span import NO_SPAN, SourceFile, Span
 
@@ -31,7 +32,7 @@ _MAX_RANDOM_STEPS: Final = 1000
 TEXT_WIDTH: Final = 80
 
 
-@dataclass(frozen=True)
+@frozen
 class TraceFile:
     """The content of a saved report, and optionally the claim or cover whose trace is wanted."""
 
@@ -40,7 +41,7 @@ class TraceFile:
     name: str | None = None
 
 
-@dataclass(frozen=True)
+@frozen
 class ExploreRequest:
     """The model to explore, the trace to start with, and the limits on each call."""
 
@@ -52,7 +53,7 @@ class ExploreRequest:
     step_limit_bytes: int = 2 << 30
 
 
-@dataclass(frozen=True)
+@frozen
 class Loaded:
     """A worker's first message: the files to watch, and the spec's code or its diagnostics."""
 
@@ -63,7 +64,7 @@ class Loaded:
     actions: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True)
+@frozen
 class View:
     """Render the longest possible prefix of a trace, with step `at` selected."""
 
@@ -76,7 +77,7 @@ class View:
     skip: list[str] = field(default_factory=list)
 
 
-@dataclass(frozen=True)
+@frozen
 class RandomWalk:
     """Extend a trace by up to `count` random steps."""
 
@@ -91,7 +92,7 @@ class RandomWalk:
             raise BadRequest(message)
 
 
-@dataclass(frozen=True)
+@frozen
 class Search:
     """Extend a trace to the claim or cover `target`, or to any violation if it is empty."""
 
@@ -99,7 +100,7 @@ class Search:
     target: str = ""
 
 
-@dataclass(frozen=True)
+@frozen
 class Marks:
     """Find whether a violation is unavoidable in a trace, and after `steps` from step `at`."""
 
@@ -108,19 +109,19 @@ class Marks:
     steps: list[str] = field(default_factory=list)
 
 
-@dataclass(frozen=True)
+@frozen
 class Load:
     """Read the traces of an uploaded report."""
 
     text: str = ""
 
 
-@dataclass(frozen=True)
+@frozen
 class Start:
     """Return the trace from the command line."""
 
 
-@dataclass(frozen=True)
+@frozen
 class Save:
     """Write a trace in the format of `mc replay`."""
 
@@ -129,14 +130,14 @@ class Save:
     skip: list[str] = field(default_factory=list)
 
 
-@dataclass(frozen=True)
+@frozen
 class Wait:
     """Answer when the spec's version differs from `version`, or after a while."""
 
     version: int | None = None
 
 
-@dataclass(frozen=True)
+@frozen
 class Cancel:
     """Cancel the running search."""
 

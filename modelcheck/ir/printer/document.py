@@ -6,18 +6,19 @@ direct line breaks are taken.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TypeAlias
 
+from modelcheck.source.frozen import frozen
 
-@dataclass(frozen=True, slots=True)
+
+@frozen(slots=True)
 class Line:
     """An optional line break, rendered as `flat` if it is not taken."""
 
     flat: str = " "
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Nest:
     """Indents the line breaks in `inner` by `by` more columns."""
 
@@ -25,7 +26,7 @@ class Nest:
     inner: Doc
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Group:
     """Laid out flat if it fits, else with all its direct line breaks taken."""
 

@@ -12,7 +12,6 @@ is a `Fold`.  Spans are never shown.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
 from enum import IntEnum
 from typing import Final, assert_never
 
@@ -30,9 +29,10 @@ from modelcheck.ir.printer.document import (
 )
 from modelcheck.ir.types import BagType, IterableType, ListType, MapType, SetType, show_type
 from modelcheck.ir.values import format_selector, format_value, is_tuple
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class NameContext:
     """Maps each local that holds a fold's result to the names of the fold's accumulators."""
 
@@ -76,7 +76,7 @@ def comprehension_doc(element: Doc, generators: tuple[ex.Generator, ...]) -> Doc
     return _Printer(EMPTY_CONTEXT).format_generators(element, generators)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class _Printer:
     naming: NameContext
 

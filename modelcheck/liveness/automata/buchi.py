@@ -8,7 +8,6 @@ word is accepted if some run visits every acceptance set infinitely often.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
 from itertools import product
 from typing import Final, TypeAlias, assert_never
 
@@ -25,6 +24,7 @@ from modelcheck.semantics.ltl import (
     satisfies,
     subformulas,
 )
+from modelcheck.source.frozen import frozen
 
 _Obligations: TypeAlias = frozenset[Formula]
 _Branch: TypeAlias = tuple[_Obligations, _Obligations]
@@ -35,7 +35,7 @@ TRUE: Final = Conjunction(())
 FALSE: Final = Disjunction(())
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Transition:
     """A transition to `target`, with the mask of its acceptance sets."""
 

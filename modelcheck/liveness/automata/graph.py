@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from functools import cache
 from itertools import pairwise
 from typing import Protocol
 
 from modelcheck.semantics.ltl import Fairness, Lasso, Position
+from modelcheck.source.frozen import frozen
 
 
 class LabelledGraph(Protocol):
@@ -50,7 +51,7 @@ class FairGraph(LabelledGraph, FairnessLabels, Protocol):
     """A labelled graph with fairness labels."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class StateLasso:
     """An infinite execution: after the last of `states`, it continues at index `loop`.
 
@@ -90,7 +91,7 @@ def _label_position(graph: FairGraph, before: int, after: int) -> Position:
     return Position(graph.label(before, after), taken, graph.enabled(after))
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class FairnessMasks:
     """The masks of the weak and strong constraints, and memoised `FairnessLabels`."""
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
 from itertools import pairwise
 from typing import Final, NamedTuple, Protocol, TypeAlias
 
 from modelcheck.liveness.automata.graph import FairnessMasks, StateLasso
 from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.frozen import frozen
 
 
 class ProductGraph(Protocol):
@@ -179,7 +179,7 @@ def _normalise_lasso(states: list[int], loop: int) -> tuple[list[int], int]:
     return states, loop
 
 
-@dataclass(frozen=True)
+@frozen
 class StemDag:
     """All shortest paths to a set of nodes.
 

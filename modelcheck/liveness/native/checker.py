@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from copy import copy
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cache
 from typing import TYPE_CHECKING, Final
 
@@ -48,6 +48,7 @@ from modelcheck.semantics.ltl import GroundFormula
 from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from modelcheck.liveness.native.entry_points import CompiledPredicates
@@ -63,7 +64,7 @@ _MAX_FAIRNESS_SETS: Final = 62
 """The most active fairness constraints: each needs a bit of one word."""
 
 
-@dataclass(frozen=True)
+@frozen
 class CompleteSearch:
     """A search without symmetry reduction, and the decoder of its states."""
 
@@ -71,7 +72,7 @@ class CompleteSearch:
     fallback: PythonFallback
 
 
-@dataclass(frozen=True)
+@frozen
 class ReducedSearch:
     """The code of a symmetry-reduced search, and an upper bound on the unreduced steps."""
 

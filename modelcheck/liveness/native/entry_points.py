@@ -28,7 +28,6 @@ constraint, and set bit 63 to bail out:
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 
 from modelcheck.engines.native import llvm
 from modelcheck.engines.native.abi.kernel_structs import ACTION_ID_BITS, StateIdFormat
@@ -52,6 +51,7 @@ from modelcheck.passes import temporal_analysis
 from modelcheck.passes.temporal_analysis import abstract_free_variables
 from modelcheck.semantics.ltl import GroundAtom
 from modelcheck.semantics.results.slowdown import Cause
+from modelcheck.source.frozen import frozen
 
 
 def module_for_predicates(words: int, id_format: StateIdFormat) -> LLVMObject:
@@ -89,7 +89,7 @@ def liveness_module(words: int, id_format: StateIdFormat) -> LLVMObject:
     return module
 
 
-@dataclass(frozen=True)
+@frozen
 class CompiledPredicates:
     """The IR of `compile_liveness_predicates`, and the encoders of its claim tables."""
 

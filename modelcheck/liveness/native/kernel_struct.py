@@ -6,7 +6,6 @@ are numbered in BFS order.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import IntEnum, auto
 from itertools import accumulate
 from typing import Final
@@ -14,6 +13,7 @@ from typing import Final
 from modelcheck.engines.native.abi.bailouts import Unsupported
 from modelcheck.liveness.automata.buchi import BuchiAutomaton, Transition
 from modelcheck.liveness.automata.scc import nontrivial_sccs
+from modelcheck.source.frozen import frozen
 
 LETTER_BITS: Final = 16
 """The width of a letter, which has one bit per atomic proposition."""
@@ -149,7 +149,7 @@ class LivenessField(IntEnum):
     """The active constraints of actions.  A fault takes those that can spin in its source."""
 
 
-@dataclass(frozen=True)
+@frozen
 class BuchiTables:
     """An automaton's transitions in CSR form; a row is `state << propositions | letter`."""
 

@@ -7,7 +7,6 @@ so there are parallel edges, and self-loops that are real steps.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
 from functools import lru_cache
 from math import factorial, prod
 from typing import Final, NamedTuple, TypeAlias
@@ -20,6 +19,7 @@ from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.engines.symmetry_group import SymmetryGroup, permute_state, symmetry_group
 from modelcheck.ir.values import Value
 from modelcheck.liveness.quotient import terms
+from modelcheck.source.frozen import frozen
 
 _CACHED_FIELD_VALUES: Final = 1 << 14
 
@@ -240,7 +240,7 @@ def _without(classes: Sequence[tuple[int, ...]], fixed: frozenset[int]) -> list[
 # representatives, which makes the quotient larger and changes no verdict.
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Structure:
     """A term, with a signature for what it says of each element alone, and its other facts."""
 

@@ -7,7 +7,6 @@ import sys
 import types
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass
 from functools import lru_cache, partial
 from types import CodeType, FunctionType
 from typing import (
@@ -30,6 +29,7 @@ from modelcheck.lang.formulas import Formula
 from modelcheck.lang.values import GhostMark
 from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.loader.syntax.language_imports import import_hint
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import did_you_mean
 
 if sys.version_info >= (3, 14):
@@ -109,7 +109,7 @@ def _type_parameters(
     return {parameter.__name__: parameter for parameters in lists for parameter in parameters}
 
 
-@dataclass(frozen=True)
+@frozen
 class InvalidAnnotation:
     """An annotation that failed to evaluate, with the reason and a hint."""
 

@@ -28,13 +28,14 @@ from modelcheck.loader.syntax.leading_guards import MUTATING_METHODS, MethodSite
 from modelcheck.loader.syntax.traversal import module_classes, walk
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
 
 _MAX_NESTING: Final = 4
 """How many components of one class may enclose each other before that counts as a cycle."""
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class Method:
     """A method of the spec or of the component at `path`; a helper has no `mark`."""
 
@@ -78,7 +79,7 @@ class Method:
         return span.path == self.module.source.path and first <= span.line <= last
 
 
-@dataclass(frozen=True)
+@frozen
 class Store:
     """An assignment to an attribute of `self`; `statement` is `None` unless it is a plain one."""
 
@@ -108,7 +109,7 @@ class Store:
         return self.body.evaluate(node.annotation) if isinstance(node, ast.AnnAssign) else None
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class ClassBody:
     """A class with its `class` statement."""
 

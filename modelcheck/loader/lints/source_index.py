@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass
 from functools import cached_property
 from typing import Final, TypeAlias
 
@@ -15,6 +14,7 @@ from modelcheck.loader.syntax.base_classes import imported_names
 from modelcheck.loader.syntax.language_imports import ApiImports, find_api_imports
 from modelcheck.loader.syntax.leading_guards import MUTATING_METHODS
 from modelcheck.loader.syntax.traversal import bound_names, scope_statements, walk
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import SourceFile, Span
 
 FunctionNode: TypeAlias = ast.FunctionDef | ast.AsyncFunctionDef
@@ -49,7 +49,7 @@ def mutated_places(node: ast.AST) -> Iterator[ast.expr]:
             pass
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class File:
     """A parsed module of the user."""
 
@@ -109,7 +109,7 @@ def assigned_values(statements: Iterable[ast.stmt]) -> dict[str, ast.expr]:
     return values
 
 
-@dataclass(frozen=True)
+@frozen
 class Function:
     """A function or method; `is_method` is set for the methods of the spec and its bases."""
 
@@ -154,7 +154,7 @@ class Function:
         return self.file.api.resolve(node.func)
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class SpecSource:
     """The source of a spec class; `files` has the user's other modules, by name."""
 

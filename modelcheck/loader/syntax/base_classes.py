@@ -11,7 +11,7 @@ import builtins
 import re
 import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from enum import Enum
 from importlib.machinery import all_suffixes
 from importlib.util import find_spec
@@ -21,6 +21,7 @@ from typing import Final, TypeAlias
 from modelcheck.loader.syntax.parser import parse, read_source
 from modelcheck.loader.syntax.traversal import all_names, scope_statements, unqualified_name, walk
 from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.frozen import frozen
 
 _LANGUAGE: Final = "modelcheck"
 _IMPORT: Final = re.compile(r"^[ \t]*(from|import)[ \t]+(.+)$", re.MULTILINE)
@@ -40,7 +41,7 @@ class OpaqueModule(Enum):
     NOT_FOUND = "not found"
 
 
-@dataclass(frozen=True)
+@frozen
 class ModuleLocation:
     """A module's file (`None` for a namespace package) and its submodule search path."""
 
@@ -137,7 +138,7 @@ def _find_installed(name: str) -> Module:
 # --- Find the names that statements bind and import, and a module's top-level symbol table.
 
 
-@dataclass(frozen=True)
+@frozen
 class ImportRef:
     """`import module` or `from module import member`; `level` counts the leading dots."""
 
@@ -165,7 +166,7 @@ class ImportRef:
 Binding: TypeAlias = ImportRef | ast.expr | ast.stmt
 
 
-@dataclass(frozen=True)
+@frozen
 class ModuleSymbols:
     """A module's AST, the possible bindings of each top-level name, and its `*` imports."""
 
@@ -299,7 +300,7 @@ class Classification(Enum):
     UNKNOWN = "only its execution tells"
 
 
-@dataclass(frozen=True)
+@frozen
 class UnresolvedBase:
     """A base class comes from a module that cannot be found."""
 
@@ -315,7 +316,7 @@ _Visited: TypeAlias = frozenset[tuple[Path, str]]
 """The names and positions being resolved. A cyclic definition is not a spec."""
 
 
-@dataclass(frozen=True)
+@frozen
 class BaseClassResolver:
     """Classifies classes by resolving their bases. Each file is parsed once."""
 

@@ -9,7 +9,7 @@ import ast
 import builtins
 from collections.abc import Iterator, Mapping
 from copy import deepcopy
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import lru_cache
 from types import FunctionType, ModuleType
 from typing import Final, cast
@@ -19,6 +19,7 @@ from modelcheck.lang import Spec, fail, oneof, require
 from modelcheck.lang.marks import Role
 from modelcheck.loader.syntax.traversal import CACHED_MODULES, child_nodes, module_classes, walk
 from modelcheck.runtime.domains import CHECK
+from modelcheck.source.frozen import frozen
 
 MUTATING_METHODS: Final = frozenset(
     {
@@ -49,7 +50,7 @@ _FRESH_VALUES: Final = (
 )
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class Guard:
     """One conjunct, over `self`, globals and parameters, and the statement that it is from.
 
@@ -62,7 +63,7 @@ class Guard:
     """If `test` may reach an `assert`, a `raise` or `fail`: the names that decide if it does."""
 
 
-@dataclass(frozen=True)
+@frozen
 class MethodSite:
     """Where a method is defined: the class of `self`, the defining class, and its module."""
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 import ast
 import inspect
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
 from itertools import pairwise
 from typing import Final
 
@@ -16,13 +15,14 @@ from modelcheck.ir.claims import ROLES
 from modelcheck.loader.syntax.language_imports import decorator_callee
 from modelcheck.loader.syntax.parser import parse
 from modelcheck.loader.syntax.traversal import module_classes, unqualified_name
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import SourceFile, Span
 
 CLAIM_DECORATORS: Final = frozenset(name for name, it in ROLES.items() if it.has_counterexamples)
 """The decorators of claims that can have a counterexample."""
 
 
-@dataclass(frozen=True)
+@frozen
 class SpecOutline:
     """A spec with its claims and variants, each with its line number."""
 

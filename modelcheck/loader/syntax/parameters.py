@@ -10,15 +10,16 @@ from __future__ import annotations
 import ast
 from collections import Counter
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Literal, TypeAlias
 
 from modelcheck.loader.syntax import traversal
 from modelcheck.loader.syntax.language_imports import ApiImports, find_api_imports
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import SourceFile, Span
 
 
-@dataclass(frozen=True)
+@frozen
 class EnumLiteral:
     """An enum member, by name, since the module has not been executed yet."""
 
@@ -26,7 +27,7 @@ class EnumLiteral:
     name: str
 
 
-@dataclass(frozen=True)
+@frozen
 class RecordLiteral:
     """A record inside a tuple literal, by class name."""
 
@@ -44,7 +45,7 @@ EnumMembers: TypeAlias = Mapping[str, tuple[str, ...] | None]
 ParameterKind: TypeAlias = Literal["sort", "constant", "each"]
 
 
-@dataclass(frozen=True)
+@frozen
 class ParameterDeclaration:
     """A parameter declaration. `node` is the literal that an override replaces.
 
@@ -62,7 +63,7 @@ class ParameterDeclaration:
     is_implicit: bool = False
 
 
-@dataclass(frozen=True)
+@frozen
 class ComputedDeclaration:
     """A constant or a size that is not a literal."""
 
@@ -71,7 +72,7 @@ class ComputedDeclaration:
     span: Span
 
 
-@dataclass(frozen=True)
+@frozen
 class Declarations:
     """The parameters of a file, and the names that a user might mistake for parameters.
 
@@ -86,7 +87,7 @@ class Declarations:
     plain: frozenset[str]
 
 
-@dataclass(frozen=True)
+@frozen
 class ParameterValue:
     """A parameter's current and default value. `span` is that of its literal."""
 

@@ -11,7 +11,7 @@ to a use with the same path condition.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from typing import TypeGuard, assert_never
 
@@ -29,9 +29,10 @@ from modelcheck.passes.normalisation.predicated_ops import (
     ReturnOp,
 )
 from modelcheck.passes.simplify import conjunction, negation, simplify, substitute
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class _Use:
     """A use of a name: its path condition, and whether it is evaluated at most once."""
 

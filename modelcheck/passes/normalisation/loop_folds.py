@@ -13,7 +13,7 @@ The status records how an iteration exited.  It is omitted if there is only one 
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from typing import Final
 
@@ -35,11 +35,12 @@ from modelcheck.passes.normalisation.predicated_ops import (
 )
 from modelcheck.passes.normalisation.symbolic_execution import SymbolicExecutor
 from modelcheck.passes.simplify import FALSE, TRUE, negation
+from modelcheck.source.frozen import frozen
 
 _EXIT_STATUSES: Final = {ExitKind.BREAK: "left", ExitKind.RETURN: "returned"}
 
 
-@dataclass(frozen=True)
+@frozen
 class _LoopCarried:
     """A loop-carried field or local, and the accumulator that represents it in the fold."""
 
@@ -49,7 +50,7 @@ class _LoopCarried:
     initial: Expr
 
 
-@dataclass(frozen=True)
+@frozen
 class _ExitStatus:
     """The accumulator that records how an iteration exited; its first value is `running`."""
 
@@ -152,7 +153,7 @@ def _execute_iteration(
     return inner.to_expression()
 
 
-@dataclass(frozen=True)
+@frozen
 class _FoldBuilder:
     """Translates a loop that writes variables, or has several kinds of exit, to a fold."""
 
@@ -342,7 +343,7 @@ def _project_accumulator(fold: ex.Fold, index: int, step: Expr) -> Expr:
     return ex.TupleItem(projected, 0, type_.items[0], span=fold.span)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class _Accumulator:
     """One accumulator of a fold, with its initial value and type."""
 

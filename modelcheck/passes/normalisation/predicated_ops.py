@@ -12,7 +12,6 @@ has a value only where that condition holds.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
 from enum import Enum
 from functools import partial
 from typing import TypeAlias, assert_never
@@ -24,11 +23,12 @@ from modelcheck.ir.type_relations import make_optional, unbounded_join
 from modelcheck.ir.types import NONE, ListType, SetType, Type
 from modelcheck.passes.expr_properties import is_total
 from modelcheck.passes.simplify import conjunction, disjunction, negation, simplify, substitute
+from modelcheck.source.frozen import frozen
 
 PathCondition: TypeAlias = tuple[Expr, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class LetOp(ex.Located):
     """Evaluates `value` and binds it to `name`."""
 
@@ -37,7 +37,7 @@ class LetOp(ex.Located):
     path: PathCondition
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class GuardOp(ex.Located):
     """Disables the step if `test` is false."""
 
@@ -45,7 +45,7 @@ class GuardOp(ex.Located):
     path: PathCondition
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class FailOp(ex.Located):
     """Raises an evaluation error if `test` is true."""
 
@@ -54,7 +54,7 @@ class FailOp(ex.Located):
     path: PathCondition
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ReturnOp(ex.Located):
     """Returns `value` from the body if `test` is true."""
 
@@ -172,7 +172,7 @@ NormalContinuation: TypeAlias = Callable[[Environment, Environment, ExitKind, Ex
 """Builds the result at an exit from the fields, locals, exit kind and return value."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class AbortResults:
     """The result when a guard is false, and the result of a failure with a given message."""
 
@@ -180,7 +180,7 @@ class AbortResults:
     failed: Callable[[str], Expr]
 
 
-@dataclass(frozen=True)
+@frozen
 class Continuations:
     """The leaves of a body's expression: `finish` for normal exits, `aborts` for the others."""
 

@@ -6,7 +6,7 @@ Comprehension variables keep the user's names unless they would shadow a name in
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import cast
 
 from modelcheck.ir import expr as ex
@@ -17,9 +17,10 @@ from modelcheck.ir.types import BagType
 from modelcheck.passes.effects import may_disable_or_fail
 from modelcheck.passes.normalisation.fresh_names import NameSupply
 from modelcheck.passes.simplify import simplify_root
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True)
+@frozen
 class Substitution:
     """The symbolic values of fields and locals at one program point.
 

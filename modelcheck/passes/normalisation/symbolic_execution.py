@@ -34,10 +34,11 @@ from modelcheck.passes.simplify import (
     simplify,
     simplify_root,
 )
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import NO_SPAN, Span
 
 
-@dataclass(frozen=True)
+@frozen
 class _SymbolicState:
     """The environment and path condition at a program point; `path` is `None` if unreachable."""
 

@@ -72,12 +72,13 @@ from modelcheck.semantics.results.verdict import (
 )
 from modelcheck.semantics.trace import Binding, Trace
 from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.frozen import frozen
 
 FairnessKey: TypeAlias = tuple[str, tuple[Value, ...]]
 """The action or method, with its arguments, that a fairness constraint applies to."""
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class LtlQuery:
     """An LTL claim for one binding of its parameters.
 
@@ -92,7 +93,7 @@ class LtlQuery:
     after_step: tuple[ClaimInstance, ...]
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class EncodedFairness:
     """An encoded fairness constraint: whether its action is taken, and whether it is enabled."""
 
@@ -101,7 +102,7 @@ class EncodedFairness:
     enabled: Formula
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class CandidateLasso:
     """A counterexample, not yet replayed: the steps after `loop` repeat, or it ends there."""
 

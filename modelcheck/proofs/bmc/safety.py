@@ -25,13 +25,14 @@ from modelcheck.proofs.smt.terms import Formula, Term
 from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Binding, Step, Trace
+from modelcheck.source.frozen import frozen
 
 _EVALUATION = ClaimKind.EVALUATION
 _ERROR_PLACEHOLDER = "an evaluation error"
 """The placeholder for an error message until the trace is replayed."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class BmcOptions:
     """The depth bound and the claims to check (`None` for all).
 
@@ -45,7 +46,7 @@ class BmcOptions:
     """Receives each violation at once, unless it is an evaluation error."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Counterexample:
     """A shortest trace that violates a claim or reaches a cover, for this binding."""
 
@@ -57,7 +58,7 @@ class Counterexample:
     """The claim that raises, if the evaluation error is not in an action."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class BmcResult:
     """The result of checking all traces of up to `depth` steps.
 
@@ -81,7 +82,7 @@ class BmcResult:
         return [found for found in self.counterexamples if found.kind is _EVALUATION]
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class _Query:
     """A condition to search for in a state or, with `over_steps`, in the step into it."""
 
@@ -390,7 +391,7 @@ def _deadlock_query(system: SymbolicSystem, names: frozenset[str] | None) -> lis
 # Source: C. Wang, Z. Yang, V. Kahlon and A. Gupta, "Peephole partial order reduction", TACAS 2008.
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class _Footprint:
     """The indexes of the state variables that a transition reads and writes."""
 

@@ -7,7 +7,7 @@ self.ready[Value.ONE] == 0 or 2 * (self.echoed[Value.ONE] + F) > N + T
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from math import gcd
 from typing import Final
 
@@ -21,11 +21,12 @@ from modelcheck.proofs.smt.linear_arithmetic import LinearTerm
 from modelcheck.proofs.smt.terms import Formula, Term, as_term, conj, conj_all, disj, z3
 from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.proofs.values.flattening import key_domain
+from modelcheck.source.frozen import frozen
 
 _SWAPPED_RELATION: Final = {">=": "<=", ">": "<", "==": "==", "!=": "!="}
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class PrintedFormula:
     """A formula and its Python source.  The source does not raise where the formula is true."""
 
@@ -96,7 +97,7 @@ def _free_variables(term: Term) -> list[Term]:
     return list({variable.get_id(): variable for variable in every}.values())
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class _Printer:
     """A Python printer for formulas in negation normal form."""
 
@@ -251,7 +252,7 @@ def _unprintable_error(term: Term) -> EncodingError:
     return EncodingError(z3.simplify(term).sexpr())
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class SourceName:
     """The Python expression for a z3 variable.
 
@@ -308,7 +309,7 @@ def _is_nameable_key(type_: Type) -> bool:
     return isinstance(type_, ty.BoolType | ty.IntType | ty.NoneType | ty.EnumType)
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class _AccessPath:
     """The source expression for part of a field, and an iterator over the remaining variables."""
 

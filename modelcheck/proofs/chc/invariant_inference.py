@@ -8,7 +8,7 @@ dropped.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final, TypeAlias
 
 from modelcheck.limits import Deadline
@@ -22,13 +22,14 @@ from modelcheck.proofs.smt.solver import Unknown, Unsat
 from modelcheck.proofs.smt.terms import Formula, Term, conj, conj_all, z3
 from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.semantics.results.verdict import Reason
+from modelcheck.source.frozen import frozen
 
 _PARAMETER_BOUNDS: Final = (4, 7, 10, 20)
 """Upper bounds on symbolic parameters, tried in order: small counterexamples are easier to read."""
 _MAX_TRACE_LENGTH: Final = 40
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class InferredInvariant:
     """Conjuncts that, with `implied`, are inductive and imply the goal.
 
@@ -43,7 +44,7 @@ class InferredInvariant:
 InferenceResult: TypeAlias = InferredInvariant | k_induction.Refuted | Unknown
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class InferenceContext:
     """The goal-independent preprocessing of a system for invariant inference."""
 

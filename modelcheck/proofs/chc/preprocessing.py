@@ -8,7 +8,7 @@ given `F >= 0`, `x > 2 * T or not x > 2 * T and x + F > 2 * T` becomes `x + F > 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from fractions import Fraction
 from math import lcm
 
@@ -19,9 +19,10 @@ from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.solver import Solver
 from modelcheck.proofs.smt.terms import Formula, Term, as_term, conj, z3
 from modelcheck.proofs.values.flattening import BoolLeaf
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class Rule:
     """A guarded simultaneous assignment."""
 
@@ -30,7 +31,7 @@ class Rule:
     """Each remaining variable, paired with its next-state value."""
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class RuleSystem:
     """A system of guarded rules over the variables that were not eliminated."""
 
@@ -167,7 +168,7 @@ def _pre_image(now: Term, after: Term) -> Term | None:
 # 77(4), 1989.
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class AuxiliaryInvariants:
     """Proved invariants, and the state variables that they determine.
 
@@ -230,7 +231,7 @@ def _constant_bit_values(fixed: Sequence[Goal]) -> list[tuple[Term, Term]]:
     ]
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class _PlaceInvariant:
     goal: Goal
     solution: tuple[Term, Term] | None

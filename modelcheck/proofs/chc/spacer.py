@@ -16,7 +16,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from contextlib import suppress
-from dataclasses import dataclass
 from typing import Final, TypeAlias
 
 from modelcheck.limits import Deadline
@@ -26,6 +25,7 @@ from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.smt.terms import Formula, Term, as_term, conj, z3
 from modelcheck.semantics.results.verdict import Reason
+from modelcheck.source.frozen import frozen
 
 _PORTFOLIO: Final = (dict[str, bool](), {"spacer.ground_pobs": False}, {"spacer.global": True})
 """The options of the Spacer runs that race."""
@@ -35,14 +35,14 @@ _INTERRUPT_RETRY_S: Final = 0.05
 """How long to wait for z3 to react to an interrupt before repeating it."""
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class Safe:
     """An invariant over the state and symbolic parameters."""
 
     invariant: Formula
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Unsafe:
     """Spacer reports that a state violating the goal is reachable."""
 
@@ -50,7 +50,7 @@ class Unsafe:
 ChcResult: TypeAlias = Safe | Unsafe | Unknown
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class ChcQuery:
     """A CHC problem: whether the rules can reach a bad state."""
 

@@ -6,7 +6,7 @@ Action arguments and choices are eliminated by `expand_exists`.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import starmap
 
 from modelcheck.ir.module import Module
@@ -15,9 +15,10 @@ from modelcheck.proofs.encoding.transition_system import Transition, Variable, t
 from modelcheck.proofs.smt.terms import Formula, Substitution, conj, conj_all, disj, disj_all, neg
 from modelcheck.proofs.values.algebra import Algebra
 from modelcheck.proofs.values.types import Symbolic
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class ActionPredicates:
     """Encodes the predicates about actions that claims may use.
 

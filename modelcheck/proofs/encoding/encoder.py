@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import chain, islice, product
 from math import prod
 from random import Random
@@ -53,6 +53,7 @@ from modelcheck.semantics.interpreter.transition_system import (
     normal_successors,
 )
 from modelcheck.semantics.trace import State, Step
+from modelcheck.source.frozen import frozen
 
 MAX_EXPANDED_BINDINGS: Final = 256
 """An action with more parameter bindings becomes one transition with free parameters."""
@@ -65,7 +66,7 @@ _MAX_SUCCESSORS: Final = 16
 """The number of successors taken per action; choices can produce arbitrarily many."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class NarrowedModule(module.NormalModule):
     """A model whose fields have the least types that hold some states; a step beyond raises."""
 
@@ -89,7 +90,7 @@ def encode_system(
     return encoder.build_system(map(encoder.encode_action, normal.actions), normal)
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class SpecialisedTransitions:
     """Encoded transitions that are valid only in reachable states."""
 

@@ -12,9 +12,10 @@ from modelcheck.proofs.values.algebra import Algebra
 from modelcheck.proofs.values.collections import unpack as unpack_items
 from modelcheck.proofs.values.flattening import BoolLeaf, IntLeaf, Leaf
 from modelcheck.proofs.values.types import Symbolic
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Input:
     """A free z3 variable of a transition: a leaf of an action parameter, or a choice."""
 
@@ -22,7 +23,7 @@ class Input:
     term: Term
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class GuardedChoice:
     """A nondeterministic choice: its path condition and the chosen value."""
 
@@ -72,7 +73,7 @@ class ActionOracle(Protocol):
         ...
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class SymbolicEnv:
     """An immutable evaluation environment, reached under the path condition `path`."""
 

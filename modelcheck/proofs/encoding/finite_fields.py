@@ -7,7 +7,7 @@ them.  They never restrict the spec: a result counts only if no relevant step ex
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 from typing import Final
 
@@ -32,6 +32,7 @@ from modelcheck.semantics.interpreter.transition_system import (
     normal_successors,
 )
 from modelcheck.semantics.trace import State, Step
+from modelcheck.source.frozen import frozen
 
 _MAX_ROUNDS: Final = 8
 """How often the bounds of a proof may grow.  A list doubles in each round."""
@@ -55,7 +56,7 @@ class UnboundedFieldError(EncodingError):
         self.field = field
 
 
-@dataclass(frozen=True)
+@frozen
 class FiniteFields:
     """Bounds for the fields of `declared` that suffice for `states`.
 

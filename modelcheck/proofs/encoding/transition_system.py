@@ -10,7 +10,7 @@ is not part of the state gets the prefix `the ` wherever a field or action could
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from functools import cached_property
 from itertools import starmap
 
@@ -28,9 +28,10 @@ from modelcheck.proofs.values.algebra import Algebra
 from modelcheck.proofs.values.flattening import Leaf
 from modelcheck.proofs.values.types import Symbolic
 from modelcheck.semantics.trace import Binding
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Variable:
     """A state variable: a leaf, with its current and next-state z3 constants."""
 
@@ -39,7 +40,7 @@ class Variable:
     primed: Term
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class Transition:
     """An encoded action, or `@init` if `action` is `None`.
 
@@ -86,7 +87,7 @@ def transition_formula(variables: tuple[Variable, ...], transition: Transition) 
     )
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class ClaimInstance:
     """A claim for one binding of its parameters: when it holds, and when it raises."""
 
@@ -95,7 +96,7 @@ class ClaimInstance:
     raises: Formula
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class EncodedClaim:
     """A claim encoded for all bindings.  A step claim also uses the primed variables."""
 
@@ -127,7 +128,7 @@ class EncodedClaim:
         return tuple(cases)
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class SymbolicSystem:
     """A spec encoded as formulas, with the types needed to decode models."""
 

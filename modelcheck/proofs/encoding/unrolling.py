@@ -14,9 +14,10 @@ from modelcheck.proofs.values import types
 from modelcheck.proofs.values.algebra import Algebra, EncodingError
 from modelcheck.proofs.values.flattening import BoolLeaf, IntLeaf, Leaf, decode_leaves, type_leaves
 from modelcheck.semantics.trace import Binding, State, Step, Trace
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class _TimeFrame:
     """The renaming of a system's variables for one position of a trace."""
 
@@ -160,7 +161,7 @@ def _copy_for_frame(term: Term, frame: int) -> Term:
     return z3.Const(f"{term.decl().name()}@{frame}", term.sort())
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class ModelEvaluator:
     """Evaluates symbolic values, given functions that read formulas and integers from a model."""
 

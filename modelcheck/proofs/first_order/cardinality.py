@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
 from itertools import combinations, islice, permutations
 from typing import Final, cast
 
@@ -33,6 +32,7 @@ from modelcheck.proofs.first_order.values import (
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.terms import Formula, Term, z3
 from modelcheck.semantics.results.proof import CardinalityAxiom
+from modelcheck.source.frozen import frozen
 
 
 def cardinality(members: SetPredicate | Stream, env: FirstOrderEnv) -> int | Term:
@@ -221,7 +221,7 @@ def _cardinality_term(members: SetPredicate, env: FirstOrderEnv) -> Term:
 #     |A| > |B| + |C|           A has a member outside of both
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class CountedSet:
     """A set of sort elements, with the term for its cardinality."""
 
@@ -237,7 +237,7 @@ class CountedSet:
         return apply_uninterpreted(f"in {self.name}", (*self.arguments, element), z3.BoolSort())
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class AxiomInstance:
     """A ground axiom instance, and the general axioms that imply it."""
 
@@ -264,7 +264,7 @@ def set_of_cardinality(definitions: Mapping[str, CardinalityDefinition], term: T
     return CountedSet(term, definition.element.sort(), definition.name, terms, axiom)
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class _SetInModel:
     """A set's size and named members in a candidate model."""
 
@@ -346,7 +346,7 @@ def _all_distinct(terms: Sequence[Term]) -> Formula:
     return z3.Distinct(*terms) if len(terms) > 1 else True
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class _SortModel:
     """A candidate model restricted to one sort: its sets and a term for each element."""
 

@@ -8,7 +8,7 @@ Hints need no trust: a lemma must be proved no later than the claim, and every a
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import combinations
 
 from modelcheck.proofs.first_order import signature
@@ -21,6 +21,7 @@ from modelcheck.proofs.smt.cancellation import CancellationCheck
 from modelcheck.proofs.smt.smtlib import to_quantified_smtlib
 from modelcheck.proofs.smt.terms import Formula, Substitution, Term, as_term, conj, implies, neg, z3
 from modelcheck.semantics.results import proof
+from modelcheck.source.frozen import frozen
 
 _UNSAT = proof.ExpectedStatus.UNSATISFIABLE
 
@@ -123,7 +124,7 @@ def _obligation_name(claim: str, query: str) -> str:
 #     exchange     if |A| >= |B| and B - A has k elements, so has A - B
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class _ParameterisedSet:
     """A counted set, with variables for its parameters."""
 

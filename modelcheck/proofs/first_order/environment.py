@@ -9,9 +9,10 @@ from modelcheck.proofs.first_order.refusals import Unsupported
 from modelcheck.proofs.first_order.signature import Signature, apply_uninterpreted, exists, forall
 from modelcheck.proofs.first_order.values import UNDEFINED, Struct, Value
 from modelcheck.proofs.smt.terms import Formula, Term, conj, disj, disj_all, neg
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class CardinalityDefinition:
     """The definition of the size function `name`, over the parameters `formals`.
 
@@ -48,7 +49,7 @@ class SideConditions:
         return disj_all(self.error_conditions)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class FirstOrderEnv:
     """An immutable environment under the binders `bound` and the path condition `path`."""
 

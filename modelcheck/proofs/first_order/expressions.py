@@ -6,7 +6,7 @@ Mirrors the IR interpreter case by case, with quantifiers where the other engine
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from itertools import combinations
 from typing import Final, TypeAlias, cast
@@ -30,6 +30,7 @@ from modelcheck.proofs.first_order.values import Value
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.terms import Formula, Term, z3
 from modelcheck.proofs.values.algebra import EncodingError
+from modelcheck.source.frozen import frozen
 
 _EMPTY: Final = fo.SetPredicate(NeverType(), lambda _: False)
 
@@ -442,7 +443,7 @@ def _encode_set_operation(op: ex.SetOp, left: fo.SetPredicate, right: fo.SetPred
             return fo.SetPredicate(type_, lambda x: smt.neg(smt.iff(in_left(x), in_right(x))))
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class _QuantifiedBody:
     """A comprehension body: its bound variables, guard and environment."""
 

@@ -31,6 +31,7 @@ from modelcheck.proofs.smt.terms import Formula, conj_all, int_value_in, neg, z3
 from modelcheck.semantics.results.proof import CardinalityAxiom, Hints
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.frozen import frozen
 
 _DOMAIN: Final = "the types of the fields"
 
@@ -48,7 +49,7 @@ _MAX_CASES: Final = 16
 """With more cases than this, the formula is not split."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ProvedForAllSizes:
     """The claim holds at every size, by a proof that uses `lemmas` and `assumptions`.
 
@@ -60,7 +61,7 @@ class ProvedForAllSizes:
     hints: Mapping[str, Hints]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class NotInductive:
     """There is a counterexample to induction at these sort sizes; it may be unreachable."""
 
@@ -69,7 +70,7 @@ class NotInductive:
     """Its values of the symbolic integer constants, including derived ones."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class _Core:
     """The invariants, assumptions and cardinality axioms that make a query unsatisfiable."""
 

@@ -29,6 +29,7 @@ from modelcheck.proofs.smt.solver import Sat, SolverAnswer, Unknown, Unsat, chec
 from modelcheck.proofs.smt.terms import Formula, Term, z3
 from modelcheck.semantics.results.proof import CardinalityAxiom
 from modelcheck.semantics.results.verdict import Reason
+from modelcheck.source.frozen import frozen
 
 _MAX_ANONYMOUS_ELEMENTS: Final = 3
 """Models with at most this many unnamed elements are tried before larger ones."""
@@ -41,7 +42,7 @@ The library's proofs need less than a tenth of this.
 """
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class QuantifierFree:
     """A quantifier-free formula, with its subterms that are sort elements or cardinalities."""
 
@@ -49,7 +50,7 @@ class QuantifierFree:
     elements: tuple[Term, ...]
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class Junction:
     """A conjunction or a disjunction."""
 
@@ -57,7 +58,7 @@ class Junction:
     is_conjunction: bool
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class Quantified:
     """A universal or existential formula with z3 constants as binders.
 
@@ -208,7 +209,7 @@ def _has_cardinalities(node: NnfFormula) -> bool:
             return _has_cardinalities(body)
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class _Universal:
     """A universal formula under the literal `guard`, with its outer variables substituted."""
 
@@ -218,7 +219,7 @@ class _Universal:
     substitution: Pairs
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class _Existential:
     """An existential formula under the literal `guard`, still without a witness."""
 

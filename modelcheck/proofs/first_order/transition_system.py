@@ -7,7 +7,7 @@ state needs symbols.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property, partial
 from itertools import product
 
@@ -28,9 +28,10 @@ from modelcheck.proofs.first_order.values import Value
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.terms import Formula, Term, z3
 from modelcheck.proofs.values.algebra import located_at
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class SymbolicState:
     """The field values of a state, and those of its pre-state if there is one."""
 
@@ -38,7 +39,7 @@ class SymbolicState:
     before: Mapping[str, Value] | None
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class Transition:
     """An action, or `@init` if `action` is `None`, taken from an arbitrary state.
 
@@ -64,7 +65,7 @@ class Transition:
     """The symbol name and the type of each parameter."""
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class EncodedClaim:
     """When a claim holds or raises, with its side axioms and cardinality definitions."""
 
@@ -74,7 +75,7 @@ class EncodedClaim:
     cardinalities: Mapping[str, environment.CardinalityDefinition]
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class FirstOrderSystem:
     """A spec whose sorts may have any size."""
 

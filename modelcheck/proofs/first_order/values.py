@@ -12,7 +12,7 @@ Enum members and `None` are never z3 terms: a symbolic one is a guarded union.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from itertools import product
 from typing import Final, TypeAlias
 from urllib.parse import quote
@@ -22,26 +22,27 @@ from modelcheck.ir.types import NeverType, Type
 from modelcheck.proofs.first_order.refusals import Unsupported
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.terms import Formula, Term, z3
+from modelcheck.source.frozen import frozen
 
 Number: TypeAlias = Term
 """A Python `int` or a z3 integer."""
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class SymbolicBool:
     """A `bool`."""
 
     formula: Formula
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class SortElement:
     """An element of a sort of any size."""
 
     term: Term
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class EnumMember:
     """An enum member, an element of a sort of fixed size, or a string (with index 0)."""
 
@@ -50,19 +51,19 @@ class EnumMember:
     index: int
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class SymbolicInt:
     """An integer: a Python `int` if concrete, else a z3 term."""
 
     value: int | Term
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class NoneValue:
     """`None`."""
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class Struct:
     """A record or tuple."""
 
@@ -71,14 +72,14 @@ class Struct:
     parts: tuple[Value, ...]
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class GuardedUnion:
     """A guarded union: exactly one guard is true."""
 
     options: tuple[tuple[Formula, Value], ...]
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class SetPredicate:
     """A set, represented by a membership predicate over `element_type`."""
 
@@ -86,7 +87,7 @@ class SetPredicate:
     contains: Callable[[Value], Formula]
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class MapFunction:
     """A dict as a domain predicate and a function, unspecified outside the domain."""
 
@@ -95,7 +96,7 @@ class MapFunction:
     value_at: Callable[[Value], Value]
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class SymbolicBag(MapFunction):
     """A `Counter`: its value is 0 outside the domain.  `total` is `None` if no term tracks it."""
 
@@ -106,7 +107,7 @@ class SymbolicBag(MapFunction):
         return as_number(self.value_at(element))
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class QuantifiedElement:
     """The family of `value` for all values of `bound` that satisfy `guard`."""
 
@@ -115,7 +116,7 @@ class QuantifiedElement:
     value: Value
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class Stream:
     """An unordered iterable."""
 
@@ -124,7 +125,7 @@ class Stream:
     """Whether several of `elements` may stand for one iteration, so that they cannot be counted."""
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class SymbolicList(Stream):
     """A list, deque or variadic tuple; `item_at` is unspecified outside `range(length)`.
 

@@ -25,6 +25,7 @@ from modelcheck.proofs.induction.k_induction import EVALUATION
 from modelcheck.proofs.smt.cancellation import CancellationCheck
 from modelcheck.proofs.smt.terms import Formula, as_term, conj, neg, subterms_with_op, z3
 from modelcheck.proofs.values.algebra import EncodingError
+from modelcheck.source.frozen import frozen
 
 MANY_INVARIANTS: Final = 32
 """A spec with more invariants is large: most of them are irrelevant to any one step."""
@@ -33,7 +34,7 @@ STRING_BOUNDS: Final = " stores a string outside its Literal"
 """How the names of the queries about the bounds of strings end."""
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class Query:
     """One case of a proof: `premise` and `failure` must be unsatisfiable together.
 
@@ -50,7 +51,7 @@ class Query:
     is_framed: bool = False
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class VerificationConditions:
     """The queries that prove each claim and `evaluation`, and what they may assume."""
 

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
 from functools import reduce
 from operator import getitem, or_
 from typing import Final, TypeAlias
@@ -25,6 +24,7 @@ from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.proofs.values.flattening import IntLeaf, flatten
 from modelcheck.proofs.values.types import lift
 from modelcheck.semantics.trace import State
+from modelcheck.source.frozen import frozen
 
 _MAX_LABELS: Final = 32
 """A layer takes further columns up to this many labels.  z3 is slower with 2, and with 256."""
@@ -33,7 +33,7 @@ _Node: TypeAlias = tuple[tuple[int, int], ...]
 """The edges of a node: distinct labels, each with the index of a node in the next layer."""
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class DecisionDiagram:
     """The `layers` start at the root.  Bit `i` of a label stands for the formula `atoms[i]`."""
 

@@ -37,6 +37,7 @@ from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.semantics.results.proof import BOUNDS_LEMMA_PREFIX
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Step, Trace
+from modelcheck.source.frozen import frozen
 
 EVALUATION = "evaluation"
 """The name of the built-in goal that nothing raises or goes out of bounds."""
@@ -45,7 +46,7 @@ VACUOUS = Unknown(Reason.EVALUATION, "")
 """The result for every claim when there is no initial state."""
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class Goal:
     """A formula to prove: a state predicate, or a step predicate if `over_steps`."""
 
@@ -54,7 +55,7 @@ class Goal:
     over_steps: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Proved:
     """The goal is `k`-inductive relative to the named lemmas."""
 
@@ -62,7 +63,7 @@ class Proved:
     lemmas: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Refuted:
     """A reachable counterexample; `values` are those of the symbolic parameters."""
 
@@ -70,7 +71,7 @@ class Refuted:
     values: Mapping[str, int]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class InductionFailure:
     """The last step, with both its states, of a counterexample to `k`-induction.
 
@@ -93,7 +94,7 @@ def is_decided(proof: ProofResult | None) -> bool:
     return isinstance(proof, Proved | Refuted)
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class ProofContext:
     """A system, the assumptions on its parameters, and the invariants proved so far."""
 

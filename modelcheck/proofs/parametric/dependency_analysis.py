@@ -12,7 +12,7 @@ import re
 import sys
 from collections.abc import Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from types import CodeType, FrameType
 from typing import Final, TypeAlias, cast
 
@@ -32,6 +32,7 @@ from modelcheck.loader.syntax.language_imports import ApiImports, find_api_impor
 from modelcheck.loader.syntax.parser import parse
 from modelcheck.loader.syntax.traversal import module_classes, named_assignments
 from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import quote_names
 from modelcheck.source.span import SourceFile, Span
 
@@ -54,7 +55,7 @@ _EACH_HINT: Final = (
 _SIZE_READERS: Final = (SortMeta.__len__.__code__, SortMeta.__iter__.__code__)
 
 
-@dataclass(frozen=True)
+@frozen
 class Dependencies:
     """How the constants, types and classes of a file depend on symbolic parameters.
 
@@ -122,7 +123,7 @@ def _changed_names(statement: ast.stmt) -> list[str]:
     return [*statement_names(statement), *deleted]
 
 
-@dataclass(frozen=True)
+@frozen
 class _DependencyVisitor:
     source: SourceFile
     tree: ast.Module
@@ -304,7 +305,7 @@ def synthetic_literal(value: int) -> Literal:
     return Literal(value, IntType(value, value))
 
 
-@dataclass(frozen=True)
+@frozen
 class ConstantExprLowerer:
     """Lowers arithmetic over a file's integer constants, whose values are in `integers`.
 

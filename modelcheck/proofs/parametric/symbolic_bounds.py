@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterator
-from dataclasses import dataclass
 from typing import Final, Literal, TypeAlias
 
 from modelcheck.compiler.lowering.core.context import LoweringError
@@ -18,6 +17,7 @@ from modelcheck.proofs.parametric.dependency_analysis import (
     format_names,
     synthetic_literal,
 )
+from modelcheck.source.frozen import frozen
 
 _Side: TypeAlias = Literal["low", "high"]
 
@@ -38,7 +38,7 @@ def field_bounds(field: Field, annotation: ast.expr | None, dependencies: Depend
     return _BoundsExtractor(field, dependencies).extract(annotation, field.type)
 
 
-@dataclass(frozen=True)
+@frozen
 class _BoundsExtractor:
     field: Field
     dependencies: Dependencies

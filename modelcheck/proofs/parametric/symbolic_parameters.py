@@ -9,7 +9,7 @@ from __future__ import annotations
 import ast
 import collections
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from enum import Enum
 from typing import Final, is_typeddict
 
@@ -44,6 +44,7 @@ from modelcheck.proofs.parametric.dependency_analysis import (
 from modelcheck.proofs.parametric.symbolic_bounds import field_annotations, field_bounds
 from modelcheck.proofs.parametric.user_locations import user_location
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import did_you_mean
 from modelcheck.source.span import NO_SPAN, SourceFile
 
@@ -368,7 +369,7 @@ def _is_sort(annotation: object) -> bool:
 # are traced as for symbolic integers, and `uniformity` compares lowerings at different sizes.
 
 
-@dataclass(frozen=True)
+@frozen
 class UnboundedSorts:
     """The sorts of symbolic size, the symbolic integers, and the constants derived from them.
 

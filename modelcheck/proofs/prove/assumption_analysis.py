@@ -7,7 +7,7 @@ a replayed counterexample whose parameters satisfy all the other assumptions.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 from typing import Final
 
@@ -25,11 +25,12 @@ from modelcheck.proofs.smt.terms import Formula, conj, conj_all, neg
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.proof import AssumptionNecessity, ParameterCounterexample
 from modelcheck.semantics.results.verdict import Reason
+from modelcheck.source.frozen import frozen
 
 _MAX_TRACE_LENGTH: Final = 8
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class Assumption:
     """An assumption as an IR condition and as a formula."""
 
@@ -38,7 +39,7 @@ class Assumption:
     formula: Formula
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class _DroppedAssumption:
     """The proof context without one assumption; `unknown` is set if Houdini gave up."""
 
@@ -48,7 +49,7 @@ class _DroppedAssumption:
     unknown: Unknown | None
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class AssumptionAnalysis:
     """The state needed to retry proofs without each assumption."""
 

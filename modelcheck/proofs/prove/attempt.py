@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import partial
 from typing import Final
 
@@ -36,12 +36,13 @@ from modelcheck.semantics.results.proof import (
     ReachableSet,
 )
 from modelcheck.semantics.results.verdict import PropertyResult, Reason
+from modelcheck.source.frozen import frozen
 
 TIME_SHARE_DIVISOR: Final = 4
 """The inverse of the share of the time that is reserved for a secondary search."""
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class Attempt:
     """What a method of proof has found.  It is not yet a verdict: see `build_result`."""
 
@@ -76,7 +77,7 @@ class Attempt:
         return replace(self, is_abandoned=True, stopped=reason, certificate=None)
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class ProofTask:
     """One spec to prove, and the time to do it in."""
 

@@ -6,7 +6,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final
 
 from modelcheck.engines.model import StepError, Transition
@@ -30,6 +30,7 @@ from modelcheck.semantics.interpreter.environment import Misspeculation
 from modelcheck.semantics.results.verdict import Limits, PropertyResult, Reason, Violated
 from modelcheck.semantics.trace import State, Trace
 from modelcheck.source.diagnostic import ConfigError, InternalError, SpecError
+from modelcheck.source.frozen import frozen
 
 SEARCH_TIMEOUT_S: Final = 5.0
 
@@ -147,7 +148,7 @@ No verdict holds because of them, and their traces are cross-checked with the re
 """
 
 
-@dataclass(frozen=True)
+@frozen
 class CounterexampleSearch:
     """The violated claims, each with a shortest counterexample.
 

@@ -18,7 +18,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 from itertools import takewhile
 from typing import Final
@@ -61,6 +61,7 @@ from modelcheck.semantics.results.proof import InductionProof
 from modelcheck.semantics.results.verdict import Limits, Reason, Violated
 from modelcheck.semantics.state_measures import DEFAULT_MAX_COUNT
 from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import quote_names
 from modelcheck.source.span import Span
 
@@ -69,7 +70,7 @@ _MAX_SEARCHED_STATES: Final = 200_000
 _MAX_INTERPRETED_STATES: Final = 10_000
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class EncodingLimits:
     """The limits of a spec's encoding, with the parameters `for_all` symbolic."""
 

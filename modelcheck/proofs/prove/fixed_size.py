@@ -7,7 +7,7 @@ proved from them and from the claims before it.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import partial
 from typing import Final
 
@@ -45,6 +45,7 @@ from modelcheck.semantics.results.proof import (
     InductionProof,
 )
 from modelcheck.semantics.results.verdict import PropertyResult, Reason
+from modelcheck.source.frozen import frozen
 
 _MANY_GOALS: Final = 32
 """With more goals, 1-induction is exhausted before any goal gets a query of its own."""
@@ -78,7 +79,7 @@ def prove_at_fixed_size(task: ProofTask) -> Attempt:
     return task.certify(attempt, prover.inductions, partial(build_certificate, task.spec, base))
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class _Prover:
     """Orders the inductions, and records each as it succeeds, so that cancellation loses none."""
 

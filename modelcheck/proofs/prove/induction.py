@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 
 from modelcheck.limits import Deadline
@@ -14,9 +14,10 @@ from modelcheck.proofs.prove.smt_encoding import encode_spec
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.verdict import Reason
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class InductionProver:
     """Proves claims by 1-induction, in a spec that already contains the lemmas."""
 

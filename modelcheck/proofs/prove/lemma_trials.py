@@ -24,9 +24,10 @@ from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.proof import InferredLemma
 from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class Trial:
     """The result of mutual induction over the spec's claims and some candidate lemmas."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 from itertools import product
 from typing import Final
@@ -45,6 +45,7 @@ from modelcheck.semantics.results.proof import AssumptionNecessity, ParameterCou
 from modelcheck.semantics.results.verdict import Reason, Violated
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import quote_names
 
 _MAX_COUNTEREXAMPLE_SIZE: Final = 4
@@ -56,7 +57,7 @@ _REFUTATION_TIMEOUT_S: Final = 5.0
 """The time for a counterexample search at the sizes where induction fails."""
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class ParameterizedProver:
     """Proves a spec's claims with some of its sorts left at arbitrary size."""
 

@@ -14,7 +14,6 @@ in those that it only checks.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
-from dataclasses import dataclass
 from functools import cached_property
 from typing import Final
 
@@ -43,6 +42,7 @@ from modelcheck.proofs.smt.terms import Formula, as_term, conj, conj_all, disj, 
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.proof import ExpectedStatus, Obligation, ReachableSet
 from modelcheck.semantics.results.verdict import Reason
+from modelcheck.source.frozen import frozen
 
 MAX_STATES: Final = 100_000
 MAX_EDGES: Final = 30_000
@@ -66,7 +66,7 @@ def enumerate_states(spec: PreparedSpec, deadline: Deadline) -> StateSpace | Non
     return None if states is None else StateSpace(states)
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class ReachableSetProver:
     """Proves claims from `space`, which has an expanded state.  Raises: as `encode_within` does."""
 

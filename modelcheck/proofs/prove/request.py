@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from modelcheck.runner.request import SpecRequest
 from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Method
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, kw_only=True)
+@frozen(kw_only=True)
 class ProveRequest(SpecRequest):
     """The options of `mc prove`; `for_all` names the symbolic constants and sorts.
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from collections.abc import Set as AbstractSet
-from dataclasses import dataclass, fields, is_dataclass, replace
+from dataclasses import fields, is_dataclass, replace
 from typing import Final, cast
 
 from modelcheck.ir.expr import Constant, Domain
@@ -25,6 +25,7 @@ from modelcheck.proofs.prove.counterexamples import assumptions_hold, instantiat
 from modelcheck.runner.iteration_limits import table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
 
 _BOUNDS: Final[dict[type, tuple[str, ...]]] = {
@@ -34,7 +35,7 @@ _BOUNDS: Final[dict[type, tuple[str, ...]]] = {
 }
 
 
-@dataclass(frozen=True)
+@frozen
 class Difference:
     """The definition in which two lowerings differ, and the innermost place."""
 
@@ -42,7 +43,7 @@ class Difference:
     span: Span
 
 
-@dataclass(frozen=True)
+@frozen
 class _Part:
     """Something to compare.  Its bounds count only if it is enumerated or checked."""
 

@@ -9,11 +9,11 @@ from __future__ import annotations
 import operator
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
 from typing import Final, TypeAlias
 
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.terms import Formula, Term, z3
+from modelcheck.source.frozen import frozen
 
 MAX_WIDTH: Final = 512
 """The widest bit-vector allowed."""
@@ -26,7 +26,7 @@ class TooWideError(Exception):
     """An integer is unbounded or needs more than `MAX_WIDTH` bits."""
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class SymbolicInt:
     """An integer, as an `int` if concrete or else a z3 term, with optional bounds."""
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
 from enum import Enum
 from functools import reduce
 from typing import Final
@@ -11,12 +10,13 @@ from typing import Final
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.solver import Solver, Unsat
 from modelcheck.proofs.smt.terms import Formula, Term, z3
+from modelcheck.source.frozen import frozen
 
 _MAX_OPERANDS: Final = 40
 """Larger formulas are not simplified, since each operand costs a solver call or two."""
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class LinearTerm:
     """A linear combination: each atomic term and its coefficient by id, plus a constant."""
 
@@ -80,7 +80,7 @@ class ConstraintKind(Enum):
     NOT_ZERO = "!="
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class LinearConstraint:
     """A comparison of a linear term with zero."""
 

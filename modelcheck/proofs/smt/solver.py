@@ -16,6 +16,7 @@ from modelcheck.host.watchdog import start_daemon_thread
 from modelcheck.limits import CancelledError, Deadline
 from modelcheck.proofs.smt.terms import Formula, Term, Z3Error, as_term, z3
 from modelcheck.semantics.results.verdict import Reason
+from modelcheck.source.frozen import frozen
 
 _NO_LIMIT_MS: Final = 2**32 - 1
 """z3's value for no timeout."""
@@ -26,19 +27,19 @@ _INTERRUPT_RETRY_S: Final = 0.02
 _T = TypeVar("_T")
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class Sat:
     """The query is satisfiable."""
 
     model: Term
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Unsat:
     """The query is unsatisfiable."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Unknown:
     """The solver gave up; `message` is z3's explanation, if it adds to `reason`."""
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
 
 from modelcheck.ir.expr import Membership
 from modelcheck.ir.values import Value
@@ -13,9 +12,10 @@ from modelcheck.proofs.strengthening.bit_slicing import BitSlicedEvaluator
 from modelcheck.proofs.strengthening.predicate_templates import Template, add_definedness_guards
 from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.semantics.packed_states import BitSlice
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class GroundPredicate:
     """A template applied to values: its formula, and its truth in each reachable state.
 
@@ -28,7 +28,7 @@ class GroundPredicate:
     bit_slice: BitSlice
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class AtomTable:
     """The templates and all their ground instances."""
 

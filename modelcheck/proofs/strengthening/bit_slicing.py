@@ -7,18 +7,19 @@ slices, least significant first.  Bitwise operators then evaluate a term in all 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from functools import cached_property, reduce
 from typing import TypeAlias
 
 from modelcheck.proofs.smt.terms import Formula, Term, z3
 from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.semantics.packed_states import BitField, BitSlice, PackedStates
+from modelcheck.source.frozen import frozen
 
 _Bits: TypeAlias = list[BitSlice]
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class BitSlicedEvaluator:
     """Evaluates formulas on a fixed set of packed states."""
 

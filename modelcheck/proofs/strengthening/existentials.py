@@ -14,7 +14,7 @@ Source: the bottom-up refinement of J. Yao et al., "DuoAI", OSDI 2022.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import combinations, pairwise, permutations, product
 from typing import Final
 
@@ -28,6 +28,7 @@ from modelcheck.proofs.strengthening import vocabulary
 from modelcheck.proofs.strengthening.predicate_templates import Template, bound_names
 from modelcheck.proofs.strengthening.separation import OpenAtom, SampleTable
 from modelcheck.proofs.strengthening.vocabulary import conjunction, conjuncts, variable_kind
+from modelcheck.source.frozen import frozen
 
 _MAX_PROJECTION_PARAMETERS: Final = 3
 _MAX_JOIN_PARAMETERS: Final = 2
@@ -194,7 +195,7 @@ def _exists(body: Template, free: Sequence[str]) -> Iterator[Template]:
 # Joins
 
 
-@dataclass(frozen=True)
+@frozen
 class Join:
     """A quantified conjunction of two literals, described independently of the size."""
 

@@ -10,7 +10,7 @@ order constraints.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import reduce
 from heapq import heappop, heappush
 from itertools import count, islice, permutations, product
@@ -23,6 +23,7 @@ from modelcheck.proofs.strengthening.atoms import AtomTable, GroundPredicate
 from modelcheck.proofs.strengthening.predicate_templates import Template
 from modelcheck.semantics.interpreter.domains import enumerate_type
 from modelcheck.semantics.packed_states import BitSlice
+from modelcheck.source.frozen import frozen
 
 _RARITY_COST: Final = 0.5
 """The extra cost of a literal that is true in almost no state."""
@@ -36,7 +37,7 @@ _MAX_CLAUSES: Final = 8
 _MAX_EXPANSIONS: Final = 50_000
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class BoundVariable:
     """A quantified variable of a clause, by index."""
 
@@ -49,7 +50,7 @@ VariableType: TypeAlias = SortType | EnumType | IntType
 _Argument: TypeAlias = BoundVariable | Value
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ClauseLiteral:
     """A template applied to variables or values, with a polarity."""
 
@@ -68,7 +69,7 @@ class ClauseLiteral:
         return neg(formula) if self.polarity else formula
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Clause:
     """A universally quantified clause, stored as the cube that it negates."""
 

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final
 
 from modelcheck.ir.graph_search import depth_first
@@ -25,6 +25,7 @@ from modelcheck.proofs.smt.terms import Formula, Term, as_term, disj, is_true_in
 from modelcheck.proofs.strengthening.atoms import AtomTable, GroundPredicate
 from modelcheck.proofs.strengthening.generalisation import Clause, generalise, template_cost
 from modelcheck.semantics.results.verdict import Reason
+from modelcheck.source.frozen import frozen
 
 _INDUCTIVE_COST_SLACK: Final = 0.9
 """The extra cost accepted for a lemma that is already relatively inductive."""
@@ -33,7 +34,7 @@ _MAX_CORE_TO_MINIMISE: Final = 16
 """Larger cores are not minimised, since each solver call is slow."""
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class Lemma:
     """An auxiliary invariant: an inferred `clause`, or else one of the hints.
 
@@ -47,7 +48,7 @@ class Lemma:
     action: str | None
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class StrengtheningResult:
     """The lemmas found.  `open_goal` is a goal that is still not inductive, if any.
 
@@ -172,7 +173,7 @@ class _LemmaSearch:
 # step violates the goal, so if the goal holds then none of these states is reachable.
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class CounterexampleToInduction:
     """A counterexample to induction: a goal, and a model of a step or state that violates it."""
 
@@ -294,7 +295,7 @@ class Lifter:
 # inductive.
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class ProofGraph:
     """The lemmas that the goals need, in breadth-first order from the goals."""
 

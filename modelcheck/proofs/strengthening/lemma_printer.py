@@ -14,7 +14,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import compress, count, starmap
 from textwrap import indent, wrap
 from typing import Final, TypeAlias
@@ -39,6 +39,7 @@ from modelcheck.proofs.strengthening.predicate_templates import (
 )
 from modelcheck.proofs.strengthening.process_queries import query_subject, with_queries
 from modelcheck.semantics.results.proof import InferredLemma
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import string_literal
 
 _Variable: TypeAlias = tuple[str, generalisation.VariableType]
@@ -79,7 +80,7 @@ _RELATION_PHRASES: Final = {
 }
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class LemmaSource:
     """An inferred lemma as source text and as an IR claim."""
 

@@ -10,7 +10,7 @@ The first two come from field types, the last from a guard.
 from __future__ import annotations
 
 from collections.abc import Container, Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 from itertools import chain
 from math import prod
@@ -28,6 +28,7 @@ from modelcheck.ir.traversal import Node, rewrite, walk
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import Atom
 from modelcheck.proofs.strengthening import process_queries
+from modelcheck.source.frozen import frozen
 
 MAX_INSTANCES: Final = 256
 """Templates with more ground instances are discarded."""
@@ -53,7 +54,7 @@ _RAISING_NODES: Final = (ex.UniqueElement, ex.IndexOf, ex.MinMax, ex.Arith)
 _Pattern: TypeAlias = tuple[Expr, tuple[Parameter, ...]]
 
 
-@dataclass(frozen=True)
+@frozen
 class Template:
     """A state predicate with parameters."""
 

@@ -23,6 +23,7 @@ from modelcheck.proofs.strengthening.predicate_templates import Template
 from modelcheck.proofs.strengthening.samples import Samples
 from modelcheck.proofs.strengthening.vocabulary import variable_kind
 from modelcheck.semantics.packed_states import BitSlice
+from modelcheck.source.frozen import frozen
 
 ANY_VALUE: Final = -1
 """In place of a variable or value of an atom: it is true if some value makes it so."""
@@ -33,7 +34,7 @@ _MAX_WORK: Final = 1_500_000
 _NODE_WORK: Final = 20
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class SampleTable:
     """The truth of each predicate in the samples of one size, computed on demand."""
 

@@ -13,7 +13,7 @@ et al., "ICE: a robust framework for learning invariants", CAV 2014.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 from itertools import combinations, islice, product
 from typing import Final
@@ -61,6 +61,7 @@ from modelcheck.proofs.strengthening.separation import (
 )
 from modelcheck.semantics.packed_states import BitSlice
 from modelcheck.semantics.results.proof import InferredLemma
+from modelcheck.source.frozen import frozen
 
 _MAX_LITERALS: Final = 6
 _SHORT_CLAUSE: Final = 2
@@ -77,7 +78,7 @@ _STRENGTH_COSTS: Final = {ex.Relation.EQ: 0.02, ex.Relation.LT: 0.01}
 _FALSE: Final = ex.Literal(value=False, type=ty.BOOL)
 
 
-@dataclass(frozen=True)
+@frozen
 class Cube:
     """Literals over variables of these kinds; the lemma is that no values satisfy them all."""
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Container, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import combinations_with_replacement, product
 from typing import Final, TypeAlias
 
@@ -29,6 +29,7 @@ from modelcheck.proofs.strengthening import process_queries
 from modelcheck.proofs.strengthening.predicate_templates import Template, value_patterns
 from modelcheck.semantics.history_vocabulary import PROOF_ONLY_FIELDS
 from modelcheck.semantics.interpreter.domains import enumerate_type
+from modelcheck.source.frozen import frozen
 
 Quorums: TypeAlias = Sequence[tuple[Expr, ty.SortType]]
 """Tests of a count, each with the sort that it counts."""
@@ -43,7 +44,7 @@ _COUNT: Final = ex.Local("the count", ty.INT)
 _EQ, _LT = ex.Relation.EQ, ex.Relation.LT
 
 
-@dataclass(frozen=True)
+@frozen
 class _Term:
     """A part of the state, which exists where the `guards` hold."""
 

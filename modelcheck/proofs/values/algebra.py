@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Generator, Iterable, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, field
+from dataclasses import field
 from itertools import zip_longest
 from typing import Final
 
@@ -26,6 +26,7 @@ from modelcheck.proofs.values.types import (
     has_symbolic_key,
 )
 from modelcheck.semantics.interpreter.domains import enumerate_type
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import NO_SPAN, Span
 
 MAX_CASES: Final = 4096
@@ -78,7 +79,7 @@ def check_unrollable(
         raise EncodingError(message, span)
 
 
-@dataclass(frozen=True)
+@frozen
 class Algebra:
     """Operations on symbolic values, given an integer encoding and the sorts and enums."""
 

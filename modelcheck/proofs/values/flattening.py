@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import cache
 from itertools import islice, product
 from math import isqrt
@@ -30,6 +30,7 @@ from modelcheck.proofs.values.algebra import (
 )
 from modelcheck.proofs.values.types import ByLength, Entries, Symbolic
 from modelcheck.semantics.interpreter.domains import enumerate_type
+from modelcheck.source.frozen import frozen
 
 MAX_KEYS: Final = 4096
 """The largest domain allowed for set elements and map keys."""
@@ -40,14 +41,14 @@ _MAX_LEAVES: Final = 100_000
 _Item = TypeVar("_Item")
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class BoolLeaf:
     """A Boolean leaf."""
 
     name: str
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class IntLeaf:
     """An integer leaf with inclusive bounds; `None` is unbounded."""
 
@@ -124,7 +125,7 @@ def _unsupported_field(type_: Type) -> EncodingError:
     return EncodingError(f"a field of type {ty.show_type(type_)}")
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ListedKeys(ty.UnionType):
     """The key type of a collection that has leaves only for `values`, in canonical order."""
 
@@ -181,7 +182,7 @@ def _partial_assignments(
         yield tuple(item for items in chosen for item in items)
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class Origin:
     """The type and leaves that a value was read from, and its key's presence condition."""
 
@@ -191,7 +192,7 @@ class Origin:
     presence: Formula
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class Origins:
     """Maps values, by identity, to their leaves, so that writing one back changes nothing."""
 
@@ -281,7 +282,7 @@ def _expect_int(leaf_value: LeafTerm) -> SymbolicInt:
     raise TypeError(message)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class FlattenedValue:
     """The leaves of a value, and the condition that it belongs to the target type."""
 
@@ -317,7 +318,7 @@ def _padding_integer(leaf: IntLeaf) -> int:
     return min(0, leaf.high or 0) if leaf.low is None else leaf.low
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class _Flattener:
     algebra: Algebra
     origins: Origins

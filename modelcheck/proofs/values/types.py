@@ -7,7 +7,6 @@ cases may stay symbolic.  No two entries that are present (in a bag, non-zero) h
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
 from typing import Final, TypeAlias, assert_never, get_args
 
 from modelcheck.ir import types as ty
@@ -16,21 +15,22 @@ from modelcheck.ir.types import Type
 from modelcheck.ir.values import Value
 from modelcheck.proofs.smt.integers import SymbolicInt, concrete
 from modelcheck.proofs.smt.terms import Formula
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class SymbolicBool:
     """A `bool`."""
 
     formula: Formula
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class SymbolicNone:
     """`None`."""
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class SymbolicEnum:
     """A sort element, enum member or string, by index."""
 
@@ -40,7 +40,7 @@ class SymbolicEnum:
     """For a string, the sorted strings that `index` selects from."""
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class SymbolicRecord:
     """A record."""
 
@@ -49,56 +49,56 @@ class SymbolicRecord:
     parts: tuple[Symbolic, ...]
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class GuardedUnion:
     """A union of values of different kinds: exactly one guard is true."""
 
     options: tuple[tuple[Formula, Symbolic], ...]
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class SymbolicSet:
     """A set: the membership condition of each possible element."""
 
     members: Mapping[Key, Formula]
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class SymbolicMap:
     """A map: the presence condition and value of each possible key."""
 
     entries: Mapping[Key, tuple[Formula, Symbolic]]
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class SymbolicList:
     """A list: for each possible length, its condition and the elements."""
 
     by_length: Mapping[int, tuple[Formula, tuple[Symbolic, ...]]]
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class SymbolicBag:
     """A bag: the count of each possible element."""
 
     counts: Mapping[Key, SymbolicInt]
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class SymbolicTuple:
     """A tuple."""
 
     items: tuple[Symbolic, ...]
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class Stream:
     """An iterable: elements in order, each with its presence condition."""
 
     items: tuple[tuple[Formula, Symbolic], ...]
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class SymbolicRange:
     """A range with step 1, whose ends may be unbounded."""
 
@@ -134,7 +134,7 @@ Counts: TypeAlias = Mapping[Key, SymbolicInt]
 ByLength: TypeAlias = Mapping[int, tuple[Formula, tuple[Symbolic, ...]]]
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class PartialValue:
     """The result of a partial operation, and the condition under which CPython raises."""
 

@@ -6,7 +6,6 @@ A missing verdict is an error, never a skipped test, which dashboards show as gr
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass
 from itertools import groupby
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 from xml.etree import ElementTree as ET
@@ -20,6 +19,7 @@ from modelcheck.report.text.check import text_report
 from modelcheck.report.text.gate import gate_counterexamples
 from modelcheck.semantics.results.verdict import Inconclusive, Violated
 from modelcheck.source.exit_codes import ExitCode
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import escape_controls, escape_controls_multiline
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ _GATE_ATTRIBUTES: Final = ("tests", "failures", "errors", "skipped", "time")
 _Status: TypeAlias = Literal["passed", "failure", "error", "skipped"]
 
 
-@dataclass(frozen=True)
+@frozen
 class _TestCase:
     name: str
     status: _Status = "passed"

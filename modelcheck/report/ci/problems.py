@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.claims import ClaimKind
@@ -15,6 +15,7 @@ from modelcheck.report.traces.events import event_lines, visible_changes
 from modelcheck.report.traces.step_table import format_step
 from modelcheck.semantics.results.verdict import PropertyResult, Reason, Violated
 from modelcheck.semantics.trace import Trace, format_binding
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -29,7 +30,7 @@ if TYPE_CHECKING:
 _QUOTED_NAME: Final = re.compile("`([^`]*)`")
 
 
-@dataclass(frozen=True)
+@frozen
 class FlowStep:
     """A step of a counterexample, located at its action."""
 
@@ -37,7 +38,7 @@ class FlowStep:
     text: str
 
 
-@dataclass(frozen=True)
+@frozen
 class Problem:
     """An error or warning about `spec`.
 

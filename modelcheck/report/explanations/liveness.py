@@ -9,7 +9,6 @@ self.holder == c
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
 from itertools import starmap
 from operator import ne
 from typing import Final
@@ -25,6 +24,7 @@ from modelcheck.semantics.interpreter.environment import EvaluationError
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.shifts import cycle_shift
 from modelcheck.semantics.trace import Binding, State, Trace, format_binding
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import SourceFile
 
 
@@ -55,7 +55,7 @@ def predicate_text(
     return f"{text}, with {others}" if others else text
 
 
-@dataclass(frozen=True)
+@frozen
 class _LassoExplainer:
     """Explains the value of a temporal formula at the positions of a lasso."""
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 import ast
 import textwrap
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from typing import Final, assert_never
 
@@ -36,6 +36,7 @@ from modelcheck.semantics.interpreter.transition_system import claim_holds, enum
 from modelcheck.semantics.results.state_analysis import FalseGuard
 from modelcheck.semantics.results.verdict import PropertyResult, RefinementViolation, Violated
 from modelcheck.semantics.trace import Binding, State, Trace, format_binding
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import escape_controls
 from modelcheck.source.span import SourceFile
 
@@ -295,7 +296,7 @@ def _explain_first_false_binding(
     return []
 
 
-@dataclass(frozen=True)
+@frozen
 class Line:
     """A line of an explanation: a heading, or a clause with its `values`."""
 
@@ -304,7 +305,7 @@ class Line:
     values: str | None = None
 
 
-@dataclass(frozen=True)
+@frozen
 class ExplanationFormatter:
     """Formats explanation trees as lines."""
 
@@ -478,7 +479,7 @@ def _format_bool(held: bool) -> str:  # a value, not a flag
 # --- Say what to do about a declared bound that a step exceeds.
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class BoundAdvice:
     """A sentence, and the constraint that it introduces, if one can help."""
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import assert_never
 
 from modelcheck.report import classification
@@ -11,6 +10,7 @@ from modelcheck.report.results.classification import Classification
 from modelcheck.report.results.sweep import CellVerdict, Sweep, SweepCell
 from modelcheck.report.sweep import grid_rows, legend_lines, point_text, sweep_text
 from modelcheck.report.terminal import RenderOptions
+from modelcheck.source.frozen import frozen
 
 
 def sweep_section(sweep: Sweep, options: RenderOptions) -> str:
@@ -37,7 +37,7 @@ def classification_section(result: Classification) -> str:
     )
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class GridCell:
     """The verdict word (`kind`) and the detail lines of one point."""
 
@@ -46,7 +46,7 @@ class GridCell:
     is_outside: bool
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Grid:
     """A grid for the values `rest` of the other parameters; each row starts with its heading."""
 

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
 from typing import Final
 
 from modelcheck.ir.claims import ClaimKind
@@ -29,11 +28,12 @@ from modelcheck.semantics.interpreter.transition_system import claim_env, succes
 from modelcheck.semantics.ltl import ground_claim
 from modelcheck.semantics.results.verdict import PropertyResult, Violated
 from modelcheck.semantics.trace import State, Trace
+from modelcheck.source.frozen import frozen
 
 _MAX_PHRASES: Final = 3
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Headline:
     """A sentence, which may be empty, and the fields that it mentions in backticks."""
 
@@ -166,7 +166,7 @@ _MAX_STEPS: Final = 50
 _MAX_ITEMS: Final = 3
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Livelock:
     """The `fields` that change in the cycle, and a sentence about it, which may be empty."""
 

@@ -7,12 +7,13 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import pairwise
 from math import dist
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.report.traces.state_diff import common_prefix_length
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -35,7 +36,7 @@ _MAX_STEP_LABEL, _MAX_ARROW_LABEL = 28, 16
 """The maximum lengths of labels, in characters."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Arrow:
     """A message's polyline; `status` is `got`, `lost` or `open`, and `until` is its last step.
 
@@ -62,7 +63,7 @@ class Arrow:
         return self.points[0][0] == self.points[-1][0]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ArrowLabel:
     """An arrow's label and its center.  Unless it `is_shown`, only selecting the arrow shows it."""
 
@@ -72,7 +73,7 @@ class ArrowLabel:
     is_shown: bool
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Lifeline:
     """A lane's vertical line, which turns dashed at `end` if the process crashes."""
 
@@ -82,7 +83,7 @@ class Lifeline:
     is_down: bool
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Diagram:
     """The layout of a trace, `height` pixels high.
 
@@ -230,7 +231,7 @@ _Box: TypeAlias = tuple[float, float, float, float]
 """Left, top, right and bottom, in pixels."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class StepLabel:
     """A box that shows a step's key change; `x` and `y` are pixel offsets from the step's dot."""
 

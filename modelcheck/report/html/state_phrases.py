@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
 from itertools import islice, zip_longest
 from typing import Final
 
@@ -23,12 +22,13 @@ from modelcheck.semantics.interpreter.transition_system import enumerate_binding
 from modelcheck.semantics.results.verdict import PropertyResult, Violated
 from modelcheck.semantics.trace import Binding, State
 from modelcheck.semantics.truth_explanation import explain_expr
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import SourceFile
 
 _ORDINALS: Final = ("first", "second", "third")
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Phrase:
     """A subject and a predicate."""
 

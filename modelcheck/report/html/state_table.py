@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import pairwise
 from typing import TypeAlias
 
@@ -22,11 +22,12 @@ from modelcheck.report.traces.state_diff import format_with_count
 from modelcheck.semantics.interpreter.domains import enumerate_type
 from modelcheck.semantics.threads import Thread, Threads
 from modelcheck.semantics.trace import State
+from modelcheck.source.frozen import frozen
 
 _Path: TypeAlias = tuple[Value | locations.Selector, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class CellPath:
     """The location of a cell's value: a field index, and the keys and attributes below it.
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass
 from itertools import pairwise
 from typing import Final
 
@@ -37,10 +36,11 @@ from modelcheck.semantics.interpreter.transition_system import claim_holds, enum
 from modelcheck.semantics.ltl import atom_holds_at, ground_claim
 from modelcheck.semantics.results.verdict import PropertyResult
 from modelcheck.semantics.trace import Binding, Event, State, Trace
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import SourceFile, Span
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@frozen(slots=True, kw_only=True)
 class TraceContext:
     """The claim that a trace is shown for."""
 
@@ -329,7 +329,7 @@ def _extract_snippet(function: Function, source: SourceFile) -> view_model.Snipp
     )
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class FooterRow:
     """A field's final value per lane; `differs` if it differs between the claim's processes."""
 

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, TypeAlias
+
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from modelcheck.report.explanations.violations import Line
@@ -16,7 +17,7 @@ Cell: TypeAlias = str | tuple[str, ...]
 """The content of a state table's cell: a value, or the items of a collection."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class CellPosition:
     """A cell's position: a `row` and `column` in the table of the elements of `sort`.
 
@@ -31,7 +32,7 @@ class CellPosition:
     is_read: bool
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Snippet:
     """A function's location, and its numbered source lines without the docstring."""
 
@@ -39,7 +40,7 @@ class Snippet:
     lines: tuple[tuple[int, str], ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class StepView:
     """A step and the cells of the resulting state; a failed step has no cells.
 
@@ -69,7 +70,7 @@ class StepView:
     waiting: tuple[tuple[int, int, str], ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ClaimTimeline:
     """A claim's value after each step; `None` where it cannot be evaluated.
 
@@ -81,7 +82,7 @@ class ClaimTimeline:
     is_condition: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class TraceView:
     """A trace. The steps after number `loop` repeat forever; if that is the last, it stutters.
 
@@ -105,7 +106,7 @@ class TraceView:
     """The number of the first step, if earlier ones are left out."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@frozen(slots=True, kw_only=True)
 class TraceResultView:
     """A violated claim or a reached cover, with its trace and explanation.
 
@@ -130,7 +131,7 @@ class TraceResultView:
     """For a guarantee, a sentence about the events, in place of `headline` and `because`."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class VerdictView:
     """A row for a cover or a claim that is not violated; `needs` has a proof's assumptions."""
 
@@ -141,7 +142,7 @@ class VerdictView:
     needs: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ValueChange:
     """A field or dict entry before and after a step."""
 
@@ -150,7 +151,7 @@ class ValueChange:
     after: str
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class CtiView:
     """A counterexample to induction; `error` is the exception that its step raises."""
 
@@ -164,7 +165,7 @@ class CtiView:
     error: str
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class SpecView:
     """Everything that the page shows about one checked spec.
 

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections import defaultdict
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.values import Record, Value
 from modelcheck.report.processes.locations import Absent, Location, is_scalar, nested_items
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Hashable, Sequence
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import Trace
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Read:
     """A location and the value that a step read from it, as `counter = 0`.
 

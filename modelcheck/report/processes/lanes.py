@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass
 from functools import cache, partial
 from typing import TYPE_CHECKING, Final
 
@@ -14,6 +13,7 @@ from modelcheck.ir.values import Atom, Record, Value, sorted_canonically
 from modelcheck.semantics.interpreter.domains import enumerate_type
 from modelcheck.semantics.threads import Thread, Threads, plain_values
 from modelcheck.semantics.trace import Binding, Step, Trace, process_name
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -36,7 +36,7 @@ NO_SORT: Final = ""
 """The sort name of actors that are declared by name only."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Lane:
     """A process, its `alias` in the claim, and its fault labels with their first steps (`marks`).
 

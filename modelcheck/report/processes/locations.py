@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir import values as val
@@ -11,6 +11,7 @@ from modelcheck.ir.expr import MakeRecord
 from modelcheck.ir.stmt import Assign, LocalPlace, Place, Stmt
 from modelcheck.ir.types import BagType, IntType, ListType, MapType, SetType, SortType, Type
 from modelcheck.ir.values import Value
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -19,14 +20,14 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import State
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Selector:
     """The field of a record."""
 
     name: str
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Member:
     """The test whether a collection contains `element`."""
 
@@ -40,7 +41,7 @@ class Absent:
 ABSENT: Final = Absent()
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Location:
     """`pc[0]`, `accounts[1].balance` or, if `member` is set, `Node1 in waiting`."""
 
@@ -111,7 +112,7 @@ def updated_place(statement: Assign, body: Sequence[Stmt]) -> Place | None:
 # --- Flatten a state into its collection elements and map entries.
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class StateItem:
     """A value stored in `field` under the map keys `path`.
 

@@ -8,7 +8,7 @@ variable, and has no arrow.
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from operator import ne
 from typing import TYPE_CHECKING, Final
 
@@ -16,6 +16,7 @@ from modelcheck.ir.values import Atom, Record, Value, format_value
 from modelcheck.passes.effects import block_effects
 from modelcheck.report.processes import locations
 from modelcheck.report.processes.lanes import external_sender, fault_fields
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -30,7 +31,7 @@ _CHANNEL_KEY_COUNT: Final = 2
 _RECEIVING_VERBS: Final = ("receive", "recv", "rcv", "deliver", "consume")
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Message:
     """A value that one process adds to the state and another later consumes.
 
@@ -47,7 +48,7 @@ class Message:
     is_lost: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class _SentItem:
     """An item, and the process and step that added it; an entry `is_new` if its place was empty."""
 
@@ -58,7 +59,7 @@ class _SentItem:
     is_new: bool = True
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class _ItemHistory:
     """What happened to the items of a trace.
 

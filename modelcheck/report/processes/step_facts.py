@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property, lru_cache, partial
 from itertools import count
 from typing import Final, TypeVar, cast
@@ -26,6 +26,7 @@ from modelcheck.semantics.interpreter.evaluation import evaluate, execute
 from modelcheck.semantics.interpreter.transition_system import named_fields
 from modelcheck.semantics.threads import Threads
 from modelcheck.semantics.trace import State, Step, Trace
+from modelcheck.source.frozen import frozen
 
 _CACHED_STEPS: Final = 2048
 
@@ -121,7 +122,7 @@ class StepFacts:
 _N = TypeVar("_N", bound=Node)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ExecutedLines:
     """A function that a step called, and the numbers of its executed lines."""
 
@@ -129,7 +130,7 @@ class ExecutedLines:
     lines: tuple[int, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Execution:
     """The executed lines of a step by function, and the locations that it read.
 

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING
+
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from modelcheck.ir.temporal import FairKind
@@ -25,7 +26,7 @@ class GuaranteeVerdict(Enum):
     INCONCLUSIVE = "inconclusive"
 
 
-@dataclass(frozen=True)
+@frozen
 class Counterexample:
     """A summary of a counterexample, and the command that prints it.
 
@@ -41,7 +42,7 @@ class Counterexample:
     is_shortest: bool = True
 
 
-@dataclass(frozen=True)
+@frozen
 class GuaranteeResult:
     """The verdict on a guarantee.
 
@@ -64,7 +65,7 @@ class GuaranteeResult:
         return self.holds and self.reason is not None
 
 
-@dataclass(frozen=True)
+@frozen
 class Row:
     """The guarantees of the history in the field `history` of `spec`, at one point of the grid.
 
@@ -92,7 +93,7 @@ class Row:
     """Whether a process recovers although the history takes failures to be permanent."""
 
 
-@dataclass(frozen=True)
+@frozen
 class Unclassified:
     """A spec that could not be checked at one point of the grid."""
 
@@ -102,7 +103,7 @@ class Unclassified:
     diagnostics: tuple[Diagnostic, ...]
 
 
-@dataclass(frozen=True)
+@frozen
 class Classification:
     """The result for the `specs` as typed; after Ctrl-C, the rows that were finished."""
 

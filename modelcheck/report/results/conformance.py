@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.source.exit_codes import ExitCode
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from modelcheck.semantics.results.state_analysis import Cause
@@ -39,7 +39,7 @@ class ConformanceVerdict(Enum):
 Counts: TypeAlias = tuple[tuple[str, int], ...]
 
 
-@dataclass(frozen=True)
+@frozen
 class Skipped:
     """Lines or files that are not entries.  `kind` is a stable name, `first` the earliest place."""
 
@@ -49,7 +49,7 @@ class Skipped:
     first: str
 
 
-@dataclass(frozen=True)
+@frozen
 class BrokenClaim:
     """A claim that is false after `step` steps; `path` and `line` locate the latest event."""
 
@@ -60,7 +60,7 @@ class BrokenClaim:
     message: str | None = None
 
 
-@dataclass(frozen=True)
+@frozen
 class ClaimResults:
     """The claims of a spec along the trace that explains a log.
 
@@ -85,7 +85,7 @@ class ClaimResults:
         return self.jointly or tuple(claim.name for claim in self.violated)
 
 
-@dataclass(frozen=True)
+@frozen
 class Conformance:
     """One checked log, and what the verdict rests on.  All text uses the log's names.
 
@@ -152,7 +152,7 @@ class Conformance:
         return self.verdict.exit_code
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Blocked:
     """An event that is due but that no step explains.  All text uses the log's names.
 
@@ -175,7 +175,7 @@ class Blocked:
     return_line: int | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Divergence:
     """The point beyond which the search could not explain a log.
 

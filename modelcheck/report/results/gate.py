@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.claims import ClaimNames
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from modelcheck.report.results.outcome import Outcome
@@ -14,7 +15,7 @@ if TYPE_CHECKING:
     from modelcheck.source.diagnostic import Diagnostic
 
 
-@dataclass(frozen=True)
+@frozen
 class GateRow:
     """The result of a spec or variant under one model; without `model`, of an unusable file.
 
@@ -59,7 +60,7 @@ class GateRow:
         return self.spec if self.model is None else f"{self.spec} ({self.model})"
 
 
-@dataclass(frozen=True)
+@frozen
 class SkippedModel:
     """A spec under a slow model, which only `mc gate --all` runs."""
 
@@ -77,7 +78,7 @@ class SkippedModel:
         return f"{self.spec} ({self.model})"
 
 
-@dataclass(frozen=True)
+@frozen
 class GateResult:
     """All rows of a gate, ordered by spec, model and variant.
 

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from enum import Enum
 from typing import TYPE_CHECKING, Literal
 
 from modelcheck.ir.module import Typed
 from modelcheck.semantics.results.verdict import PropertyResult, Result
 from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import SourceFile
 
 if TYPE_CHECKING:
@@ -26,7 +27,7 @@ class OverallVerdict(Enum):
     INCONCLUSIVE = "inconclusive"
 
 
-@dataclass(frozen=True)
+@frozen
 class Timings:
     """Phase durations in seconds: the only nondeterministic part of a report."""
 
@@ -35,7 +36,7 @@ class Timings:
     total: float
 
 
-@dataclass(frozen=True)
+@frozen
 class ExpectedViolations:
     """The claims that a variant declares to violate, and those that it was found to violate.
 
@@ -61,7 +62,7 @@ class ExpectedViolations:
         return tuple(name for name in self.breaks if name not in self.found)
 
 
-@dataclass(frozen=True)
+@frozen
 class HistoryNote:
     """A caveat on the `guarantees`, which hold: they are `trivial`, or ignore a `recovery`."""
 
@@ -70,7 +71,7 @@ class HistoryNote:
     text: str
 
 
-@dataclass(frozen=True)
+@frozen
 class Outcome:
     """One checked spec: everything that the reports show.
 

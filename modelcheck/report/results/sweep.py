@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING, TypeAlias
 
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from modelcheck.semantics.results.verdict import Statistics
@@ -16,7 +16,7 @@ Point: TypeAlias = tuple[tuple[str, int], ...]
 """A parameter name and a value for each axis."""
 
 
-@dataclass(frozen=True)
+@frozen
 class Axis:
     """A parameter and its nonempty range of values."""
 
@@ -36,7 +36,7 @@ class CellVerdict(Enum):
     """The parameter values are invalid for the spec."""
 
 
-@dataclass(frozen=True)
+@frozen
 class SweepCell:
     """The result of checking the spec at one point, continuing after violations.
 
@@ -80,7 +80,7 @@ class SweepCell:
         return [name for name, _ in self.violated] == [ClaimKind.EVALUATION.value]
 
 
-@dataclass(frozen=True)
+@frozen
 class Sweep:
     """A grid and its cells, the last axis varying fastest; `fixed` has the other parameters."""
 

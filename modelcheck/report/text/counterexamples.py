@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.claims import ClaimKind
@@ -16,6 +15,7 @@ from modelcheck.report.traces.events import hidden_fields
 from modelcheck.report.traces.step_table import step_table
 from modelcheck.semantics.results.verdict import LassoLoop, PropertyResult, Violated
 from modelcheck.semantics.trace import Trace, format_binding
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -28,7 +28,7 @@ _MAX_BLOCKED: Final = 12
 """With more entries than this, each guard is shown for only the first process that it blocks."""
 
 
-@dataclass(frozen=True)
+@frozen
 class _TraceSection:
     """A trace shown for the claim or cover `name`, below the rows in `head`."""
 

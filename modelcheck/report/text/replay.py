@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import TypeAlias
 
 from modelcheck.ir.module import Claim, Module, Typed
@@ -18,6 +17,7 @@ from modelcheck.semantics.interpreter.domains import bounds_violation
 from modelcheck.semantics.interpreter.environment import EvaluationError
 from modelcheck.semantics.interpreter.transition_system import claim_holds
 from modelcheck.semantics.trace import Binding, State, Step, Trace, format_binding
+from modelcheck.source.frozen import frozen
 
 Differences: TypeAlias = "Sequence[tuple[str, Value, Value]]"
 """The name, saved value and actual value of each differing field."""
@@ -185,7 +185,7 @@ def _claim_value_text(
     return f"{claim.name}{binding_text} is {'true' if held else 'false'} after the step"
 
 
-@dataclass(frozen=True)
+@frozen
 class CrossReplaySummary:
     """The result of replaying a trace of the class `source_class` against another class.
 

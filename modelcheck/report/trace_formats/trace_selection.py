@@ -2,20 +2,20 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.module import Module, Typed
 from modelcheck.ir.values import format_value
 from modelcheck.report.phrases import claim_description, docstring_summary, violation_title
 from modelcheck.semantics.trace import Binding, Step, Trace, format_binding
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:
     from modelcheck.report.results.outcome import Outcome
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class SelectedTrace:
     """A trace of `module`, and the claim that it violates or the cover that it reaches.
 

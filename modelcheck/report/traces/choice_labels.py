@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
-from dataclasses import dataclass
 from itertools import groupby
 from typing import Final, TypeAlias
 
@@ -18,6 +17,7 @@ from modelcheck.semantics.interpreter import environment
 from modelcheck.semantics.interpreter.evaluation import execute
 from modelcheck.semantics.interpreter.transition_system import named_fields
 from modelcheck.semantics.trace import State, Step
+from modelcheck.source.frozen import frozen
 
 
 def nondeterministic_init_fields(module: Typed) -> frozenset[str]:
@@ -37,7 +37,7 @@ def nondeterministic_init_fields(module: Typed) -> frozenset[str]:
     return frozenset(name for name, value in init.updates if depends_on_choice(value, chosen))
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Choice:
     """A chosen value and, if known, the variable `name` that receives it.
 

@@ -9,16 +9,16 @@ inbox[Receiver1]: - Message1 from the front, + Message3
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
 from difflib import SequenceMatcher
 from typing import Final
 
 from modelcheck.ir import values as val
 from modelcheck.ir.values import Value
 from modelcheck.semantics.trace import State, state_diff
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class StateChange:
     """A path into the state, and its removals, additions or `old -> new` as text."""
 
@@ -160,7 +160,7 @@ _MAX_COMPARISONS: Final = 40_000
 """Above this many pairs of elements, only the common prefix and suffix are matched."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Edit:
     """Replaces `removed` at `old_index` of the old list by `inserted` at `new_index` of the new."""
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 import textwrap
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 from itertools import pairwise, takewhile
 from pathlib import PurePath
 from typing import Final, TypeAlias
@@ -22,6 +21,7 @@ from modelcheck.report.traces.choice_labels import (
 from modelcheck.report.traces.events import event_lines, hidden_fields, visible_changes
 from modelcheck.report.traces.state_diff import StateChange
 from modelcheck.semantics.trace import Step, Trace
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import escape_controls
 
 _MIN_CHANGES_WIDTH = 40
@@ -271,7 +271,7 @@ _MIN_ELIDED_STEPS: Final = 4
 _NUMBER: Final = re.compile(r"(?<!\w)-?\d+")
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ElidedSteps:
     """The omitted steps `first` to `last`.
 

@@ -10,7 +10,7 @@ from bisect import bisect_right
 from collections.abc import Sequence
 from contextlib import suppress
 from copy import copy
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cache, partial
 from typing import Final
 
@@ -39,6 +39,7 @@ from modelcheck.runner.drivers.native_search import LEVEL_COST, NativeSearch, Sa
 from modelcheck.runner.drivers.searched import NativeSample, Searched, SearchTree, Visited
 from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown, merge_slowdowns
 from modelcheck.semantics.results.verdict import Inconclusive, Reason, Result, Violated
+from modelcheck.source.frozen import frozen
 
 _MIN_SHARDED_BYTES: Final = 512 << 20
 """Room for the compiler, however little memory a sharded search has for its states."""
@@ -99,7 +100,7 @@ def _without_symmetry(result: Result, causes: list[Cause]) -> Result:
     return replace(result, slowdowns=merge_slowdowns((*lost, *result.slowdowns)))
 
 
-@dataclass(frozen=True)
+@frozen
 class _NativeCheck:
     """One pass of the native engine."""
 

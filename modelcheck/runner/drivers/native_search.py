@@ -44,6 +44,7 @@ from modelcheck.liveness.native.compilation import LivenessCode
 from modelcheck.liveness.result import LivenessResult
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.semantics.trace import State
+from modelcheck.source.frozen import frozen
 
 RESTART_LIMIT: Final = 100_000
 """Generating this many states again takes as long as compiling the code that converts them."""
@@ -55,7 +56,7 @@ _SAMPLE_SIZE: Final = 24
 """The stored states from which a widening looks ahead."""
 
 
-@dataclass(frozen=True)
+@frozen
 class SafetySearch:
     """A finished BFS, with what the later phases need of it."""
 
@@ -69,7 +70,7 @@ class SafetySearch:
     monitor: Monitor | None
 
 
-@dataclass(frozen=True)
+@frozen
 class NativeSearch:
     """The BFS that checks safety claims, covers and deadlock.
 

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple
+
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Sequence
@@ -15,7 +16,7 @@ if TYPE_CHECKING:
     from modelcheck.engines.symmetry_group import SymmetryGroup
 
 
-@dataclass(frozen=True)
+@frozen
 class NativeSample:
     """The code of a native search.  `sample` returns up to so many stored states, of all depths."""
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextvars import ContextVar
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.semantics.interpreter.operations import unpack as unpack_items
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
 
 if TYPE_CHECKING:
@@ -120,7 +120,7 @@ class RecordedChoices(ChoiceSequence):
         return next(self._remaining, options[0])
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Env:
     """An immutable evaluation environment.
 

@@ -7,7 +7,7 @@ maps are iterated in canonical order.  A range is listed only where its value is
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from enum import Enum
 from itertools import islice
 from typing import Final, TypeAlias, TypeVar, assert_never
@@ -28,6 +28,7 @@ from modelcheck.semantics.interpreter.environment import (
     EvaluationError,
     Misspeculation,
 )
+from modelcheck.source.frozen import frozen
 
 _MAX_SHOWN_RANGE = 4096
 
@@ -480,7 +481,7 @@ class Jump(Enum):
     CONTINUE = "next iteration"
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Returned:
     """Completion by `return`, with the returned value."""
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from typing import assert_never
 
@@ -34,6 +34,7 @@ from modelcheck.semantics.interpreter.environment import (
 )
 from modelcheck.semantics.interpreter.evaluation import evaluate
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Binding, State, Step
+from modelcheck.source.frozen import frozen
 
 
 def initial_states(module: Module) -> Iterator[Step]:
@@ -142,7 +143,7 @@ def _finish_step(module: Module, start: Env, end: Env) -> tuple[State | None, st
     return state, next((violation for violation in violations if violation is not None), None)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class DomainError:
     """Evaluating the domain of the next parameter after the binding `before` failed."""
 

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
+
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from modelcheck.ir.claims import ClaimKind
@@ -12,7 +13,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import Binding, Step
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class NecessaryStep:
     """A necessary step of a trace, and the first step that is disabled without it.
 
@@ -23,7 +24,7 @@ class NecessaryStep:
     first_disabled: int | None
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class PointOfNoReturn:
     """The step after which every continuation violates the claim; 0 is the initial state.
 
@@ -36,7 +37,7 @@ class PointOfNoReturn:
     alternatives: tuple[tuple[Step, ...], ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class StarvedAction:
     """An action that is enabled in a lasso's loop but never taken there.
 
@@ -49,7 +50,7 @@ class StarvedAction:
     disabled_after: int | None
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class TraceAnalysis:
     """The analysis of a counterexample.  Step numbers refer to the original trace.
 
@@ -85,7 +86,7 @@ MAX_NODES: Final = 2000
 """A larger graph is neither legible nor quick to lay out."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class GraphMark:
     """A violated claim or a reached cover.  For an evaluation error, `name` is what raised."""
 
@@ -93,7 +94,7 @@ class GraphMark:
     name: str
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class GraphNode:
     """The states that have these values.  A flag or mark is set if it applies to any of them.
 
@@ -107,7 +108,7 @@ class GraphNode:
     is_expanded: bool
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class GraphEdge:
     """The steps from one node to another, which are given by their indexes."""
 
@@ -119,7 +120,7 @@ class GraphEdge:
     """Whether all of the steps are faults."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class StateGraph:
     """A graph whose nodes have a value for each of `columns`.
 

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from enum import Enum
 from typing import Final, NamedTuple
 
 from modelcheck.ir.module import Typed
 from modelcheck.semantics.trace import Binding, Trace
+from modelcheck.source.frozen import frozen
 
 BOUNDS_LEMMA_PREFIX: Final = "bounds of "
 """Name prefix of the built-in lemmas that a field's integers stay within their bounds."""
@@ -15,7 +16,7 @@ TOTALITY_LEMMA_PREFIX: Final = "every key of "
 """Name prefix of the built-in lemmas that a dict is total."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class CounterexampleToInduction:
     """Steps from states that satisfy the claim to a state that violates it.
 
@@ -36,7 +37,7 @@ class CounterexampleToInduction:
     """An inferred lemma that is false in the first state."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ParameterCounterexample:
     """Values of the symbolic parameters, and a counterexample under them.
 
@@ -48,7 +49,7 @@ class ParameterCounterexample:
     trace: Trace
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class AssumptionNecessity:
     """Whether a claim's proof needs an assumption, determined by dropping it.
 
@@ -62,7 +63,7 @@ class AssumptionNecessity:
     counterexample: ParameterCounterexample | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class InferredLemma:
     """An inferred lemma, as a method that can be pasted into the spec.
 
@@ -78,7 +79,7 @@ class InferredLemma:
     imports: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ReachableSet:
     """An inductive invariant that lists the reachable states of one model.
 
@@ -89,7 +90,7 @@ class ReachableSet:
     within: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ClaimProof:
     """How a claim was proved, or why the proof failed.
 
@@ -139,7 +140,7 @@ class CardinalityAxiom(NamedTuple):
     elements: int
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Hints:
     """The lemmas and axioms that an obligation about sorts of unbounded size includes."""
 
@@ -147,7 +148,7 @@ class Hints:
     axioms: tuple[CardinalityAxiom, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Obligation:
     """A solver query and the answer that the proof requires."""
 
@@ -157,7 +158,7 @@ class Obligation:
     hints: Hints = Hints()
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class InductionProof:
     """Claims proved together by k-induction, assuming all previously proved claims."""
 
@@ -166,7 +167,7 @@ class InductionProof:
     obligations: tuple[Obligation, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Certificate:
     """The proofs of one spec, in the order in which they were made.
 

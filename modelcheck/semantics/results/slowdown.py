@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from enum import Enum
 
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import NO_SPAN, Span
 
 
@@ -24,7 +25,7 @@ class Effect(Enum):
     """The Python engine checked the temporal claims."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Cause:
     """A reason, a fix if there is one, and their place in the source.
 
@@ -42,7 +43,7 @@ class Cause:
         return self.span.path, self.span.line, None if self.is_error else self.reason
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Slowdown:
     """A cause, its effects, and the generated steps that took the slow path because of it."""
 

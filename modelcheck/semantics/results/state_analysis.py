@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from modelcheck.ir.processes import Instance
     from modelcheck.semantics.trace import Binding, Step
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Clause:
     """A subexpression that makes a guard false, with the values of its operands.
 
@@ -26,7 +26,7 @@ class Clause:
     limits: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class FalseGuard:
     """The call of `require`, or of `oneof` without options, that disables a step."""
 
@@ -36,7 +36,7 @@ class FalseGuard:
     clauses: tuple[Clause, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class DisabledAction:
     """An action of which a process has no step, with the arguments that pass the most guards.
 
@@ -60,7 +60,7 @@ class DisabledAction:
         return f"{self.action}({', '.join(text for _, text in self.arguments)})"
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class EnabledStep:
     """A step that can be taken, with its outcome.
 
@@ -75,7 +75,7 @@ class EnabledStep:
     is_stuttering: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ClaimValue:
     """The value of a claim, cover or constraint in a state, or on the step into it.
 

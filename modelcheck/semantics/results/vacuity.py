@@ -6,15 +6,16 @@ reachable state, `self.shipped` is never evaluated and the claim holds vacuously
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, TypeAlias
+
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from modelcheck.ir.expr import Expr
     from modelcheck.semantics.trace import Binding, Trace
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ConstantGuard:
     """`test` always evaluates to `truth`, so the clause that it guards is never evaluated."""
 
@@ -22,7 +23,7 @@ class ConstantGuard:
     truth: bool
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class EmptyDomain:
     """No element of `iterable` ever passes the `conditions`."""
 
@@ -30,7 +31,7 @@ class EmptyDomain:
     conditions: tuple[Expr, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class EarlyReturn:
     """The code before the clause always returns."""
 
@@ -38,7 +39,7 @@ class EarlyReturn:
 UnreachedReason: TypeAlias = ConstantGuard | EmptyDomain | EarlyReturn
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class UnreachedClause:
     """`clause`, on which the claim depends, is evaluated in no reachable state or step."""
 
@@ -46,31 +47,31 @@ class UnreachedClause:
     reason: UnreachedReason
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class UnusedParameter:
     """The claim never reads this parameter."""
 
     parameter: str
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class NeverFinal:
     """No reachable state satisfies the `@final` predicate."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class NeverRecovered:
     """No state within the constraints satisfies the `@recoverable` condition for `binding`."""
 
     binding: Binding
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class EmptyFairSet:
     """The `@fair` method selects no step, so every behaviour satisfies it."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class MaskedDeadlock:
     """After `trace`, only `actions` remain enabled, and no final state is reachable.
 
@@ -82,7 +83,7 @@ class MaskedDeadlock:
     actions: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class NoFairBehaviour:
     """Every fair behaviour leaves the `constraints`; `trace` does so with the claim still open."""
 
@@ -90,7 +91,7 @@ class NoFairBehaviour:
     trace: Trace | None
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class UnsatisfiedPremise:
     """No fair behaviour within the `constraints` satisfies the premise that has this `condition`.
 
@@ -102,7 +103,7 @@ class UnsatisfiedPremise:
     trace: Trace | None
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ForcedFault:
     """The claim is violated unless the sets in `fairness` force a step of one of the `faults`."""
 
@@ -110,7 +111,7 @@ class ForcedFault:
     fairness: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class RecoveryByFault:
     """After `trace`, every way to the `@recoverable` condition takes one of the `faults`.
 
@@ -122,7 +123,7 @@ class RecoveryByFault:
     trace: Trace
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class StuckInstance:
     """After `trace`, an instance waits at the path and line `site` until one of the `faults`."""
 
@@ -148,7 +149,7 @@ VacuityCause: TypeAlias = (
 )
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class VacuousPass:
     """A claim, `@final` predicate or deadlock check that passed vacuously, and the cause."""
 

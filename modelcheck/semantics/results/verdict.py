@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from enum import Enum
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -82,7 +83,7 @@ _NOT_LIMITS: Final = frozenset({Reason.EVALUATION, Reason.NOT_ENCODABLE, Reason.
 """Reasons that concern one claim, and that a longer search would not remove."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Completeness:
     """Whether a search or proof covered every behaviour: the evidence that `Holds` requires.
 
@@ -101,7 +102,7 @@ class Completeness:
         return Holds(self, fair, needs) if self.cutoff is None else Inconclusive(self.cutoff)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Holds:
     """The claim holds in every reachable state or step.  Built by `Completeness.verdict`.
 
@@ -128,7 +129,7 @@ class Holds:
         return self.completeness.method
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class RequiredFairness:
     """Fairness of this kind for `name` is required.
 
@@ -140,7 +141,7 @@ class RequiredFairness:
     counterexample: Violated
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class RefinementViolation:
     """A step that the abstract spec does not allow, as a pair of abstract states.
 
@@ -153,7 +154,7 @@ class RefinementViolation:
     allowed: tuple[tuple[str, tuple[State, ...]], ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Spin:
     """A resumption that returns to the same state by these `choices`.
 
@@ -164,7 +165,7 @@ class Spin:
     exits: tuple[tuple[State, State], ...] = field(default=(), compare=False, repr=False)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class FairnessWitness:
     """Why a lasso satisfies the fairness constraint of method or action `name` for `binding`.
 
@@ -179,7 +180,7 @@ class FairnessWitness:
     spin: Spin | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class LassoLoop:
     """The loop of a lasso: the last state equals the state after step `start`.
 
@@ -201,7 +202,7 @@ class LassoLoop:
     avoided_branch: tuple[str, Value] | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Future:
     """Other states that are reachable from the end of a trace; all of them, if `is_complete`."""
 
@@ -209,7 +210,7 @@ class Future:
     is_complete: bool
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Violated:
     """A counterexample, replayed in CPython, for this binding of the claim's parameters.
 
@@ -241,7 +242,7 @@ class Violated:
         return None if self.loop is None else self.loop.start
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Inconclusive:
     """No violation was found, but the search or proof was incomplete.
 
@@ -256,7 +257,7 @@ class Inconclusive:
 Verdict: TypeAlias = Holds | Violated | Inconclusive
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class PropertyResult:
     """The verdict on one claim."""
 
@@ -265,7 +266,7 @@ class PropertyResult:
     verdict: Verdict
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class CoverResult:
     """A cover and a shortest trace that reaches it, or `None` if none was found."""
 
@@ -274,7 +275,7 @@ class CoverResult:
     binding: Binding
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class AssumptionResult:
     """Whether an assumption holds for the parameter values."""
 
@@ -282,7 +283,7 @@ class AssumptionResult:
     holds: bool
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class ActionCount:
     """The number of generated states that an action produced."""
 
@@ -290,7 +291,7 @@ class ActionCount:
     taken: int
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class AbstractActionCoverage:
     """The actions of the spec `abstract` that the refinement `name` did and did not exercise.
 
@@ -303,7 +304,7 @@ class AbstractActionCoverage:
     missed: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Statistics:
     """Search statistics.  `generated` counts as TLC does; `depth` is in steps."""
 
@@ -312,7 +313,7 @@ class Statistics:
     depth: int
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Sharding:
     """How a sharded search ran.  Nothing else in a result depends on it.
 
@@ -332,7 +333,7 @@ class Sharding:
     lost_nodes: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Limits:
     """Resource limits of a search; `None` means unlimited."""
 
@@ -356,7 +357,7 @@ class Limits:
 NO_LIMITS = Limits()
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Symmetry:
     """The symmetry reduction in use: the symmetric sorts and the order of their group.
 
@@ -370,7 +371,7 @@ class Symmetry:
 NO_SYMMETRY = Symmetry()
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Result:
     """An engine's result for one model.
 
@@ -484,7 +485,7 @@ class Result:
         return self.complete or bool(self.within)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Growth:
     """The fields that kept growing along a long walk, and a constraint that would stop them.
 
@@ -526,7 +527,7 @@ def relative_to_constraints(result: Result, module: Module, requested: Iterable[
     return replace(result, properties=properties, within=names)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Disagreement:
     """After `steps`, or in the stored `state`, the checker and CPython differ on `subject`.
 
@@ -541,7 +542,7 @@ class Disagreement:
     state: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Tour:
     """An attempt to take every transition on a live instance: it has `taken` some of the `known`.
 
@@ -557,7 +558,7 @@ class Tour:
     stopped: Reason | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class CrossCheck:
     """How many steps, stored states and traces were compared, and the first difference.
 
@@ -580,7 +581,7 @@ class CrossCheck:
     liveness: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class UnknownObligation:
     """An obligation that the solver could not decide, with the solver's explanation."""
 
@@ -590,7 +591,7 @@ class UnknownObligation:
     solver_message: str
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class RecheckResult:
     """A certificate that matches its spec, and how many of its obligations were discharged.
 

@@ -6,7 +6,7 @@ all(p in voted for p in Process)            \A p \in Process : p \in voted
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, TypeAlias
 
@@ -19,6 +19,7 @@ from modelcheck.ir.types import Type
 from modelcheck.passes.expr_properties import strip_narrowing, uses_any_local
 from modelcheck.passes.range_analysis import infer_bounds
 from modelcheck.passes.simplify import substitute
+from modelcheck.source.frozen import frozen
 from modelcheck.tla.expressions.ordering import comparator
 from modelcheck.tla.syntax import (
     Precedence,
@@ -55,7 +56,7 @@ Comprehension: TypeAlias = (
 )
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class BoundVariable:
     """A variable that ranges over a set, and the scope in which it is bound."""
 

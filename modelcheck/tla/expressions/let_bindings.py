@@ -12,7 +12,7 @@ TLC evaluates a definition lazily, so it needs no guard for the case in which it
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir import expr as ex
@@ -23,6 +23,7 @@ from modelcheck.ir.types import ListType, MapType, TupleType
 from modelcheck.passes.expr_properties import strip_narrowing, use_count, uses_any_local
 from modelcheck.passes.normalisation.loop_folds import folds_to_comprehensions
 from modelcheck.passes.simplify import substitute
+from modelcheck.source.frozen import frozen
 from modelcheck.tla.expressions import comprehensions
 from modelcheck.tla.expressions.comprehensions import as_sequence, as_set
 from modelcheck.tla.expressions.ordering import is_numeric
@@ -177,7 +178,7 @@ def _result_field_name(fold: ex.Fold, index: int) -> str:
     return fields[-1]
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Loop:
     """A loop being translated to a recursive operator."""
 

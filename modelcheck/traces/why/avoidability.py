@@ -25,6 +25,7 @@ from modelcheck.liveness.automata.emptiness import ExtensionProduct, lasso_throu
 from modelcheck.liveness.lasso_finder import LabelledStateGraph
 from modelcheck.semantics.trace import Binding
 from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.frozen import frozen
 from modelcheck.traces.safety_monitor import SafetyMonitor
 
 _ActionInstance: TypeAlias = tuple[int, Arguments]
@@ -390,7 +391,7 @@ class Viability(Protocol):
         ...
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class PointOfNoReturn:
     """After step `position` (0: the initial state), every extension violates the claim.
 

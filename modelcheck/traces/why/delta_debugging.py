@@ -12,7 +12,6 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from bisect import bisect_left
 from collections.abc import Hashable, Iterable, Iterator, Sequence
-from dataclasses import dataclass
 from functools import cached_property
 from itertools import islice, pairwise
 from typing import Final, TypeAlias
@@ -25,6 +24,7 @@ from modelcheck.engines.python.transition_system import StepTarget, TransitionSy
 from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.ir.values import Value
 from modelcheck.semantics.trace import Trace
+from modelcheck.source.frozen import frozen
 
 _Label: TypeAlias = tuple[int, tuple[Value, ...], tuple[Value, ...]]
 """The action id, arguments and choices of a step."""
@@ -33,7 +33,7 @@ _MAX_DISABLED_RUN: Final = 8
 """After so many disabled steps in a row, a replay looks up the next enabled one."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Subtrace:
     """A replayed subsequence of a trace's steps.
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from inspect import Parameter, getattr_static, signature
 from types import FunctionType
 from typing import Any, NamedTuple, Never, NoReturn, TypeVar
@@ -59,10 +59,11 @@ from modelcheck.loader.execution import UserModule
 from modelcheck.loader.syntax.component_arguments import argument_attributes
 from modelcheck.loader.syntax.traversal import walk
 from modelcheck.passes.expr_properties import may_choose
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
 
 
-@dataclass(frozen=True)
+@frozen
 class Helper:
     """A resolved callee: a method of `owner`, or a module-level function.
 

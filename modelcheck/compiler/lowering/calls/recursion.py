@@ -15,7 +15,7 @@ import ast
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from copy import copy
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import reduce
 from typing import Final
 
@@ -31,6 +31,7 @@ from modelcheck.ir.stmt import Fail, For, Function, Parameter
 from modelcheck.ir.traversal import Node, children, direct_callees
 from modelcheck.ir.types import BOOL, INT, NEVER, Type
 from modelcheck.loader.errors.expressions import RecursiveHelper
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
 
 _MIN_DEPTH: Final = 2
@@ -47,7 +48,7 @@ _MAX_GUESSES: Final = 4
 _ANNOTATE: Final = "annotate its parameters and its result"
 
 
-@dataclass(frozen=True)
+@frozen
 class Callee:
     """A function to lower for the call at `span`; `scope` is a template for that of its body."""
 

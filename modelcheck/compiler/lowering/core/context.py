@@ -22,13 +22,14 @@ from modelcheck.loader.declarations.classes import Method
 from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.runtime.searches import Site
 from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
 
 Block: TypeAlias = tuple[tuple[Stmt, ...], bool]
 """Lowered statements, and whether control can fall through them."""
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class Callback:
     """A bound method, or a lambda lifted to one, that is passed to a component's constructor."""
 

@@ -10,7 +10,7 @@ import ast
 import builtins
 from collections import Counter, defaultdict, deque
 from collections.abc import Collection, Hashable, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from types import ModuleType
 from typing import Any, Final
 
@@ -24,6 +24,7 @@ from modelcheck.ir.values import BagValue, MapValue, Value
 from modelcheck.lang.order import is_a
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.syntax.traversal import module_classes
+from modelcheck.source.frozen import frozen
 
 _PURE_FUNCTIONS: Final = (
     int,
@@ -52,7 +53,7 @@ _EMPTY_VALUES: Final[Mapping[type, Value]] = {
 _UNKNOWN: Final = object()
 
 
-@dataclass(frozen=True)
+@frozen
 class OptionReader:
     """Evaluates the constant arguments of constructor calls in one module."""
 

@@ -6,7 +6,7 @@ The latter describe the values that `lang.sequential` builds.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from inspect import signature
 from types import FunctionType
 from typing import TypeAlias
@@ -24,12 +24,13 @@ from modelcheck.loader.declarations.annotations import evaluated_annotations, is
 from modelcheck.loader.errors.checks import InvalidMonotonicType
 from modelcheck.loader.errors.typing import UnsupportedType
 from modelcheck.loader.syntax.traversal import module_classes, returned_values
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
 
 _Analyse: TypeAlias = Callable[[object, Span], Type]
 
 
-@dataclass(frozen=True)
+@frozen
 class MethodType:
     """The types of a public method's parameters, without `self`, and of its result."""
 

@@ -18,7 +18,7 @@ from collections.abc import (
 )
 from collections.abc import Set as AbstractSet
 from contextlib import contextmanager
-from dataclasses import dataclass, fields, is_dataclass, replace
+from dataclasses import fields, is_dataclass, replace
 from enum import Enum, Flag
 from functools import reduce
 from inspect import cleandoc, signature
@@ -65,6 +65,7 @@ from modelcheck.lang.sequential import Operation, Result, State
 from modelcheck.loader.declarations import annotations as type_annotations
 from modelcheck.loader.errors import typing as typing_errors
 from modelcheck.loader.syntax.traversal import module_classes
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
 
 _Named = TypeVar("_Named", ty.SortType, ty.EnumType, ty.RecordType)
@@ -167,7 +168,7 @@ def _dataclass_options(cls: type) -> Any:  # noqa: ANN401  # Python has no publi
     return vars(cls).get("__dataclass_params__")
 
 
-@dataclass(frozen=True)
+@frozen
 class _TypeAnalyser:
     context: LoweringContext
     span: Span

@@ -6,9 +6,10 @@ The search and worker contexts are arrays of 64-bit words, indexed by `SearchFie
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import IntEnum, auto
 from typing import Final, Literal, NamedTuple
+
+from modelcheck.source.frozen import frozen
 
 ACTION_ID_BITS: Final = 16
 """The width of an action id in a worker's buffers."""
@@ -199,7 +200,7 @@ def bits_per_state(words: int) -> int:
     return words * 64 + _TREE_BITS
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class StateIdFormat:
     """The width of state ids."""
 

@@ -20,7 +20,6 @@ target of a step that the constraint rejects.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from functools import cached_property
 from typing import Final
 
@@ -29,11 +28,12 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Field, Module
 from modelcheck.ir.sparse import has_boxed_part, value_type
 from modelcheck.ir.types import show_type
+from modelcheck.source.frozen import frozen
 
 WORD_BITS: Final = 64
 
 
-@dataclass(frozen=True)
+@frozen
 class FieldSlot:
     """A field and its position in the state: `width` bits from bit `offset`."""
 
@@ -57,7 +57,7 @@ class FieldSlot:
         return has_boxed_part(value_type(self.field.type))
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Layout:
     """The field slots of a state, and its size in words (at least one)."""
 

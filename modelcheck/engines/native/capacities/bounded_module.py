@@ -28,6 +28,7 @@ from modelcheck.ir.types import Type
 from modelcheck.ir.values import BagValue, MapValue, Record, Value, is_tuple
 from modelcheck.passes.range_analysis import infer_bounds
 from modelcheck.semantics.interpreter.domains import bounds_violation, is_instance
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
 
 MAX_MAGNITUDE: Final = (1 << 60) - 1
@@ -84,7 +85,7 @@ def with_capacities(module: Typed, extents: Extents) -> Typed:
     return sparsify(bounded, extents.sizes)
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class _Bounds:
     """Chooses bounds for `extents`; an integer that is not part of a key gets `min_bits`."""
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from contextlib import AbstractContextManager, ExitStack, nullcontext
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import cached_property, partial
 from typing import Final, cast
 
@@ -29,6 +29,7 @@ from modelcheck.passes.guard_hoisting import (
     drop_domain_guards,
     hoist_guards,
 )
+from modelcheck.source.frozen import frozen
 
 _I16: Final = llvm.integer(kernel_structs.ACTION_ID_BITS)
 TAKEN, _DISABLED, BAILED_OUT = range(3)
@@ -43,7 +44,7 @@ to all successors is done once. Longer ones gain little and take longer to optim
 """
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class _ActionFunction:
     """`i32 @action(state, out, choices, argument..., [frame])` and the boxed fields it uses."""
 
@@ -51,7 +52,7 @@ class _ActionFunction:
     decoded_fields: list[str]
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class ActionEmitter:
     """Emits the function of each action on first use."""
 

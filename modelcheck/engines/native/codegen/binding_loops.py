@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass
 from itertools import islice
 from math import ceil
 from typing import Final
@@ -36,6 +35,7 @@ from modelcheck.ir.module import Claim
 from modelcheck.ir.sparse import is_boxed, storage_type
 from modelcheck.ir.stmt import Parameter
 from modelcheck.ir.types import IntType, IterableType, ListType, SetType, Type
+from modelcheck.source.frozen import frozen
 
 _WORD_BITS: Final = I64.width
 _MASK: Final = (1 << _WORD_BITS) - 1
@@ -145,7 +145,7 @@ def _as_set(domain: Expr) -> Expr:
 # An entry is a claim's index followed by the 64-bit words of each argument.
 
 
-@dataclass(frozen=True)
+@frozen
 class TableLocation:
     """Where a context struct of 64-bit words stores a claim table."""
 

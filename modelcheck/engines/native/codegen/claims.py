@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import AbstractContextManager, nullcontext
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import cached_property, partial
 
 from modelcheck.engines.native import llvm
@@ -29,9 +29,10 @@ from modelcheck.ir.module import Claim, Refinement
 from modelcheck.ir.stmt import Function
 from modelcheck.passes.coverage_instrumentation import InstrumentedClaims, instrument_claims
 from modelcheck.passes.temporal_analysis import SEPARATOR
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class ClaimEmitter:
     """Emits the functions that evaluate claims on states and steps."""
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
 
 from modelcheck.engines.native import llvm
 from modelcheck.engines.native.abi.state_layout import Layout
@@ -12,9 +11,10 @@ from modelcheck.engines.native.codegen.lowering.context import LoweringContext
 from modelcheck.engines.native.llvm.emitter import FunctionEmitter, LLVMObject
 from modelcheck.ir.module import Module
 from modelcheck.semantics.results.slowdown import Cause
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class CompilationUnit:
     """A spec, its state layout and the LLVM module that receives its functions.
 

@@ -15,7 +15,6 @@ With `sites`, a module is instrumented to record where it bails out; see `jit.ba
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import Final
 
 from modelcheck.engines.native import llvm
@@ -30,6 +29,7 @@ from modelcheck.engines.native.llvm.emitter import I64, LLVMObject
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module
 from modelcheck.semantics.results.slowdown import Cause
+from modelcheck.source.frozen import frozen
 
 _MAX_STATE_BITS: Final = 8 << 20
 """With 1 MiB per state, a few thousand states exhaust memory."""
@@ -87,7 +87,7 @@ def compile_init(spec: Module, sites: list[Cause] | None = None) -> LLVMObject:
     return unit.module
 
 
-@dataclass(frozen=True)
+@frozen
 class LivenessPredicates:
     """The fairness predicates and LTL atoms to compile; see `compile_liveness_predicates`."""
 

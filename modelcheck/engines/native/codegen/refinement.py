@@ -10,7 +10,7 @@ Both may bail out to the Python engine.  Coverage probes record which abstract a
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from modelcheck.engines.native import llvm
 from modelcheck.engines.native.abi.state_layout import Layout, layout_fields
@@ -24,6 +24,7 @@ from modelcheck.engines.native.codegen.state_access import StateFields, states_e
 from modelcheck.engines.native.llvm.emitter import FunctionEmitter, LLVMObject, Value
 from modelcheck.ir.module import Action, Refinement
 from modelcheck.ir.sparse import value_type
+from modelcheck.source.frozen import frozen
 
 NO, YES, UNKNOWN = range(3)
 """The results of both functions. `UNKNOWN` leaves the decision to the Python engine."""
@@ -34,7 +35,7 @@ def mapping_symbol(name: str) -> str:
     return f"{name}/image"
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class RefinementEmitter:
     """Emits the check that a concrete step maps to an abstract step."""
 
@@ -96,7 +97,7 @@ def _abstract_unit(unit: CompilationUnit, refinement: Refinement) -> Compilation
     return CompilationUnit(abstract, layout, unit.module, False, prefix, unit.sites)
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class MappedSpec:
     """The actions of an abstract spec, and the function that maps a state to one of its states."""
 

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import ctypes
 from collections.abc import Callable, Generator, Iterable
-from dataclasses import dataclass
 from functools import partial
 from threading import Lock
 from typing import Final, Generic, NamedTuple, TypeAlias, TypeVar, assert_never, cast
@@ -18,6 +17,7 @@ from modelcheck.engines.native.abi.kernel_structs import YIELD_SYMBOL, StateIdFo
 from modelcheck.engines.native.llvm.binding import LLVMObject, binding
 from modelcheck.engines.options import OptLevel
 from modelcheck.host.watchdog import POLL_INTERVAL_S, start_daemon_thread
+from modelcheck.source.frozen import frozen
 
 _ENGINES: Final = WeakValueDictionary[int, LLVMObject]()
 """The live engines of the process, which share llvmlite's one lock with every compilation."""
@@ -39,7 +39,7 @@ class Tier(NamedTuple):
     compile: Callable[[], Kernel]
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class Kernel:
     """The loaded BFS kernel of one spec; see `kernel.entry_points`."""
 

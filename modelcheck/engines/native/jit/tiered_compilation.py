@@ -5,7 +5,7 @@ from __future__ import annotations
 import ctypes
 import functools
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from typing import Final, NamedTuple, TypeAlias
 
@@ -25,6 +25,7 @@ from modelcheck.host.build_id import build_id
 from modelcheck.host.cache import Cache, cache_key
 from modelcheck.ir.digest import module_digest
 from modelcheck.ir.module import Module
+from modelcheck.source.frozen import frozen
 
 _ObjectCode: TypeAlias = tuple[bytes, OptLevel]
 
@@ -207,7 +208,7 @@ class IRModule(NamedTuple):
         return levels[first : max(first, last) + 1]
 
 
-@dataclass(frozen=True)
+@frozen
 class _CachingCompiler:
     """Compiles IR modules through the cache.
 

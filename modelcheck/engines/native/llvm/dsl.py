@@ -11,18 +11,18 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
-from dataclasses import dataclass
 from typing import Final
 
 from modelcheck.engines.native import llvm
 from modelcheck.engines.native.abi.kernel_structs import YIELD_SYMBOL
 from modelcheck.engines.native.llvm.emitter import LLVMObject
+from modelcheck.source.frozen import frozen
 
 _BIT: Final = llvm.integer(1)
 _INT: Final = llvm.integer(64)
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class Bool:
     """An `i1` value."""
 
@@ -39,7 +39,7 @@ class Bool:
         return U64(self.code, self.code.builder.zext(self.value, _INT))
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class U64:
     """An unsigned 64-bit value with wrapping arithmetic."""
 
@@ -134,7 +134,7 @@ class U64:
         return self._compare("!=", other)
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class Variable:
     """A mutable 64-bit stack variable."""
 
@@ -148,7 +148,7 @@ class Variable:
         self.code.builder.store(self.code.u64(value).value, self.address)
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class Array:
     """A pointer to integers of `width` bits. Loads are zero-extended to 64 bits."""
 
@@ -244,7 +244,7 @@ class Array:
         return U64(self.code, builder.zext(equal, _INT))
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class Loop:
     """A loop under construction."""
 

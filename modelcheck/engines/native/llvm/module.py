@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from functools import cache
 from typing import Final, NamedTuple, TypeAlias
+
+from modelcheck.source.frozen import frozen
 
 _ALL_BLOCKS: Final = -1
 
@@ -240,7 +241,7 @@ def _constant_array(type_: Type, numbers: Sequence[int]) -> Value:
     return Value(type_, f"[{elements}]")
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Type:
     """An LLVM type and its textual form.
 

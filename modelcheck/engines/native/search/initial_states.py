@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import ctypes
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
 from functools import partial
 from itertools import islice
 from typing import Final, Protocol
@@ -30,6 +29,7 @@ from modelcheck.host.cache import Cache
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.semantics.results.slowdown import Cause
 from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.frozen import frozen
 
 INVALID_INITIAL_STATE: Final = "an initial state is missing, or an evaluation error"
 """The reason for handing a compilable spec to the Python engine, which reports the error."""
@@ -209,7 +209,7 @@ class _InitCursor:
 # with each image.
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class InitialStateHit:
     """A hit in an initial state, with the state's index and canonical form."""
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from bisect import bisect_right
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final, NamedTuple, Protocol, TypeAlias
 
 from modelcheck.engines.native.abi.claim_bits import SHARED_BIT, ClaimBits
@@ -19,6 +19,7 @@ from modelcheck.engines.options import EngineOptions, Options
 from modelcheck.ir.module import Module
 from modelcheck.limits import Prefix, Progress
 from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Reason
+from modelcheck.source.frozen import frozen
 
 _REHASH_BATCH: Final = 1 << 18
 """The states that one native call rehashes, so that an interrupt need not wait long."""
@@ -101,7 +102,7 @@ class SearchObserver(Protocol):
         ...
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class SearchConfig:
     """The limits and tuning parameters of a native BFS.
 
@@ -161,7 +162,7 @@ class Checkpoint(NamedTuple):
     cpu_seconds: float
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class _SearchSummary(ABC):
     """The outcome of a native BFS, in state ids and claim bits.
 
@@ -206,7 +207,7 @@ class _SearchSummary(ABC):
         )
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class SearchResult(_SearchSummary):
     """The outcome of a BFS in memory.
 
@@ -267,7 +268,7 @@ class SearchResult(_SearchSummary):
         )
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class ShardedResult(_SearchSummary):
     """The outcome of a sharded BFS, where "first" is the least state at the least depth.
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 import ctypes
 import mmap
 import sys
-from dataclasses import dataclass
 from typing import Final
 
 from modelcheck.host.resources import available_bytes, resident_bytes, total_bytes
 from modelcheck.limits import RESERVED_BYTES
+from modelcheck.source.frozen import frozen
 
 _PAGE: Final = mmap.PAGESIZE
 _MAP_NORESERVE: Final = 0x4000 if sys.platform == "linux" else 0
@@ -62,7 +62,7 @@ def round_up_to_pages(size: int) -> int:
     return -(-max(size, 1) // _PAGE) * _PAGE
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class MemoryBudget:
     """The memory that a search may allocate, beyond what the process already uses."""
 

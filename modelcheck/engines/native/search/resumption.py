@@ -7,7 +7,6 @@ representative of an orbit depends on the layout.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
 from functools import partial
 from itertools import islice
 from typing import Final, Protocol
@@ -24,6 +23,7 @@ from modelcheck.engines.native.search.state_store import WORD_BYTES
 from modelcheck.host.cache import Cache
 from modelcheck.ir.module import Module
 from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.frozen import frozen
 
 _BATCH_WORDS: Final = 1 << 16
 """The size of the states of one native call; limits are polled between calls."""
@@ -33,7 +33,7 @@ class _Pool(Protocol):
     def __call__(self, *calls: Callable[[], int]) -> list[int]: ...
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class Resumption:
     """A search in the layout `old` that goes on with `compiled`, a wider form of `declared`."""
 

@@ -10,7 +10,6 @@ Both results depend only on the orbit; no hash decides anything.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from itertools import product
 from typing import Final
 
@@ -21,12 +20,13 @@ from modelcheck.engines.native.llvm.emitter import I64, FunctionEmitter, LLVMObj
 from modelcheck.engines.native.symmetry import column_sort
 from modelcheck.engines.native.symmetry.canonical_labelling import emit_canonical_labelling
 from modelcheck.engines.symmetry_group import SortPartition, SymmetryGroup
+from modelcheck.source.frozen import frozen
 
 _MAX_COLUMN_SEGMENTS: Final = 4096
 """The most column segments of a sort for which code is emitted."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class CanonicalisationPlan:
     """The sorts whose columns are sorted, with those columns, and the sorts that need labelling."""
 

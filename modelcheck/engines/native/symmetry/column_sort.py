@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
@@ -16,6 +15,7 @@ from modelcheck.engines.symmetry_group import SymmetryGroup, sorts_in
 from modelcheck.ir import types as ty
 from modelcheck.ir.bit_width import SparseType, bit_width, cardinality
 from modelcheck.ir.types import Type
+from modelcheck.source.frozen import frozen
 
 _MAX_NETWORK_SIZE: Final = 24
 """The most columns that are sorted by a network, without a loop."""
@@ -176,7 +176,7 @@ def batcher_network(size: int) -> Iterator[tuple[int, int]]:
 # A permutation of such a sort only permutes its columns, so the sorted arrangement is canonical.
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class StridedBits:
     """A segment of every element's column: `width` bits from `start + element * stride`."""
 
@@ -208,7 +208,7 @@ def find_columns(
         return None
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class _ColumnFinder:
     sort: str
     permuted_sorts: frozenset[str]

@@ -7,19 +7,19 @@ its first place, or to a module constant.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from functools import cache
 from typing import TypeAlias
 
 from modelcheck.engines.python.tier.heap import Heap, Node
 from modelcheck.ir.values import format_value, written_name
 from modelcheck.runtime.structure import PyObject, Shape, compose
+from modelcheck.source.frozen import frozen
 
 Path: TypeAlias = tuple[int, ...]
 """A field's index, and then a child's index in each node."""
 
 
-@dataclass(frozen=True)
+@frozen
 class Alias:
     """The object at `place` is the one at `target`, or the constant with that `id`."""
 

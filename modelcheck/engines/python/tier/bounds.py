@@ -5,7 +5,6 @@ from __future__ import annotations
 import operator
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Container, Iterator, Mapping, Sized
-from dataclasses import dataclass
 from functools import cache
 from numbers import Real
 from typing import Final
@@ -15,6 +14,7 @@ from modelcheck.ir.values import written_name
 from modelcheck.lang.order import is_a
 from modelcheck.runtime.description import TypeHint
 from modelcheck.runtime.structure import PyObject
+from modelcheck.source.frozen import frozen
 
 _ANY: Final = TypeHint()
 _COMPARISONS: Final = {"ge": operator.ge, "gt": operator.gt, "le": operator.le, "lt": operator.lt}
@@ -31,7 +31,7 @@ def has_bounds(hint: TypeHint, seen: set[int]) -> bool:
     return any(has_bounds(part, seen) for part in inner)
 
 
-@dataclass(frozen=True)
+@frozen
 class BoundsChecker:
     """`valid` remembers the `id`s of the hints and the `interned` objects that satisfy them."""
 

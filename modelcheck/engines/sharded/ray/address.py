@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
 from typing import Final, TypeAlias
 
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
+from modelcheck.source.frozen import frozen
 
 _MAX_LOCAL_NODES: Final = 64
 _MAX_PORT: Final = 65535
@@ -15,7 +15,7 @@ INSTALL_ADVICE: Final = (
 )
 
 
-@dataclass(frozen=True)
+@frozen
 class LocalAddress:
     """A cluster that the search starts on this machine."""
 
@@ -25,7 +25,7 @@ class LocalAddress:
         return "local" if self.node_count == 1 else f"local:{self.node_count}"
 
 
-@dataclass(frozen=True)
+@frozen
 class RemoteAddress:
     """The head node of an existing cluster."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
-from dataclasses import dataclass, fields, replace
+from dataclasses import fields, replace
 from typing import Any, Final
 
 from modelcheck.engines.native.abi.claim_bits import abstract_actions, assign_claim_bits
@@ -18,6 +18,7 @@ from modelcheck.ir.types import Type
 from modelcheck.ir.values import format_value
 from modelcheck.passes.coverage_instrumentation import instrument_claims
 from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import quote_names
 
 _SPARSE_CLASSES: Final[Mapping[type, type[bit_widths.SparseType]]] = {
@@ -28,7 +29,7 @@ _SPARSE_CLASSES: Final[Mapping[type, type[bit_widths.SparseType]]] = {
 }
 
 
-@dataclass(frozen=True)
+@frozen
 class Checkpoint:
     """Everything that a search needs to continue, except the states, which are in `files`."""
 
@@ -198,7 +199,7 @@ def _type_from_json(stored: Mapping[str, Any], declared: Type) -> Type:
     return _SPARSE_CLASSES[type(dense)](**attributes, capacity=stored["capacity"])
 
 
-@dataclass(frozen=True)
+@frozen
 class StoreIdentity:
     """What a search explores and checks.  Limits, threads and nodes are not part of it."""
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
 from functools import cache, partial
 from typing import Final
 
@@ -16,6 +15,7 @@ from modelcheck.engines.options import OptLevel
 from modelcheck.engines.sharded.visited import hash_set, sorted_sets
 from modelcheck.engines.sharded.visited.states import States
 from modelcheck.host.cache import default_cache
+from modelcheck.source.frozen import frozen
 
 _DEFINITIONS: Final[dict[str, tuple[Callable[..., None], tuple[int, ...]]]] = {
     "route": (hash_set.emit_route, (64, 0, 0, 64, 0, 64)),
@@ -34,7 +34,7 @@ _DEFINITIONS: Final[dict[str, tuple[Callable[..., None], tuple[int, ...]]]] = {
 """The emitter of each routine, and its arguments after the width, as in `define_function`."""
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@frozen(slots=True, eq=False)
 class Routines:
     """The routines for states of `words` words; see their emitters. Calls release the GIL."""
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
-from dataclasses import dataclass
 
 from modelcheck.engines.native.llvm.dsl import U64, Array, Bool, FunctionBuilder
 from modelcheck.engines.sharded.visited.run import FINAL_FACTOR, SEED, WORD_FACTOR
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class States:
     """Emits code for arrays of states, which are ordered as tuples of their words."""
 

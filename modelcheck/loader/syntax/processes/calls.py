@@ -5,7 +5,6 @@ from __future__ import annotations
 import ast
 from collections.abc import Collection
 from contextlib import suppress
-from dataclasses import dataclass
 from itertools import takewhile
 from typing import NamedTuple
 
@@ -21,6 +20,7 @@ from modelcheck.loader.syntax.traversal import (
     walk,
 )
 from modelcheck.loader.user_modules import is_component_file
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import quote_names
 
 
@@ -32,7 +32,7 @@ class Callee(NamedTuple):
     cls: Class | None = None
 
 
-@dataclass(frozen=True)
+@frozen
 class CallResolver:
     """Finds callees in a process whose locals have these `sources`."""
 

@@ -6,7 +6,6 @@ import ast
 from abc import ABC, abstractmethod
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator, Sequence
-from dataclasses import dataclass
 from typing import Final, Literal, NamedTuple, cast
 
 from modelcheck.lang.processes import Cancelled, Site, Slot
@@ -17,6 +16,7 @@ from modelcheck.loader.syntax.processes.exceptions import Clause, Error, Excepti
 from modelcheck.loader.syntax.processes.generators import Function, free_names, has_yield
 from modelcheck.loader.syntax.processes.hoisting import Hoister
 from modelcheck.loader.syntax.traversal import bound_names, walk
+from modelcheck.source.frozen import frozen
 
 STOPS_IF_CANCELLED: Final = TryBlock((Clause((Cancelled,), handles=True),))
 """The block around the body of a process."""
@@ -29,7 +29,7 @@ class ManagedBlock(NamedTuple):
     flatten: Callable[[ast.expr | None, Scope], list[ast.stmt]]
 
 
-@dataclass(frozen=True)
+@frozen
 class Scope:
     """The calls and the `try`s around a statement."""
 

@@ -31,6 +31,7 @@ from modelcheck.loader.syntax.processes.generators import (
 )
 from modelcheck.loader.syntax.processes.templates import clone, edited, substitute
 from modelcheck.loader.syntax.traversal import bound_names, is_name, walk
+from modelcheck.source.frozen import frozen
 
 MAX_STATEMENTS: Final = 30_000
 """The most statements that one process may expand to, since nested `finally`s multiply."""
@@ -139,7 +140,7 @@ class Thrown(NamedTuple):
     value: ast.expr
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class _Context:
     """Where the jumps of a statement lead. A target is built when the first jump needs it."""
 

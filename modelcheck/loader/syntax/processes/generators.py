@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Collection, Iterable, Iterator
-from dataclasses import dataclass
 from functools import cached_property
 from typing import Final, NamedTuple, TypeGuard, cast
 
@@ -19,6 +18,7 @@ from modelcheck.loader.syntax.traversal import (
     unqualified_name,
     walk,
 )
+from modelcheck.source.frozen import frozen
 
 RESERVED_LABELS: Final = (START, DONE, STOPPED)
 INTERRUPTIONS: Final = {"restart": "restart", "stop": "stop", "throw": "throw into"}
@@ -43,7 +43,7 @@ _UNSUPPORTED: Final[dict[type[ast.AST], tuple[str, str]]] = {
 }
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class Class:
     """A class statement as written; `mro` has it and those of its ancestors that have source."""
 

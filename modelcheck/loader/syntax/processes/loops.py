@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Collection
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final, Literal
 
 from modelcheck.lang.processes import Slot
@@ -22,6 +22,7 @@ from modelcheck.loader.syntax.traversal import (
     unqualified_name,
     walk,
 )
+from modelcheck.source.frozen import frozen
 
 _SNAPSHOTS: Final = ("range", "tuple", "list", "sorted")
 _ADAPTERS: Final = ("zip", "enumerate", "reversed")
@@ -150,7 +151,7 @@ def _change_checks(
     return [*process.block([resized], scope), replaced]
 
 
-@dataclass(frozen=True)
+@frozen
 class _Iterables:
     """Questions about expressions in a process whose `variables` are `self` and its locals."""
 

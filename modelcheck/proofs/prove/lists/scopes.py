@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import cached_property
 from itertools import product
 from random import Random
@@ -32,6 +32,7 @@ from modelcheck.proofs.prove.state_sampling import walk
 from modelcheck.proofs.strengthening.process_queries import frames_by_label, label_tests, query_text
 from modelcheck.proofs.strengthening.separation import set_bits
 from modelcheck.runner.spec_loading import PreparedSpec
+from modelcheck.source.frozen import frozen
 
 Row: TypeAlias = dict[str, Any]
 
@@ -80,7 +81,7 @@ def is_true(condition: CodeType, row: Row) -> bool:
         return False
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class Scope:
     """The inside of `loops`, which may include conditions; `bound` has their current items."""
 

@@ -14,9 +14,10 @@ from modelcheck.ir.types import Type
 from modelcheck.ir.values import format_selector, is_tuple
 from modelcheck.proofs.prove.ranks.clauses import Clause, substitute, variables
 from modelcheck.proofs.prove.ranks.samples import Samples
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class Table:
     """A row for each binding of the variables that satisfies the premises; columns are terms."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import TypeAlias
 
 from modelcheck.engines.native.abi.bailouts import Unsupported
@@ -18,9 +18,10 @@ from modelcheck.ir.traversal import transitive_callees, walk
 from modelcheck.ir.type_relations import nested_types, string_types
 from modelcheck.ir.types import BoolType, IntType, Type
 from modelcheck.passes.range_analysis import infer_bounds
+from modelcheck.source.frozen import frozen
 
 
-@dataclass(frozen=True)
+@frozen
 class EmitScope:
     """The symbol table and jump targets of a body.
 
@@ -73,7 +74,7 @@ def _has_bounds_of_one_item(expr: Expr) -> bool:
 ExprEmitter: TypeAlias = Callable[["LoweringContext", Expr, EmitScope], TypedValue]
 
 
-@dataclass(frozen=True)
+@frozen
 class LoweringContext:
     """The function emitter and the callbacks that lowering needs.
 

@@ -11,7 +11,6 @@ and evaluation errors and coverage probes are unaffected.
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Mapping, Sequence
-from dataclasses import dataclass
 from math import ceil, prod
 from typing import Final
 
@@ -27,6 +26,7 @@ from modelcheck.ir.sparse import has_boxed_part, is_boxed, is_rankable
 from modelcheck.ir.stmt import For, Function
 from modelcheck.ir.traversal import walk_with_callees
 from modelcheck.ir.types import Type
+from modelcheck.source.frozen import frozen
 
 _MAX_KEYS: Final = 512
 _MAX_TABLES: Final = 32
@@ -74,7 +74,7 @@ def _has_loop(code: Expr | Function) -> bool:
     return any(isinstance(node, Generator | For) for node in walk_with_callees(*roots))
 
 
-@dataclass(frozen=True)
+@frozen
 class _Rows:
     """The results in a table. A row is a cell, followed by the entries of a boxed collection."""
 

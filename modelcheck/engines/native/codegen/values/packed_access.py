@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import ClassVar, Final
 
 from modelcheck.engines.native.abi.packing import field_strides, union_members_in_order
@@ -19,6 +19,7 @@ from modelcheck.engines.native.codegen.values.containers import for_each_set_bit
 from modelcheck.engines.native.llvm.emitter import I64, FunctionEmitter, LLVMObject, Value
 from modelcheck.ir.bit_width import bit_width, cardinality
 from modelcheck.ir.types import BagType, MapType, RecordType, SortType, Type, UnionType
+from modelcheck.source.frozen import frozen
 
 _UNROLL_LIMIT: Final = 4
 """The most words of a bitset that are scanned without a loop."""
@@ -29,7 +30,7 @@ _SHIFT: Final = 6
 """`offset >> 6` is the index of a bit's word."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class BitAddress:
     """A bit in memory: `base` plus a constant offset and an optional run-time offset.
 

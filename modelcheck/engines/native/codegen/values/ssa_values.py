@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Any, Final, TypeGuard
 
 from modelcheck.engines.native import llvm
@@ -22,6 +22,7 @@ from modelcheck.ir import types as ty
 from modelcheck.ir.bit_width import SATURATION_LIMIT, bit_width, cardinality
 from modelcheck.ir.sparse import is_boxed
 from modelcheck.ir.types import Type
+from modelcheck.source.frozen import frozen
 
 _MAX_COLLECTION_BITS: Final = 1 << 13
 """The width of the largest value that is packed into one integer."""
@@ -29,7 +30,7 @@ _MAX_COLLECTION_BITS: Final = 1 << 13
 _MAX_ENUMERATED_VALUES: Final = 1 << 20
 
 
-@dataclass(frozen=True)
+@frozen
 class TypedValue:
     """A spec value as a tuple of LLVM values.
 
@@ -58,7 +59,7 @@ class TypedValue:
         _store_parts(emitter, value.type, value.parts, self.parts)
 
 
-@dataclass(frozen=True)
+@frozen
 class ReadOnlyVariable(TypedValue):
     """A variable that is never assigned, so it is its value and needs no stack memory."""
 

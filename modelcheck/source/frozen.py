@@ -1,0 +1,72 @@
+"""The decorator `frozen`: an immutable dataclass that is quick to define and to instantiate.
+
+`dataclass(frozen=True)` compiles six methods for each class.  A check defines about 400 classes,
+and calls one method in seven.  So `frozen` has `dataclasses` generate `__init__` at once, and
+`__eq__`, `__hash__` and `__repr__` at their first calls.
+
+The type checker rejects an assignment to a field.  Nothing does at run time, where that guard would
+also triple the cost of `__init__`.  A class whose instances users hold is therefore a plain
+`dataclass(frozen=True)`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, fields, make_dataclass
+from functools import cache
+from typing import Any, Final, TypeVar, dataclass_transform, overload
+
+_T = TypeVar("_T")
+
+_OPTION_FOR: Final[Mapping[str, str]] = {
+    "__eq__": "eq",
+    "__hash__": "unsafe_hash",
+    "__repr__": "repr",
+}
+"""The option of `dataclass` that generates each deferred method."""
+
+
+@overload
+def frozen(cls: type[_T], /) -> type[_T]: ...
+@overload
+def frozen(
+    *, eq: bool = True, slots: bool = False, kw_only: bool = False
+) -> Callable[[type[_T]], type[_T]]: ...
+@dataclass_transform(frozen_default=True, field_specifiers=(field,))
+def frozen(
+    cls: type[_T] | None = None, /, *, eq: bool = True, slots: bool = False, kw_only: bool = False
+) -> type[_T] | Callable[[type[_T]], type[_T]]:
+    """Make a class a dataclass that compares, hashes and prints as a frozen one does."""
+
+    def decorate(plain: type[_T]) -> type[_T]:
+        made = dataclass(eq=False, repr=False, slots=slots, kw_only=kw_only)(plain)
+        for name in _OPTION_FOR if eq else ("__repr__",):
+            if vars(made).get(name) is None:  # Python sets `__hash__` to `None` beside an `__eq__`.
+                setattr(made, name, _deferred_method(made, name))
+        return made
+
+    return decorate if cls is None else decorate(cls)
+
+
+def _deferred_method(cls: type, name: str) -> Callable[..., object]:
+    """Return a method that replaces itself with the generated one, and calls that."""
+
+    def first_call(*arguments: object) -> object:
+        method = _generate_method(cls, name)
+        setattr(cls, name, method)
+        return method(*arguments)
+
+    return first_call
+
+
+@cache
+def _generate_method(cls: Any, name: str) -> Callable[..., object]:  # noqa: ANN401  # any dataclass
+    """Take the method from a new class with the same fields; it does not refer to that class."""
+    copies = [
+        (each.name, object, field(compare=each.compare, hash=each.hash, repr=each.repr))
+        for each in fields(cls)
+    ]
+    options: dict[str, Any] = {"init": False, "eq": False, "repr": False, _OPTION_FOR[name]: True}
+    # Without a docstring, `dataclass` would derive one from the signature, which is slow.
+    twin = make_dataclass(cls.__name__, copies, namespace={"__doc__": name}, **options)
+    return vars(twin)[name]
