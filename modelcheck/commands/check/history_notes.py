@@ -1,33 +1,38 @@
 """Find the guarantees that hold trivially, by a bounded second search for the optional covers.
 
-The spec is loaded again as `mc classify` loads it. Random walks reach most covers at once, and an
-exhaustive search decides the others if the model is small. Only that search can show triviality.
+The file is executed again as `mc classify` does it, so that its histories record every event.  A
+live instance of that class follows random walks of the model that was checked, and usually reaches
+all covers within a few steps.  Only if some are left is the class lowered and, if the model is
+small, searched exhaustively.  Only that search can show triviality.
 """
 
 from __future__ import annotations
 
 import io
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import redirect_stderr, redirect_stdout, suppress
 from dataclasses import dataclass, field, replace
+from itertools import islice
 from random import Random
 from typing import TYPE_CHECKING, Final
 
+from modelcheck.crosscheck.instance import LiveInstance, LiveModule, Undecidable
+from modelcheck.engines.model import StepError
 from modelcheck.engines.options import Engine, Options
 from modelcheck.engines.python.spec_model import spec_model
-from modelcheck.engines.random_walk import PythonStepper
-from modelcheck.ir.claims import ClaimKind
+from modelcheck.lang.marks import Role
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline
+from modelcheck.loader.parameter_overrides import HISTORY_MODULE
 from modelcheck.passes.effects import read_set
 from modelcheck.report.results.outcome import HistoryNote
 from modelcheck.runner import history_covers, spec_loading
+from modelcheck.runner.cross_check import spec_file, to_move
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.history_covers import RECOVERY, RESTART, HistoryField
 from modelcheck.semantics.results.verdict import Holds, Limits, Result, relative_to_constraints
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 if TYPE_CHECKING:
-    from modelcheck.engines.model import Model
     from modelcheck.ir.module import Module
     from modelcheck.runner.request import CheckRequest
     from modelcheck.runner.spec_loading import PreparedSpec
@@ -41,10 +46,13 @@ _MAX_STATES: Final = 500_000
 _MAX_PYTHON_STATES: Final = 10_000
 
 _TINY_STATES: Final = 100
-"""Up to this size, a search in Python takes less time than walking or compiling."""
+"""Up to this size, a search in Python takes less time than compiling."""
 
 _WALK_STEPS: Final = 500
 _WALK_LENGTH: Final = 100
+_EARLY_STEPS: Final = 100
+"""The steps of the walks that come before a search, plus one for every `_STATES_PER_STEP`."""
+_STATES_PER_STEP: Final = 50
 
 _FAILURES: Final = (SpecError, ConfigError, *STOP_EXCEPTIONS)
 
@@ -69,7 +77,7 @@ def history_notes(
     # The verdict stands without the notes, and what the spec prints was shown by the first search.
     output = io.StringIO()
     with suppress(*_FAILURES), redirect_stdout(output), redirect_stderr(output):
-        search.run(deadline.run_with_limits(lambda: _with_optional_covers(context)))
+        search.run(deadline.run_with_limits(lambda: _with_optional_covers(context, spec)), spec)
     return notes + tuple(note for history in search.histories for note in search.notes(history))
 
 
@@ -83,12 +91,42 @@ def _missing_promises(spec: PreparedSpec) -> Iterator[HistoryNote]:
             yield HistoryNote("trivial", (), text)
 
 
-def _with_optional_covers(context: SpecContext) -> PreparedSpec:
-    parameters = history_covers.with_promises(context.parameters, "classify")
+def _with_optional_covers(context: SpecContext, spec: PreparedSpec) -> SpecContext:
+    parameters = history_covers.with_promises(spec.parameters, "classify")
     target = replace(context.target, class_name=context.spec.name)
-    file, (spec,) = spec_loading.load_target(target, parameters)
+    file, (cls,) = spec_loading.load_target(target, parameters)
     file = replace(file, presumed_integers=context.file.presumed_integers)
-    return spec_loading.prepare_spec(target, parameters, file, spec)
+    return replace(context, target=target, parameters=parameters, file=file, spec=cls)
+
+
+def _random_walks(context: SpecContext, spec: PreparedSpec) -> Iterator[LiveInstance]:
+    """Yield an instance of the class in `context` after each step of random walks of `spec`.
+
+    The two differ only in the ghost fields of histories, so they have the same steps.  A walk ends
+    outside the constraints, and where the instance does not follow.
+    """
+    file = spec_file(replace(spec, loaded=replace(spec.loaded, file=context.file)))
+    ghosts = {name for history in spec.loaded.module.histories for name in history.fields}
+    module = LiveModule(replace(file, fields=tuple(x for x in file.fields if x not in ghosts)))
+    model, random = spec_model(spec.program), Random(0)  # noqa: S311  # a fixed seed, not a secret
+    with model.activate():
+        constraints, initial = model.claims(frozenset()), [*model.initial_transitions()]
+    live, state = LiveInstance(module), None
+    for _ in range(_WALK_STEPS):
+        with model.activate():
+            transitions = initial if state is None else [*model.successors(state)]
+            taken = random.choice(transitions) if transitions else None
+            if taken is None or isinstance(taken.target, StepError):
+                live, state = LiveInstance(module), None
+                continue
+            is_excluded = constraints.excludes_step_or_state(state, taken.target)
+            call = live.call(to_move(model.to_step(taken), module.classes))
+        is_followed = call.is_enabled and call.error is None
+        if is_followed:
+            yield live
+        state = taken.target
+        if is_excluded or not is_followed or len(live.moves) > _WALK_LENGTH:
+            live, state = LiveInstance(module), None
 
 
 @dataclass
@@ -100,60 +138,94 @@ class _CoverSearch:
     request: CheckRequest
     deadline: Deadline
     histories: list[HistoryField] = field(default_factory=list[HistoryField])
+    recovering: set[str] = field(default_factory=set[str])
+    """The paths of the histories whose `is_correct` may change."""
     depths: dict[str, int] = field(default_factory=dict[str, int])
     """The length of the shortest known trace to each cover that was reached."""
     is_exhaustive: bool = False
 
-    def run(self, spec: PreparedSpec) -> None:
-        """Search `spec`, which has the optional covers.  What was found survives an exception."""
-        module, states = spec.loaded.module, self.first.statistics.distinct
-        found = history_covers.find_histories(spec.loaded)
-        self.histories = [history for history in found if self.promised.get(history.path)]
-        engine = replace(self.request.engine_options, store=None, cluster=None, cross_check=0)
-        if states <= _TINY_STATES:
-            engine = replace(engine, engine=Engine.PYTHON)
-        else:
-            model = spec_model(spec.program)
-            self.deadline.run_with_limits(lambda: self._walk(model, lambda: self._pending(module)))
-        pending = self._pending(module)
+    def run(self, context: SpecContext, spec: PreparedSpec) -> None:
+        """Search for the covers of `context`, given the `spec` that was checked without them.
+
+        What was found survives an exception.
+        """
+        states = self.first.statistics.distinct
         is_python = states <= _TINY_STATES or spec.loaded.reasons or self.first.engine == "python"
         limit = _MAX_PYTHON_STATES if is_python else _MAX_STATES
-        if pending and states <= limit:
-            limits = Limits(limit, None, self.deadline.remaining_s, self.deadline.max_bytes)
-            options = Options(limits, properties=pending, picks_best_traces=False)
-            result = search_and_cross_check(spec, options, engine)
-            self.depths |= result.cover_depths
-            result = relative_to_constraints(result, module, self.request.within)
-            self.is_exhaustive = result.is_exhaustive_within_constraints and not result.violations
+        walks = _random_walks(context, spec)
+        early = islice(walks, _EARLY_STEPS + states // _STATES_PER_STEP)
+        self.deadline.run_with_limits(lambda: self._walk(early, spec, awaits_recovery=False))
+        if states <= limit and (not self.histories or self._pending()):
+            self._search(context, limit)
+        if not self.is_exhaustive and self._pending():
+            self.deadline.run_with_limits(lambda: self._walk(walks, spec, awaits_recovery=True))
 
-    def _pending(self, module: Module) -> frozenset[str]:
+    def _walk(
+        self, walks: Iterator[LiveInstance], spec: PreparedSpec, *, awaits_recovery: bool
+    ) -> None:
+        """Evaluate the pending covers after each step, until all are reached.
+
+        Most protocols have no recovery, so waiting for one usually takes every step.
+        """
+        # If the instance fails, the search decides, or else there is no note.
+        with suppress(Undecidable, Exception):
+            for live in walks:
+                if not self.histories:
+                    self.histories = [self._describe(live, each) for each in self._promising(spec)]
+                depth = len(live.moves) - 1
+                for name in self._pending():
+                    is_about_step = name.endswith((RECOVERY, RESTART))
+                    if (depth > 0 or not is_about_step) and live.evaluate(name, ()):
+                        self.depths[name] = min(depth, self.depths.get(name, depth))
+                if not self._pending(with_recoveries=awaits_recovery):
+                    return
+
+    def _describe(self, live: LiveInstance, history: HistoryField) -> HistoryField:
+        """Return the history with the covers that it has in `live`; note if it may recover."""
+        is_correct = live.method(history.qualified("is_correct"))
+        if getattr(is_correct, "__module__", None) != HISTORY_MODULE:  # not `never_fails`
+            self.recovering.add(history.path)
+        marks = live.module.marks(type(live.field(history.path)))
+        covers = (name for name, mark in marks.items() if mark.role is Role.COVER)
+        has_claim = live.method(history.qualified("has_claim"))
+        return replace(history, covers=tuple(filter(has_claim, covers)))
+
+    def _promising(self, spec: PreparedSpec) -> list[HistoryField]:
+        found = history_covers.find_histories(spec.loaded)
+        return [history for history in found if self.promised.get(history.path)]
+
+    def _search(self, context: SpecContext, max_states: int) -> None:
+        """Lower the class, and search exhaustively for the pending covers."""
+        spec = self.deadline.run_with_limits(
+            lambda: spec_loading.prepare_spec(
+                context.target, context.parameters, context.file, context.spec
+            )
+        )
+        module, self.histories = spec.loaded.module, self._promising(spec)
+        self.recovering = {each.path for each in self.histories if _may_recover(module, each)}
+        if not (pending := self._pending()):
+            return
+        engine = replace(self.request.engine_options, store=None, cluster=None, cross_check=0)
+        if self.first.statistics.distinct <= _TINY_STATES:
+            engine = replace(engine, engine=Engine.PYTHON)
+        limits = Limits(max_states, None, self.deadline.remaining_s, self.deadline.max_bytes)
+        options = Options(limits, properties=pending, picks_best_traces=False)
+        result = search_and_cross_check(spec, options, engine)
+        self.depths |= result.cover_depths
+        result = relative_to_constraints(result, module, self.request.within)
+        self.is_exhaustive = result.is_exhaustive_within_constraints and not result.violations
+
+    def _pending(self, *, with_recoveries: bool = True) -> frozenset[str]:
         """Return the covers that are not reached yet, and on which a note depends."""
         pending: set[str] = set()
         for history in self.histories:
             guarantees = self.promised[history.path]
             covers = {cover for name in guarantees for cover in history.covers_that_test(name)}
-            recoveries = (RECOVERY, RESTART) if "validity" in guarantees else (RECOVERY,)
-            covers |= {name for name in recoveries if _may_recover(module, history.qualified(name))}
+            if with_recoveries and history.path in self.recovering:
+                recoveries = {RECOVERY, RESTART} if "validity" in guarantees else {RECOVERY}
+                covers |= recoveries.intersection(history.covers)
             pending.update(map(history.qualified, covers - history.reached(self.depths)))
         return frozenset(pending)
-
-    def _walk(self, model: Model, pending: Callable[[], frozenset[str]]) -> None:
-        """Take random walks within the constraints, until no cover is pending."""
-        random, names = Random(0), pending()  # noqa: S311  # a fixed seed, not a secret
-        with model.activate():
-            stepper = PythonStepper(model, names)
-            initial, state, depth = stepper.initial_states(), None, 0
-            for _ in range(_WALK_STEPS):
-                successors = initial if state is None else stepper.successors(state)
-                after = random.choice(successors)[1] if successors else None
-                hits, ends = ((), True) if after is None else stepper.check_step(state, after)
-                for hit in hits:
-                    if hit.kind is ClaimKind.COVER and depth < self.depths.get(hit.name, depth + 1):
-                        self.depths[hit.name] = depth
-                        names = pending()
-                if not names:
-                    return
-                state, depth = (None, 0) if ends or depth == _WALK_LENGTH else (after, depth + 1)
 
     def notes(self, history: HistoryField) -> Iterator[HistoryNote]:
         """Yield the notes on a history; guarantees that are trivial for one reason share a note."""
@@ -174,7 +246,8 @@ class _CoverSearch:
             yield HistoryNote("trivial", tuple(names), text)
 
 
-def _may_recover(module: Module, name: str) -> bool:
-    """Return false if there is no such cover of a recovery, or `is_correct` reads no field."""
-    covers = [claim.function for claim in module.claims if claim.name == name]
+def _may_recover(module: Module, history: HistoryField) -> bool:
+    """Return false if `is_correct` reads no field."""
+    names = {history.qualified(RECOVERY), history.qualified(RESTART)}
+    covers = [claim.function for claim in module.claims if claim.name in names]
     return any(not module.has_bodies or any(read_set(cover)) for cover in covers)
