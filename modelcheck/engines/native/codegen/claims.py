@@ -92,7 +92,7 @@ class ClaimEmitter:
                 bit = builder.shl(builder.zext(excluded, I64), emitter.constant(bit_index))
                 builder.store(builder.or_(builder.load(mask), bit), mask)
                 continue
-            has_probes = bool(self.instrumented.clause_indexes(claim.name))
+            has_probes = claim.kind.is_safety and self.instrumented.clause_indexes(claim.name)
             instrumented = self.instrumented.instrumented_claim(claim) if has_probes else claim
             with _unless_skipped(emitter, skipped, bit_index):
                 _emit_claim_bit(context, instrumented, bit_index, mask, scope)

@@ -23,8 +23,10 @@ from modelcheck.engines.options import OptLevel
 from modelcheck.engines.symmetry_group import SymmetryGroup
 from modelcheck.host.build_id import build_id
 from modelcheck.host.cache import Cache, cache_key
+from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.digest import module_digest
-from modelcheck.ir.module import Module
+from modelcheck.ir.module import NO_BODY, Module
+from modelcheck.passes.temporal_analysis import uses_action_predicates
 from modelcheck.source.frozen import frozen
 
 _ObjectCode: TypeAlias = tuple[bytes, OptLevel]
@@ -90,7 +92,9 @@ def compile_spec(
 
     Raises: `Unsupported` if the spec cannot be compiled.
     """
-    layout, bits, digest = state_layout(module), assign_claim_bits(module), module_digest(module)
+    layout, bits = state_layout(module), assign_claim_bits(module)
+    parts = {"actions": _input_of_actions(module), "claims": _input_of_claims(module)}
+    digests = {name: module_digest(part) for name, part in parts.items()}
     id_format = state_id_format(layout.words, layout.used_bits, max_bytes)
     config = KernelConfig(
         layout.words, id_format, group.order > 1, bool(bits.steps), bool(monitored)
@@ -104,17 +108,17 @@ def compile_spec(
             return ir_modules.kernel_ir(config)
         if part == "monitor":
             return ir_modules.monitor_ir(module, monitored)
-        return (ir_modules.actions_ir if part == "actions" else ir_modules.claims_ir)(module, group)
+        generate = ir_modules.actions_ir if part == "actions" else ir_modules.claims_ir
+        return generate(parts[part], group)
 
     # The kernel comes first: its IR is quick to generate, and compiles while the rest is generated.
     ir_units: tuple[IRModule, ...] = (
         IRModule((repr(config),), partial(text, "kernel"), OptLevel.LIGHT),
-        IRModule((digest, repr(group), "actions"), partial(text, "actions"), OptLevel.FULL),
-        IRModule((digest, repr(group), "claims"), partial(text, "claims"), OptLevel.FULL),
+        *(IRModule((digests[x], repr(group), x), partial(text, x), OptLevel.FULL) for x in parts),
     )
     if monitored:
         spinners = (action.name for action in module.actions if action.may_spin)
-        key = (digest, "monitor", *monitored, *spinners)
+        key = (*digests.values(), "monitor", *monitored, *spinners)  # Each body is in some part.
         monitor = IRModule(key, partial(text, "monitor"), OptLevel.FULL)
         ir_units += (monitor,)
     optimised = first_optimised_level(layout)
@@ -135,6 +139,31 @@ def compile_spec(
     if tier is None:
         return CompiledSpec(kernel, None, 0.0, layout, bits)
     return CompiledSpec(kernel, tier.compile, tier.after_s, layout, bits)
+
+
+# The code of the actions and that of the claims are each generated from, and cached under, a module
+# without the other's bodies, so an edit or a variant regenerates only one of them.  Reading an
+# omitted body raises, so no code can depend on something that its key lacks.
+
+
+def _input_of_actions(module: Module) -> Module:
+    """Return the module without the bodies of its claims, except those of constraints."""
+    claims = (
+        claim
+        if claim.kind is ClaimKind.CONSTRAINT
+        else replace(claim, function=replace(claim.function, body=NO_BODY))
+        for claim in module.claims
+    )
+    return replace(module, claims=tuple(claims))
+
+
+def _input_of_claims(module: Module) -> Module:
+    """Return the module without the bodies of its steps, unless a claim may run an action."""
+    claims = [claim.function for claim in module.claims]
+    if module.refinements or any(map(uses_action_predicates, claims)):
+        return module
+    actions = (replace(x, function=replace(x.function, body=NO_BODY)) for x in module.actions)
+    return replace(module, init=replace(module.init, body=NO_BODY), actions=tuple(actions))
 
 
 class ObjectTier(NamedTuple):

@@ -4,17 +4,20 @@ from __future__ import annotations
 
 import ctypes
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from support.engines import load_program
 
 from modelcheck.engines.native.capacities.widening import Capacities
+from modelcheck.engines.native.jit import ir_modules
 from modelcheck.engines.native.jit.compiler import compile_module
 from modelcheck.engines.native.jit.tiered_compilation import compile_spec
 from modelcheck.engines.native.search.memory import max_budget_bytes
 from modelcheck.engines.options import OptLevel
 from modelcheck.engines.symmetry_group import TRIVIAL_GROUP
 from modelcheck.host.cache import Cache
+from modelcheck.runner.spec_loading import prepare_single_spec
 
 ISIS = Path(__file__).parents[4] / "specs" / "isis.py"
 
@@ -75,3 +78,57 @@ def test_a_variant_reuses_the_compiled_claims_of_its_base_spec(
         texts.clear()
         compile_spec(module, TRIVIAL_GROUP, Cache(tmp_path), max_budget_bytes(None), OptLevel.NONE)
         assert not texts
+
+
+COUNTER = """
+from modelcheck import Spec, action, constraint, invariant, old, possible, require
+from typing import Annotated
+from annotated_types import Interval
+
+class Counter(Spec):
+    n: Annotated[int, Interval(ge=0, le=7)] = 0
+
+    @action
+    def step(self) -> None:
+        require(self.n < {guard})
+        self.n += 1
+
+    @constraint
+    def slow(self) -> bool:
+        return self.n <= old(self).n + {jump}
+
+    def is_fine(self) -> bool:
+        return {claim}
+
+    @invariant
+    def fine(self) -> bool:
+        return self.is_fine()
+"""
+COUNTER_PARTS = {"guard": 3, "jump": 1, "claim": "self.n < 5"}
+RUNS_ACTION = {"claim": "possible(self.step) or self.n == 3"}
+
+
+@pytest.mark.parametrize(
+    ("before", "edit", "expected"),
+    [
+        ({}, {"guard": 4}, ["actions_ir"]),
+        ({}, {"claim": "self.n < 2"}, ["claims_ir"]),
+        ({}, {"jump": 0}, ["actions_ir", "claims_ir"]),
+        (RUNS_ACTION, {"guard": 4}, ["actions_ir", "claims_ir"]),
+    ],
+)
+def test_an_edit_regenerates_only_the_code_that_depends_on_it(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, before: dict, edit: dict, expected: list[str]
+) -> None:
+    def compile_counter(parts: dict) -> None:
+        (path := tmp_path / "counter.py").write_text(COUNTER.format_map(COUNTER_PARTS | parts))
+        module = prepare_single_spec(str(path), ()).loaded.module
+        cache = Cache(tmp_path / "cache")
+        compile_spec(module, TRIVIAL_GROUP, cache, max_budget_bytes(None), OptLevel.NONE)
+
+    compile_counter(before)
+    spies = {name: Mock(wraps=getattr(ir_modules, name)) for name in ("actions_ir", "claims_ir")}
+    for name, spy in spies.items():
+        monkeypatch.setattr(ir_modules, name, spy)
+    compile_counter(before | edit)
+    assert [name for name, spy in spies.items() if spy.called] == expected
