@@ -155,9 +155,12 @@ def _lower_to_fixpoint(
 def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> LoadedSpec:
     loaded = context.loaded
     spec = loaded.get_spec(name)
-    members = collect_members(context)
+    members, inference = collect_members(context), context.inference
+    field_types = {**inference.fields}
     init = spec_classes.lower_spec_init(members, spec, context)
     actions, domains = spec_classes.lower_actions(members, spec, context)
+    if inference.rounds == 0 and inference.unsettled and inference.fields != field_types:
+        raise SpecError(inference.unsettled)  # The round is repeated, so the claims can wait.
     claims = spec_classes.lower_claims(members, context)
     temporal, fair = spec_classes.lower_temporal_claims(members, context)
     # A member that cannot be compiled may be the claim that a variant breaks.

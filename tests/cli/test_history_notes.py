@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from support.documents.json_schema import schema_errors
@@ -12,6 +13,7 @@ from modelcheck.api.result_conversion import to_check_result
 from modelcheck.cli.main import run
 from modelcheck.commands.check import history_notes
 from modelcheck.commands.check.command import check
+from modelcheck.compiler.lowering.declarations import spec_class
 from modelcheck.engines.options import Engine, EngineOptions
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.runner.request import CheckRequest
@@ -260,6 +262,22 @@ def test_there_is_no_second_search_unless_a_guarantee_is_checked(monkeypatch, pr
     monkeypatch.delattr(history_notes, "_with_optional_covers")
     outcome = checked({**TRAITOR, "promises": promises}, properties=("deadlock",))
     assert (outcome.exit_code, outcome.history_notes) == (0, ())
+
+
+@pytest.mark.parametrize(
+    ("changes", "lowerings", "expected"),
+    [
+        (TWO_SENDERS, 1, {}),
+        ({**TWO_SENDERS, "send": "submit", "options": ", open_group=True"}, 1, {}),
+        (ONE_SENDER, 2, {"total_order": FROM_FIFO}),
+    ],
+)
+def test_claims_are_lowered_again_only_if_walks_leave_a_cover(
+    monkeypatch, changes: dict, lowerings: int, expected: dict
+):
+    monkeypatch.setattr(spec_class, "lower_claims", spy := Mock(wraps=spec_class.lower_claims))
+    outcome = checked({**changes, "function": "", "is_correct": "never_fails"})
+    assert (spy.call_count, reasons(outcome)) == (lowerings, expected)
 
 
 def test_a_history_without_promises_gets_a_note():
