@@ -11,7 +11,6 @@ from abc import ABC, abstractmethod
 from contextlib import AbstractContextManager, nullcontext
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
 
-from modelcheck.logs.events import matches
 from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
@@ -168,6 +167,8 @@ class Model(ABC):
         self, action: int, arguments: tuple[object, ...], state: ModelState, /
     ) -> Iterator[Transition]:
         """Yield the transitions of one action whose arguments match these, which may have `ANY`."""
+        from modelcheck.logs.events import matches  # only logs need it
+
         steps = self.action_successors(action, state)
         return (step for step in steps if all(map(matches, arguments, step.arguments)))
 

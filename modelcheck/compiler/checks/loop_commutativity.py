@@ -23,7 +23,6 @@ from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.iteration_order import has_defined_order
 from modelcheck.ir.module import Module
-from modelcheck.ir.printer.expressions import show_expr
 from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.traversal import Node, children_with_binders, walk
 from modelcheck.ir.types import RecordType
@@ -183,6 +182,8 @@ def _format_iterable(loop: st.For) -> str:
         case ex.Items(ex.FieldRead(name)):
             return f"self.{name}.items()"
         case iterable:
+            from modelcheck.ir.printer.expressions import show_expr  # only a diagnostic needs it
+
             return show_expr(iterable)
 
 

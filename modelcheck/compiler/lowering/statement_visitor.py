@@ -31,10 +31,8 @@ from modelcheck.compiler.lowering.statements.mutating_calls import (
     lower_mutation,
     lower_slice_update,
 )
-from modelcheck.compiler.lowering.statements.pattern_matching import lower_match
 from modelcheck.compiler.lowering.statements.side_effect_hoisting import assignment, hoist
 from modelcheck.compiler.lowering.statements.try_statements import lower_try, skip_omitted_handler
-from modelcheck.compiler.lowering.statements.while_loops import lower_while
 from modelcheck.compiler.lowering.variable_inference import observe_skipped_blocks, observe_stores
 from modelcheck.ir.expr import Call, Expr, Literal
 from modelcheck.ir.stmt import Break, CallStmt, Continue, If, Require, Return, Stmt
@@ -150,8 +148,12 @@ def _lower_without_hoisting(node: ast.stmt, scope: Scope) -> Block:
                 return lower_block(desugared, scope)
             return control_flow.lower_for_statement(node, scope)
         case ast.While():
+            from modelcheck.compiler.lowering.statements.while_loops import lower_while  # start-up
+
             return lower_while(node, scope)
         case ast.Match():
+            from modelcheck.compiler.lowering.statements.pattern_matching import lower_match
+
             return lower_match(node, scope)
         case ast.Try():
             return lower_try(node, scope)

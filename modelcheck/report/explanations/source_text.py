@@ -8,8 +8,6 @@ import warnings
 from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.ir.printer.expressions import show_expr
-
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
@@ -28,6 +26,8 @@ def source_text(expr: Expr, sources: Mapping[str, SourceFile]) -> str:
     span = expr.span
     source = sources.get(span.path)
     if source is None or not span.line:
+        from modelcheck.ir.printer.expressions import show_expr  # seldom needed
+
         return show_expr(expr)
     lines = [source.line(number) for number in range(span.line, span.end_line + 1)]
     lines[-1] = lines[-1][: span.end_column - 1]
