@@ -11,7 +11,7 @@ from dataclasses import field
 from operator import attrgetter
 
 from modelcheck.engines.python.codec import Codec
-from modelcheck.engines.python.value_conversion import format_object, to_declared_value
+from modelcheck.engines.python.value_conversion import format_object, value_converter
 from modelcheck.engines.python.value_interning import Frozen
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import Value
@@ -39,6 +39,7 @@ class InternTable:
         self.ids: dict[Frozen, int] = {}
         self.values: list[Frozen] = []
         self._decoded: dict[int, Value] = {}
+        self._to_value = value_converter(type_)
 
     def intern(self, obj: PyObject) -> int:
         """Freeze an object and return the id of its value.
@@ -55,8 +56,7 @@ class InternTable:
 
     def value(self, value_id: int) -> Value:
         if value_id not in self._decoded:
-            thawed = self.codec.thaw(self.values[value_id])
-            self._decoded[value_id] = to_declared_value(thawed, self.type)
+            self._decoded[value_id] = self._to_value(self.codec.thaw(self.values[value_id]))
         return self._decoded[value_id]
 
 

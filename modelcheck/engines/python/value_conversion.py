@@ -4,16 +4,17 @@ from __future__ import annotations
 
 import re
 from collections import Counter, OrderedDict, defaultdict, deque
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from enum import Enum
 from functools import partial
 from inspect import unwrap
 from types import CodeType
+from typing import Final
 
 from modelcheck.ir import types as ty
 from modelcheck.ir import values as val
 from modelcheck.ir.tuple_values import as_declared
-from modelcheck.ir.type_relations import union_members
+from modelcheck.ir.type_relations import nested_types, union_members
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import Value
 from modelcheck.lang import Disabled, Map
@@ -23,6 +24,8 @@ from modelcheck.lang.sorts import Sort, element_at
 from modelcheck.lang.values import VariadicTuple
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.span import runs_generated_code
+
+_PLAIN_LISTS: Final = (ty.ListKind.LIST, ty.ListKind.DEQUE)
 
 
 class StoredText(str):
@@ -107,6 +110,15 @@ def to_declared_value(obj: PyObject, type_: Type) -> Value:
             case _:
                 pass
     return as_declared(to_value(obj), type_)
+
+
+def value_converter(type_: Type) -> Callable[[PyObject], Value]:
+    """Return `to_declared_value` for the objects of one type; most types need only `to_value`."""
+    for part in nested_types(type_):
+        is_mutable_record = isinstance(part, ty.RecordType) and part.mutable
+        if is_mutable_record or (isinstance(part, ty.ListType) and part.kind not in _PLAIN_LISTS):
+            return partial(to_declared_value, type_=type_)
+    return to_value
 
 
 def is_record_of(obj: PyObject, type_: ty.RecordType) -> bool:
