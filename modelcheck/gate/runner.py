@@ -254,7 +254,8 @@ def _search_with_and_without_symmetry(
             )
             orbits = relative_to_constraints(result, module, ())
         _delete_finished_stores([unreduced] if orbits is None else [unreduced, orbits])
-    return spec, run.outcome(relative_to_constraints(unreduced, module, ())), orbits
+    unreduced = relative_to_constraints(unreduced, module, ())
+    return spec, run.outcome(unreduced, hides_witnesses=True), orbits
 
 
 def _has_orbits(job: Job, module: Module) -> bool:

@@ -14,6 +14,7 @@ from modelcheck.engines.replay import AcceptedTrace, ActionDisabled, RejectedSte
 from modelcheck.engines.replay import replay_trace as replay_on_model
 from modelcheck.host.overrun import enforced
 from modelcheck.ir.claims import ClaimKind, ClaimNames
+from modelcheck.loader.parameter_overrides import format_override
 from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report import saved_traces
@@ -133,7 +134,8 @@ def load_trace_and_spec(
             (key, value) for key, value in saved_parameters if key in declared or "." in key
         )
     merged = tuple({**dict(saved_parameters), **dict(parameters)}.items())
-    if merged != parameters:
+    loaded = {each.name: format_override(each.value) for each in file.parameters} | dict(parameters)
+    if any(loaded.get(key) != value for key, value in merged):
         file, (spec_class,) = spec_loading.load_target(target, merged, parameters)
     prepared = spec_loading.prepare_spec(target, merged, file, spec_class)
     return read(saved.spec, name, prepared.loaded.module.claim_names()), prepared, file
