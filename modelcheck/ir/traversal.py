@@ -41,12 +41,12 @@ def children(node: Node) -> list[Node]:
     """Return the direct children of `node`."""
     nodes: list[Node] = []
     for name in _CHILD_FIELDS[type(node)]:
-        value: object = getattr(node, name)
+        value: Any = getattr(node, name)  # Any: `cast` is a call, and this loop is hot
         cls = type(value)
         if cls in _NODES:
-            nodes.append(cast("Node", value))
+            nodes.append(value)
         elif cls is tuple and value:
-            _collect_nodes(cast("tuple[object, ...]", value), nodes)
+            _collect_nodes(value, nodes)
     return nodes
 
 
@@ -161,13 +161,13 @@ def expand_statements(
     return tuple(result)
 
 
-def _collect_nodes(items: tuple[object, ...], nodes: list[Node]) -> None:
+def _collect_nodes(items: tuple[Any, ...], nodes: list[Node]) -> None:
     for item in items:
         cls = type(item)
         if cls in _NODES:
-            nodes.append(cast("Node", item))
+            nodes.append(item)
         elif cls is tuple:
-            _collect_nodes(cast("tuple[object, ...]", item), nodes)
+            _collect_nodes(item, nodes)
 
 
 def _transform_field_value(value: object, transform: Callable[[Node], Node]) -> object:

@@ -38,7 +38,7 @@ from modelcheck.loader.parameter_overrides import (
 )
 from modelcheck.loader.syntax import language_imports, parameters, parser
 from modelcheck.loader.syntax.canonical_iteration import CANONICAL_ITERATION, Instrumentation
-from modelcheck.loader.syntax.parsed_module import cached_ast, cached_code, with_processes_expanded
+from modelcheck.loader.syntax.parsed_module import cached_ast, cached_code, parse_expanded
 from modelcheck.loader.user_modules import PACKAGE_FOLDER, is_component_file, is_component_module
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.exit_codes import ExitCode
@@ -176,14 +176,12 @@ class ModuleRunner:
         )
 
     def _compile(self, values: Mapping[str, parameters.LiteralValue] | None) -> CodeType:
-        if values is None and self.instrumentation is CANONICAL_ITERATION:
-            return cached_code(self.source, str(self.path))
-        tree = parser.parse(self.source)
-        if self.instrumentation.expands:
-            tree = with_processes_expanded(tree, self.source)
-        if values is not None:
-            tree = parameters.substitute_parameters(tree, self.source, values)
-        return parser.compile_tree(self.instrumentation.rewrite(tree), str(self.path), self.source)
+        rewrite, expands = self.instrumentation.rewrite, self.instrumentation.expands
+        if values is None:
+            return cached_code(self.source, str(self.path), rewrite, expands=expands)
+        tree = parse_expanded(self.source) if expands else parser.parse(self.source)
+        tree = parameters.substitute_parameters(tree, self.source, values)
+        return parser.compile_tree(rewrite(tree), str(self.path), self.source)
 
     def _to_load_error(self, error: BaseException, limit_s: float) -> SpecError | ConfigError:
         diagnostics = self._diagnose_declarations(error) or diagnose_exception(

@@ -252,14 +252,13 @@ def load_spec_file(
             values if parameters else None, limit_s
         )
     namespace, imported = executed.namespace, executed.imported
-    if diagnostics := [
-        error for module in imported.values() for error in declaration_errors(module.source)
-    ]:
+    users = [module for module in imported.values() if not is_component_module(module.name)]
+    if diagnostics := [error for module in users for error in declaration_errors(module.source)]:
         raise SpecError(*diagnostics)
     own = _module_with_tree(runner.name, source, namespace, tree)
     if diagnostics := [
         error
-        for module in (own, *imported.values())
+        for module in (own, *users)
         if checks_definitions
         for error in check_unreachable_definitions(module)
     ]:

@@ -17,7 +17,7 @@ from typing import Any, Final, NamedTuple, TypeAlias, TypeVar
 
 from modelcheck.lang.intrinsics import current_run
 from modelcheck.lang.order import in_order
-from modelcheck.loader.syntax.traversal import scope_statements, walk
+from modelcheck.loader.syntax.traversal import child_nodes, scope_statements, walk
 from modelcheck.runtime.control import MAX_ITERATIONS
 from modelcheck.runtime.searches import Search, Site
 
@@ -206,14 +206,23 @@ Hook: TypeAlias = Callable[[Loop], str]
 
 def find_search_candidates(tree: ast.AST) -> list[ast.AST]:
     """Return the nodes in functions that may stop iterating early, inner ones first."""
-    nodes = walk(tree)
-    functions = [node for node in nodes if isinstance(node, ast.FunctionDef | ast.Lambda)]
+    nodes = [node for function in _outermost_functions(tree) for node in walk(function)]
     found: set[ast.AST] = set()
-    for function in functions:
-        found.update(filter(_is_search_expression, walk(function)))
-        statements = scope_statements(function.body) if isinstance(function.body, list) else ()
-        found.update(statement for statement in statements if isinstance(statement, ast.For))
+    for node in nodes:
+        if isinstance(node, ast.FunctionDef):
+            found.update(x for x in scope_statements(node.body) if isinstance(x, ast.For))
+        elif isinstance(node, (ast.Call, ast.Compare)) and _is_search_expression(node):
+            found.add(node)
     return [x for x in reversed(nodes) if x in found and not all(map(_is_ordered, own_loops(x)))]
+
+
+def _outermost_functions(tree: ast.AST) -> Iterator[ast.AST]:
+    pending = [tree]
+    for node in pending:  # grows during iteration
+        if isinstance(node, ast.FunctionDef | ast.Lambda):
+            yield node
+        else:
+            pending += child_nodes(node)
 
 
 def _is_ordered(loop: Loop) -> bool:

@@ -40,8 +40,9 @@ def _candidates(
             if isinstance(node, ast.ClassDef | ast.FunctionDef):
                 yield from _candidates(node, namespace)
         return
-    nodes = list(ast.walk(definition))
-    blocks = (getattr(node, part, None) for node in nodes for part in ("body", "orelse"))
+    nodes = walk(definition)
+    parents = (node for node in nodes if not isinstance(node, ast.expr))
+    blocks = (getattr(node, part, None) for node in parents for part in ("body", "orelse"))
     for block in (cast("list[ast.stmt]", value) for value in blocks if isinstance(value, list)):
         for first, second in itertools.pairwise(block):
             match first:

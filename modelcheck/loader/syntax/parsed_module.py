@@ -17,7 +17,6 @@ from modelcheck.ir.claims import ROLES
 from modelcheck.loader.errors.loading import InvalidDecoratorArguments, NoSpec, SortWithoutSize
 from modelcheck.loader.syntax import language_imports
 from modelcheck.loader.syntax.base_classes import imported_names
-from modelcheck.loader.syntax.canonical_iteration import canonicalise_iteration
 from modelcheck.loader.syntax.parameters import Declarations, find_parameters
 from modelcheck.loader.syntax.parser import compile_tree, parse, reporting_deep_nesting
 from modelcheck.loader.syntax.traversal import (
@@ -176,12 +175,15 @@ def declaration_errors(source: SourceFile) -> tuple[Diagnostic, ...]:
 
 
 @cached_by_source
-def cached_code(source: SourceFile, filename: str) -> CodeType:
-    """Compile `source` with canonical iteration order; debuggers will show `filename`.
+def cached_code(
+    source: SourceFile, filename: str, rewrite: Callable[[ast.Module], ast.Module], *, expands: bool
+) -> CodeType:
+    """Compile `source` after a rewrite, and perhaps an expansion; debuggers will show `filename`.
 
     Raises: as `compile_tree` does.
     """
-    return compile_tree(canonicalise_iteration(parse_expanded(source)), filename, source)
+    tree = parse_expanded(source) if expands else parse(source)
+    return compile_tree(rewrite(tree), filename, source)
 
 
 def _abstract_spec_modules(tree: ast.Module, declarations: Declarations) -> Iterator[str]:

@@ -5,7 +5,9 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cache, lru_cache
-from typing import Final, TypeGuard, TypeVar, cast
+from typing import Any, Final, TypeGuard, TypeVar
+
+from modelcheck.lang.order import is_a
 
 _N = TypeVar("_N", bound=ast.AST)
 
@@ -23,7 +25,8 @@ def walk(tree: ast.AST) -> list[ast.AST]:
     """Return all nodes in the order of `ast.walk`, three times as fast, without `ctx` nodes."""
     nodes = [tree]
     for node in nodes:  # the list is the BFS queue
-        nodes += child_nodes(node)
+        if names := _child_fields(type(node)):
+            _append_children(node, names, nodes)
     return nodes
 
 
@@ -115,14 +118,19 @@ def returned_values(definition: ast.FunctionDef) -> Iterator[ast.expr]:
 def child_nodes(node: ast.AST) -> list[ast.AST]:
     """Return the direct children of `node`, without `ctx` nodes."""
     children: list[ast.AST] = []
-    for name in _child_fields(type(node)):
-        value = getattr(node, name, None)
-        if isinstance(value, ast.AST):
-            children.append(value)
-        elif isinstance(value, list):
-            items = cast("list[object]", value)  # `isinstance` leaves the item type unknown
-            children += [item for item in items if isinstance(item, ast.AST)]
+    _append_children(node, _child_fields(type(node)), children)
     return children
+
+
+def _append_children(node: ast.AST, names: tuple[str, ...], nodes: list[ast.AST]) -> None:
+    for name in names:
+        value: Any = getattr(node, name, None)  # Any: a node, a list of any items, or a scalar
+        if is_a(value, list):
+            for item in value:
+                if isinstance(item, ast.AST):
+                    nodes.append(item)  # noqa: PERF401  # a comprehension costs a call
+        elif isinstance(value, ast.AST):
+            nodes.append(value)
 
 
 @cache

@@ -63,6 +63,7 @@ from modelcheck.loader.user_modules import is_component_module
 from modelcheck.source.span import Span
 
 CONSTRUCTOR: Final = "__init__"
+_INIT_MARK: Final = Mark(Role.INIT)
 
 
 def annotated_component_class(annotation: object) -> type[Component] | None:
@@ -173,7 +174,7 @@ def _initialisers(
     """Yield the `@init` or `__init__` methods that may instantiate components, in MRO order."""
     for cls in owner.cls.__mro__:
         for name, function in list(vars(cls).items()):
-            is_init = mark_of(function) == Mark(Role.INIT)
+            is_init = mark_of(function) == _INIT_MARK
             is_init = is_init or (name == CONSTRUCTOR and is_implicit_init(function, owner.cls))
             if not (is_init if owner.wiring is None else name == CONSTRUCTOR and cls is not object):
                 continue
@@ -187,9 +188,8 @@ def _initialisers(
 def is_implicit_init(constructor: object, spec: type) -> TypeGuard[FunctionType]:
     """Return whether an `__init__` stands in for the `@init` that the spec does not have."""
     members = (member for cls in spec.__mro__ for member in vars(cls).values())
-    has_init = any(mark_of(member) == Mark(Role.INIT) for member in members)
     is_plain = isinstance(constructor, FunctionType) and not hasattr(constructor, "__wrapped__")
-    return is_plain and not has_init
+    return is_plain and not any(mark_of(member) == _INIT_MARK for member in members)
 
 
 def find_constructor(
