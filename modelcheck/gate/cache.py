@@ -17,7 +17,6 @@ file defines, so only their annotations and imports are checked.
 from __future__ import annotations
 
 import ast
-import os
 import pickle
 import sys
 from collections.abc import Iterable, Iterator
@@ -25,10 +24,11 @@ from collections.abc import Set as AbstractSet
 from dataclasses import replace
 from functools import cache
 from importlib.machinery import PathFinder
+from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from modelcheck import lang
-from modelcheck.host.build_id import build_id, has_package_changed
+from modelcheck.host.build_id import build_id, package_digest, store_for_build
 from modelcheck.host.cache import cache_key, default_cache
 from modelcheck.loader.declarations.annotations import normalise_annotations
 from modelcheck.loader.execution import UserModule
@@ -244,14 +244,14 @@ def store_cached_row(job: Job, row: GateRow, source_hash: str) -> None:
     collected.
     """
     is_current = job.source_hash == source_hash
-    if row.found is None or not is_current or job.cross_check is not None or has_package_changed():
+    if row.found is None or not is_current or job.cross_check is not None:
         return
     pickled = pickle.dumps(row)
     # `--write` may reuse any result, and the gate only one that passed.
     for as_declared in [False, *([True] if row.exit_code == ExitCode.HOLDS else [])]:
         key = _job_cache_key(job, as_declared=as_declared)
         if key is not None:
-            default_cache().store(key, pickled)
+            store_for_build(default_cache(), key, pickled)
 
 
 def _job_cache_key(job: Job, *, as_declared: bool) -> str | None:
@@ -275,5 +275,4 @@ def _package_fingerprint(name: str) -> str:
     module_spec = PathFinder.find_spec(name)
     if module_spec is None or module_spec.origin is None:
         return f"no {name}"
-    stat = os.stat(module_spec.origin)  # noqa: PTH116  # twice as fast as `Path.stat`
-    return f"{module_spec.origin} {stat.st_size} {stat.st_mtime_ns} {stat.st_ctime_ns}"
+    return package_digest(Path(module_spec.origin).parent)

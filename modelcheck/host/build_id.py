@@ -1,57 +1,85 @@
-"""Build id of the installed checker, used to invalidate caches."""
+"""Content digests of the installed checker and of other packages, used as cache keys.
+
+Reading every file is slow, so a digest is itself cached under the paths, sizes and times of the
+files, as in git's index.
+"""
 
 from __future__ import annotations
 
 import hashlib
 import os
 import sys
+import time
 from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
-from typing import Final
+from typing import Final, TypeAlias
 
-_PACKAGE: Final = str(Path(__file__).parents[1])
+from modelcheck.host.cache import Cache, cache_key, default_cache
+from modelcheck.host.installation import PACKAGE_FOLDER
+
+_Stamp: TypeAlias = tuple[str, int, int, int]
+"""A file's name, size, mtime and ctime.  Container images give all files the same mtime."""
+
+_CLOCK_TICK_NS: Final = 2 * 10**9
+"""The coarsest resolution of a file's times: a second change within it may leave them the same."""
 
 
-@cache
 def build_id() -> str:
-    """Return a digest that identifies the package's files and the Python version.
+    """Return a digest of the checker's source and the Python version."""
+    return cache_key((sys.version, source_digest()))
 
-    It is computed once per process.
-    """
-    return _compute_build_id()
+
+def source_digest() -> str:
+    """Return a digest of the checker's source, the same in every installation of one checkout."""
+    return package_digest(PACKAGE_FOLDER)
 
 
 @cache
-def source_digest() -> str:
-    """Return a digest of the checker's source, which determines the canonical form of a state.
-
-    Unlike `build_id`, it is the same in every installation of one checkout.
-    """
-    package, digest = Path(_PACKAGE), hashlib.sha256()
-    for path in sorted(package.rglob("*.py")):
-        if not path.is_relative_to(package / "specs"):  # Only a wheel has these.
-            digest.update(hashlib.sha256(path.read_bytes()).digest())
+def package_digest(folder: Path) -> str:
+    """Return a digest of the names and contents of a package's Python files, once per process."""
+    stamps, memo = _first_stamps(folder), default_cache()
+    key = hashlib.sha256(ascii((str(folder), stamps)).encode()).hexdigest()
+    if (known := memo.load(key)) is not None:
+        return known.decode()
+    settled_ns, digest = time.time_ns() - _CLOCK_TICK_NS, hashlib.sha256()
+    for name, *_ in stamps:
+        content = (folder / name).read_bytes()
+        digest.update(f"{name!a} {len(content)}\n".encode() + content)
+    if _stamps(folder) != stamps:
+        return key  # We may have read a mixture, which must not pass for any other build.
+    if all(ctime_ns < settled_ns for *_, ctime_ns in stamps):
+        memo.store(key, digest.hexdigest().encode())
     return digest.hexdigest()
 
 
-def has_package_changed() -> bool:
-    """Return whether a file of the package has changed since the first call of `build_id`."""
-    return _compute_build_id() != build_id()
+def store_for_build(target: Cache, key: str, entry: bytes) -> None:
+    """Store an entry whose key has the `build_id`, unless the package has changed since.
+
+    A module that was imported after the change is of another build, and the old files may return.
+    """
+    if target.folder is not None and _stamps(PACKAGE_FOLDER) == _first_stamps(PACKAGE_FOLDER):
+        target.store(key, entry)
 
 
-def _compute_build_id() -> str:
-    """Include each file's ctime, because container images give all files the same mtime."""
-    stamps = "\n".join([sys.version, _PACKAGE, *sorted(_file_stamps(_PACKAGE))])
-    return hashlib.sha256(os.fsencode(stamps)).hexdigest()
+@cache
+def _first_stamps(folder: Path) -> list[_Stamp]:
+    return _stamps(folder)
 
 
-def _file_stamps(folder: str) -> Iterator[str]:
-    """Yield the path, size and times of each Python file; `pathlib` is ten times slower."""
+def _stamps(folder: Path) -> list[_Stamp]:
+    return sorted(_scan(str(folder), ""))
+
+
+def _scan(folder: str, prefix: str) -> Iterator[_Stamp]:
+    """Yield the stamp of each Python file; `pathlib` is ten times slower."""
     with os.scandir(folder) as entries:
         for entry in entries:
-            if entry.name.endswith(".py"):
+            name = prefix + entry.name
+            if name.endswith(".py"):
                 stat = entry.stat()
-                yield f"{entry.path} {stat.st_size} {stat.st_mtime_ns} {stat.st_ctime_ns}"
-            elif "." not in entry.name and entry.name != "__pycache__" and entry.is_dir():
-                yield from _file_stamps(entry.path)
+                yield name, stat.st_size, stat.st_mtime_ns, stat.st_ctime_ns
+            elif name == "specs":  # Only a wheel has the library.
+                continue
+            elif "." not in name and entry.name != "__pycache__" and entry.is_dir():
+                yield from _scan(entry.path, f"{name}/")

@@ -32,8 +32,9 @@ from types import CodeType, ModuleType
 from typing import Final, TypeAlias
 
 import modelcheck
-from modelcheck.host.build_id import build_id
+from modelcheck.host.build_id import build_id, store_for_build
 from modelcheck.host.cache import cache_key, default_cache
+from modelcheck.host.installation import PACKAGE_FOLDER
 from modelcheck.host.overrun import enforced
 from modelcheck.host.watchdog import GiveUpCallback, run_with_watchdog
 from modelcheck.loader import user_modules
@@ -388,7 +389,7 @@ class _RewritingLoader(_UserModuleLoader):
 def precompile_components(rewrite: _Rewrite) -> None:
     """Compile the bundled modules for the cross-check once, so that forked children need not."""
     for package in user_modules.COMPONENT_PACKAGES:
-        for file in (user_modules.PACKAGE_FOLDER / package).rglob("*.py"):
+        for file in (PACKAGE_FOLDER / package).rglob("*.py"):
             source = SourceFile(str(file), decode_source(file.read_bytes()))
             _compile_with_defaults(source, rewrite, expands=False)
 
@@ -408,7 +409,7 @@ def _compile_with_defaults(source: SourceFile, rewrite: _Rewrite, *, expands: bo
     if (entry := cache.load(key)) is not None:
         return marshal.loads(entry)  # noqa: S302  # The cache checks the owner and a checksum.
     code = _compile_with_overrides(source, {}, rewrite, expands=expands)
-    cache.store(key, marshal.dumps(code))
+    store_for_build(cache, key, marshal.dumps(code))
     return code
 
 

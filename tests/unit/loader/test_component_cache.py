@@ -7,8 +7,8 @@ from types import CodeType
 import pytest
 
 from modelcheck.crosscheck import processes, rules
+from modelcheck.host.installation import PACKAGE_FOLDER
 from modelcheck.loader import import_hooks
-from modelcheck.loader.user_modules import PACKAGE_FOLDER
 from modelcheck.source.span import SourceFile
 
 TEXT = "def f(xs):\n    for x in xs:\n        yield x\n"

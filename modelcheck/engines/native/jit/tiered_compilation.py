@@ -21,7 +21,7 @@ from modelcheck.engines.native.jit.compiler import Future, Kernel, Tier, compile
 from modelcheck.engines.native.llvm.binding import binding, compiler_version
 from modelcheck.engines.options import OptLevel
 from modelcheck.engines.symmetry_group import SymmetryGroup
-from modelcheck.host.build_id import build_id
+from modelcheck.host.build_id import build_id, store_for_build
 from modelcheck.host.cache import Cache, cache_key
 from modelcheck.ir.digest import module_digest
 from modelcheck.ir.module import Module
@@ -264,8 +264,8 @@ class _CachingCompiler:
         code = self.cache.load(name)
         if code is None:
             code = compile_module(text, opt_level)
-            self.cache.store(name, code)
-        self.cache.store(self._identity_key(ir_unit, opt_level), name.encode())
+            store_for_build(self.cache, name, code)
+        store_for_build(self.cache, self._identity_key(ir_unit, opt_level), name.encode())
         return code
 
     def _identity_key(self, ir_unit: IRModule, opt_level: OptLevel) -> str:
@@ -279,7 +279,7 @@ def compile_cached(text: str, opt_level: OptLevel, cache: Cache) -> bytes:
     if cached is not None:
         return cached
     code = Future(lambda: compile_module(text, opt_level)).result()
-    cache.store(key, code)
+    store_for_build(cache, key, code)
     return code
 
 
