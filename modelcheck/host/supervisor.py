@@ -32,6 +32,7 @@ from queue import SimpleQueue
 from typing import IO, Any, Final, Generic, NamedTuple, NoReturn, Self, TypeAlias, TypeVar
 
 from modelcheck.host import interrupts
+from modelcheck.host.installation import PACKAGE_FOLDERS
 from modelcheck.host.overrun import SUPERVISION, Overrun, OverrunDetector, Supervision, exempt
 from modelcheck.host.resources import tune_runtime
 from modelcheck.host.watchdog import start_daemon_thread
@@ -110,7 +111,8 @@ class ChildOverrun(ChildCrash):
     def __str__(self) -> str:
         """Name the limit, and the innermost function of the user's, or else of the checker's."""
         paths = [sysconfig.get_path(name) for name in ("stdlib", "purelib", "platlib")]
-        libraries = ("<", *paths, f"{Path(__file__).parents[1]}{os.sep}")
+        paths += [f"{folder}{os.sep}" for folder in PACKAGE_FOLDERS]
+        libraries = ("<", *(path.encode("ascii", "backslashreplace").decode() for path in paths))
         # A forked child also has the frames of its parent.
         own = takewhile(lambda frame: frame.function != _child_main.__name__, self.stack)
         frame = next((frame for frame in own if not frame.path.startswith(libraries)), None)

@@ -39,7 +39,7 @@ from modelcheck.loader.parameter_overrides import (
 from modelcheck.loader.syntax import language_imports, parameters, parser
 from modelcheck.loader.syntax.canonical_iteration import CANONICAL_ITERATION, Instrumentation
 from modelcheck.loader.syntax.parsed_module import cached_ast, cached_code, with_processes_expanded
-from modelcheck.loader.user_modules import PACKAGE_FOLDER, is_component_file, is_component_module
+from modelcheck.loader.user_modules import component_path, is_component_module
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.render import render_diagnostics
@@ -239,8 +239,7 @@ class ModuleRunner:
             return self.source
         if not isinstance(filename, str) or not filename.endswith(".py"):
             return None
-        if is_component_file(Path(filename)):
-            shown = Path(filename).relative_to(PACKAGE_FOLDER.parent)
+        if (shown := component_path(Path(filename))) is not None:
             return parser.read_source(Path(filename), shown.as_posix())
         if not Path(filename).is_relative_to(self.path.parent) or "site-packages" in filename:
             return None

@@ -13,10 +13,9 @@ from pathlib import Path
 from types import ModuleType
 from typing import Final
 
-from modelcheck import lang
+from modelcheck.host.installation import PACKAGE_FOLDER, package_path
 from modelcheck.ir.graph_search import depth_first
 
-PACKAGE_FOLDER: Final = Path(lang.__file__).parents[1]
 COMPONENT_PACKAGES: Final = ("components", "guarantees")
 """The subpackages with bundled components, which are parsed and executed like user modules."""
 
@@ -56,9 +55,15 @@ def is_component_module(name: str) -> bool:
     return package == "modelcheck" and rest.partition(".")[0] in COMPONENT_PACKAGES
 
 
+def component_path(path: Path) -> Path | None:
+    """Return the `package_path` of a module of the bundled components, or else `None`."""
+    shown = package_path(path)
+    return shown if shown is not None and is_component_module(".".join(shown.parts)) else None
+
+
 def is_component_file(path: Path) -> bool:
     """Return whether `path` is the source of a module of the bundled components."""
-    return any(path.is_relative_to(PACKAGE_FOLDER / package) for package in COMPONENT_PACKAGES)
+    return component_path(path) is not None
 
 
 def is_in_folder(folder: Path, path: str) -> bool:

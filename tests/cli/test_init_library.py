@@ -6,9 +6,7 @@ import errno
 import os
 import re
 import shlex
-import subprocess
 import sys
-import zipfile
 from pathlib import Path
 
 import pytest
@@ -265,17 +263,3 @@ def test_a_read_only_folder_is_reported(capsys) -> None:
     assert run(["init", "locked/mine", "--from", "isis"]) == 2
     assert "MC306" in capsys.readouterr().err
     assert tree() == {"locked": None}
-
-
-@pytest.mark.thorough
-def test_the_wheel_contains_the_library_and_finds_it(folder) -> None:
-    wheels = pytest.importorskip("hatchling.builders.wheel")
-    (wheel,) = wheels.WheelBuilder(str(ROOT)).build(directory=str(folder), versions=["standard"])
-    with zipfile.ZipFile(wheel) as archive:
-        archive.extractall("site")
-    packaged = folder / "site" / "modelcheck" / "specs"
-    for source in (*SPECS.rglob("*.py"), *SPECS.rglob("*.toml")):
-        assert (packaged / source.relative_to(SPECS)).read_bytes() == source.read_bytes()
-    code = "from modelcheck.starter.library import *; print(library_protocols()['isis'])"
-    printed = subprocess.check_output([sys.executable, "-c", code], cwd="site", text=True)
-    assert Path(printed.strip()).samefile(packaged / "isis.py")

@@ -19,7 +19,7 @@ from typing import Any, Final, NamedTuple
 
 import psutil
 
-import modelcheck
+from modelcheck.host.installation import PACKAGE_FOLDER, package_path
 from modelcheck.host.interrupts import current_latch
 
 _POLL_INTERVAL_S: Final = 0.1
@@ -174,7 +174,7 @@ def _is_other_member(pid: int, leader: int) -> bool:
 def _python_path() -> str:
     """Return a `PYTHONPATH` that finds this copy of the package from any working folder."""
     paths = [Path(entry) for entry in os.environ.get("PYTHONPATH", "").split(os.pathsep) if entry]
-    root = Path(modelcheck.__file__).parents[1]
-    if root != Path(sysconfig.get_path("purelib")):
-        paths.append(root)
+    installed = Path(sysconfig.get_path("purelib"), "modelcheck")
+    if package_path(installed.resolve()) is None:
+        paths.append(PACKAGE_FOLDER.parent)
     return os.pathsep.join(str(path.absolute()) for path in paths)

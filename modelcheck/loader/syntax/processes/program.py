@@ -17,6 +17,7 @@ from types import new_class
 from typing import NamedTuple, TypeAlias, TypeVar
 
 from modelcheck import lang
+from modelcheck.host.installation import PACKAGE_FOLDER
 from modelcheck.loader.syntax import base_classes
 from modelcheck.loader.syntax.base_classes import Binding, ImportRef, ModuleLocation, OpaqueModule
 from modelcheck.loader.syntax.parser import parse, read_source
@@ -24,7 +25,7 @@ from modelcheck.loader.syntax.processes.generators import Class, free_names
 from modelcheck.loader.syntax.processes.templates import ModuleEditor, clone, substitute
 from modelcheck.loader.syntax.traversal import bound_names, walk
 from modelcheck.loader.user_modules import (
-    PACKAGE_FOLDER,
+    component_path,
     is_component_file,
     is_component_module,
     is_user_module,
@@ -59,8 +60,8 @@ class Program:
 
     def _editor(self, path: Path | None) -> ModuleEditor | None:
         if path is not None and path not in self.editors:
-            if is_component_file(path):
-                shown = path.relative_to(PACKAGE_FOLDER.parent).as_posix()
+            if (bundled := component_path(path)) is not None:
+                shown = bundled.as_posix()
             else:
                 relative = os.path.relpath(path, self.host.path.parent)
                 shown = str(Path(self.host.source.path).parent / relative)
@@ -196,8 +197,8 @@ class Program:
     def module_name(self, editor: ModuleEditor) -> str:
         """Return the name by which the host imports a module."""
         path = editor.path.parent if editor.path.stem == "__init__" else editor.path.with_suffix("")
-        if is_component_file(path):
-            return ".".join(path.relative_to(PACKAGE_FOLDER.parent).parts)
+        if (bundled := component_path(path)) is not None:
+            return ".".join(bundled.parts)
         # Under a second name the module would run twice, so a name that is in use comes first.
         used = {
             x
