@@ -7,6 +7,7 @@ import os
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from functools import partial
 from multiprocessing.connection import wait
 from tempfile import TemporaryFile
@@ -257,8 +258,9 @@ def _serve(
 ) -> Iterator[protocol.Loaded | protocol.Answer]:
     """Run in the worker process."""
     faulthandler.enable(all_threads=False)
-    if sys.platform != "win32":
-        os.nice(_BACKGROUND_NICENESS if is_background else 0)
+    if sys.platform != "win32" and is_background:
+        with suppress(OSError):  # Only a hint, which a sandbox may refuse.
+            os.nice(_BACKGROUND_NICENESS)
     from modelcheck.explorer.server.session import serve_calls  # The server needs no engine.
 
     return serve_calls(request, _with_orphan_limit(calls))

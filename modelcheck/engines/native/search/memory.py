@@ -5,6 +5,7 @@ from __future__ import annotations
 import ctypes
 import mmap
 import sys
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final
 
@@ -43,7 +44,8 @@ class Region:
         except OSError as error:
             raise MemoryError from error
         if self.size >= _HUGE_PAGE and hasattr(mmap, "MADV_HUGEPAGE"):
-            self._bytes.madvise(mmap.MADV_HUGEPAGE)
+            with suppress(OSError):  # Only a hint: the kernel may have no huge pages.
+                self._bytes.madvise(mmap.MADV_HUGEPAGE)
         self.address = ctypes.addressof(ctypes.c_char.from_buffer(self._bytes))
 
     def read(self, start: int, size: int) -> bytes:

@@ -299,3 +299,8 @@ def test_ctrl_c_stops_the_search_and_keeps_the_partial_result() -> None:
     )
     assert result.stopped is Reason.INTERRUPTED
     assert 0 < result.distinct < 8**7
+
+
+def test_a_region_does_without_huge_pages() -> None:
+    with patch("mmap.MADV_HUGEPAGE", 9999, create=True):  # EINVAL, as on a kernel without them
+        assert Region(4 << 20).read(0, 2) == bytes(2)
