@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from modelcheck.cli.output import check_writable, print_note, write_file
 from modelcheck.cli.overwrite_guard import check_safe_to_overwrite
 from modelcheck.commands.check.graph_builder import CannotDrawGraph
+from modelcheck.host.programs import run_program
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.report.trace_formats.dot import graph_summary, render_state_graph
 from modelcheck.source.diagnostic import ConfigError
@@ -59,13 +60,8 @@ def write_graphs(results: Iterable[SpecResult], path: Path) -> Iterator[SpecResu
 
 def _lay_out(source: str, path: Path) -> str:
     try:
-        done = subprocess.run(  # noqa: S603  # a fixed command; the graph is its input
-            [shutil.which("dot") or "dot", "-Tsvg"],
-            input=source.encode("utf-8", "replace"),
-            capture_output=True,
-            timeout=_LAYOUT_TIMEOUT_S,
-            check=False,
-        )
+        command = [shutil.which("dot") or "dot", "-Tsvg"]
+        done = run_program(command, source.encode("utf-8", "replace"), timeout_s=_LAYOUT_TIMEOUT_S)
     except subprocess.TimeoutExpired:
         why = f"Graphviz did not finish within {_LAYOUT_TIMEOUT_S} s"
     except OSError as error:

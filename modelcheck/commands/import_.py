@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shutil
-import subprocess
 import sys
 from dataclasses import dataclass
 from importlib.util import find_spec
@@ -13,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from wcwidth import wcswidth
 
+from modelcheck.host.programs import run_program
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
 from modelcheck.source.quoting import escape_controls
@@ -120,10 +120,8 @@ def _format_code(code: str) -> str:
     options = ("--isolated", "--no-cache", f"--line-length={_COLUMNS}", "--target-version=py311")
     for task in (("check", "--fix-only", "--select=F401,I001,FURB136,PLR1716"), ("format",)):
         command = (sys.executable, "-P", "-m", "ruff", *task, *options, "-")
-        done = subprocess.run(  # noqa: S603  # fixed arguments
-            command, input=code, capture_output=True, encoding="utf-8", check=False
-        )
-        code = code if done.returncode else done.stdout
+        done = run_program(command, code.encode())
+        code = code if done.returncode else done.stdout.decode()
     return code
 
 

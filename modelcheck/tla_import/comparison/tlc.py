@@ -13,6 +13,7 @@ from tempfile import TemporaryDirectory
 from textwrap import shorten
 from typing import Final
 
+from modelcheck.host.programs import run_program
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
 from modelcheck.tla_import.comparison.graph import ROOT, Graph, State
 from modelcheck.tla_import.comparison.values import STRING, TOKEN, unquote
@@ -160,9 +161,7 @@ class Tlc:
                 *("tlc2.TLC", "-tool", "-deadlock", "-dump", "dot", "graph.dot", "McCompare"),
             )
             try:
-                done = subprocess.run(  # noqa: S603  # the user named the jar
-                    command, cwd=folder, capture_output=True, timeout=_TIME_LIMIT_S, check=False
-                )
+                done = run_program(command, timeout_s=_TIME_LIMIT_S, scratch=folder)
             except subprocess.TimeoutExpired:
                 problem = f"did not finish in {_TIME_LIMIT_S} seconds"
                 raise ConfigError(TlcFailure(problem, "use smaller constants")) from None
