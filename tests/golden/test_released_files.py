@@ -27,7 +27,7 @@ def _in_a_copy(tmp_path, monkeypatch):
     ("store", "distinct", "violated"),
     [
         ("mailroom-symmetric-stopped", 103, ["someone_stays", "emptied"]),
-        ("mailroom-plain-finished", 176, ["someone_stays"]),
+        ("mailroom-plain-finished", 176, ["someone_stays", "emptied"]),
         ("best_effort-plain-stopped", 157, []),
         ("best_effort-symmetric-finished", 34, []),
         ("copies-symmetric-stopped", 6, ["history.linearizable"]),
@@ -42,8 +42,11 @@ def test_a_store_resumes_to_the_result_of_a_search_without_one(capsys, store, di
     assert report["distinct"] == distinct
     assert resumed == distinct if progress == "finished" else 0 < resumed < distinct
     assert [x["name"] for x in report["properties"] if x["verdict"] == "violated"] == violated
-    # The release ran no checks for liveness, so only a replayed counterexample can decide it.
-    assert all(x["verdict"] != "holds" for x in report["properties"] if x["kind"] == "temporal")
+    # The release ran no checks for liveness, so they are made up for on its levels.
+    if temporal := [x for x in report["properties"] if x["kind"] == "temporal"]:
+        run(["check", f"{spec}.py", "--store", "new", "--cross-check", "off", *options])
+        fresh = {x["name"]: x["verdict"] for x in json.loads(capsys.readouterr().out)["properties"]}
+        assert all(x["verdict"] == fresh[x["name"]] for x in temporal)
 
 
 @pytest.mark.thorough

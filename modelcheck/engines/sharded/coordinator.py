@@ -31,7 +31,7 @@ from modelcheck.engines.sharded import stored_levels
 from modelcheck.engines.sharded.cluster import Cluster, NodeLost
 from modelcheck.engines.sharded.messages import NodeConfig, Report, Tally
 from modelcheck.engines.sharded.node import Node
-from modelcheck.engines.sharded.record import HIDDEN_DEADLOCK, LevelState, SearchRecord
+from modelcheck.engines.sharded.record import HIDDEN_DEADLOCK, LevelState, OpenLevel, SearchRecord
 from modelcheck.engines.sharded.spec_code import SpecCode, build_spec_code, reencoding_ir
 from modelcheck.engines.sharded.store.checkpoint import Checkpoint
 from modelcheck.engines.sharded.store.folder import StoreFolder
@@ -159,6 +159,7 @@ class Coordinator:
         while True:
             level = self.record.level
             if self.record.depth >= 0 and not level.is_begun:
+                self._remonitor_levels()
                 if not self.record.frontier:
                     return Reason.CONSTRAINT if self.record.total.excluded else None
                 if (reason := self._reason_to_stop()) is not None:
@@ -169,9 +170,7 @@ class Coordinator:
 
     def _reason_to_stop(self) -> Reason | None:
         record, options = self.record, self._search.options
-        if not options.keep_going and (
-            self.has_violation or self._search.is_settled(record.total.facts)
-        ):
+        if not options.keep_going and (self.has_violation or self._search.is_settled(record.facts)):
             return Reason.STOPPED
         max_states = options.limits.states
         if max_states is not None and record.total.distinct > max_states:
@@ -185,7 +184,7 @@ class Coordinator:
             self._add_initial_states()
         else:
             for report in stored_levels.run_phase(self._cluster, Node.expand, record.depth):
-                level.expansion += self._complete(report)
+                level.expansion += self._complete(report, record)
                 self._end_slice()
             self._raise_obstacle()
             if level.expansion.expanded != record.frontier:
@@ -212,17 +211,42 @@ class Coordinator:
     def _close_level(self) -> None:
         level = self.record.level
         for report in stored_levels.run_phase(self._cluster, Node.close, self.record.depth + 1):
-            level.closing += self._complete(report)
+            level.closing += self._complete(report, self.record)
             if not report.is_done:
                 self._end_slice()
         self._raise_obstacle()
         self.record = self.record.with_level_closed()
 
-    def _complete(self, report: Report) -> Tally:
+    def _remonitor_levels(self) -> None:
+        """Expand the levels of another build again, for the facts of this build's monitor.
+
+        Requires: no level is open, since this uses the shards' candidates.
+        """
+        record, cluster = self.record, self._cluster
+        if not self._search.monitored or not record.unmonitored_levels:
+            return
+        self._report("checking liveness again on the levels that another version has stored")
+        while record.unmonitored_levels:
+            depth = record.unmonitored_levels - 1
+            if not record.is_remonitoring:
+                cluster.call(Node.reset_expansion)
+                record.is_remonitoring = True
+            for method, target in ((Node.expand, depth), (Node.match_level, depth + 1)):
+                for report in stored_levels.run_phase(cluster, method, target):
+                    scratch = replace(record, level=OpenLevel())  # these steps are counted already
+                    record.add_facts(depth, self._complete(report, scratch))
+                    if scratch.level.obstacle is not None:  # it leaves states unexpanded
+                        record.total += Tally(facts=MISSED)
+                    self._end_slice()
+                cluster.exchange()
+            record.unmonitored_levels, record.is_remonitoring = depth, False
+            self._is_saved = False
+
+    def _complete(self, report: Report, record: SearchRecord) -> Tally:
         self._is_saved, self._memory_bytes = False, report.memory_bytes
         if report.disk_bytes != self.sharding.disk_bytes:
             self._note_disk_use(report.disk_bytes)
-        return self._code.slow_path.complete(report, self.record, self._cluster)
+        return self._code.slow_path.complete(report, record, self._cluster)
 
     def _raise_obstacle(self) -> None:
         if (obstacle := self.record.level.obstacle) is not None:
@@ -399,8 +423,8 @@ class Coordinator:
         if checkpoint is None:
             return None
         self.record, self.code = SearchRecord.from_json(checkpoint.search), None
-        if not checkpoint.is_from_this_build and self.record.depth >= 0:
-            self.record.total += Tally(facts=MISSED)  # its monitor, if any, checked other things
+        if not checkpoint.is_from_this_build:
+            self.record.forget_facts()  # its monitor, if any, may have checked other things
         self._config = replace(self._config, shard_count=checkpoint.shard_count)
         if not self.sharding.lost_nodes:
             counts = self.record.statistics

@@ -165,6 +165,12 @@ class Node:
 
         return self._visit_blocks(self._frontier, visit, seconds)
 
+    def reset_expansion(self) -> None:
+        """Discard the candidates, so that `expand` starts any level from its beginning."""
+        self._levels.shards.discard_candidates()
+        self._outbox.clear()
+        self._frontier = None
+
     def add_steps(self, expansions: Sequence[tuple[int, messages.Steps]]) -> messages.Report:
         """Expand states whose steps the slow path has computed."""
         for source, steps in expansions[self._index :: self._count]:
@@ -214,6 +220,31 @@ class Node:
         has_back_edge = self._program.monitor_ir is not None and shards.has_revisit
         first = messages.Tally(facts=BACK_EDGE if has_back_edge else 0)
         tally = sum((messages.Tally(*count) for count in counts), first)
+        return self._report(tally, is_done=not pending)
+
+    def match_level(self, depth: int, seconds: float) -> messages.Report:
+        """Discard the candidates, and report a back edge unless a closed level has them all.
+
+        Requires: every candidate has been exchanged.
+        """
+        self._outbox.require_delivered()
+        shards = self._levels.shards
+        pending = deque(filter(shards.has_candidates, self._owned))
+        matches: list[bool] = []
+
+        def match_shard(_thread: int) -> bool:
+            try:
+                shard = pending.popleft()
+            except IndexError:
+                return False
+            # Repartitioning forgets the depths of excluded states, but these lie on no cycle.
+            matches.append(shards.match_candidates(shard, (depth, frontiers.EXCLUDED_LEVEL)))
+            return True
+
+        self._run_slice(
+            match_shard, seconds, is_parallel=self._levels.size(depth) >= _PARALLEL_STATES
+        )
+        tally = messages.Tally(facts=0 if all(matches) else BACK_EDGE)
         return self._report(tally, is_done=not pending)
 
     def exclude(self, depth: int, states: Sequence[int]) -> messages.Report:

@@ -9,7 +9,8 @@ from typing import Any, Final, NamedTuple
 
 from modelcheck.engines.native.abi.claim_bits import ClaimMasks
 from modelcheck.engines.native.abi.kernel_structs import MASK_BITS
-from modelcheck.engines.sharded.messages import Tally
+from modelcheck.engines.native.abi.monitor import MISSED
+from modelcheck.engines.sharded.messages import STUCK, Tally
 from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
 from modelcheck.semantics.results.verdict import Statistics
 from modelcheck.source.span import Span
@@ -87,6 +88,34 @@ class SearchRecord:
     slowdowns: tuple[Slowdown, ...] = ()
     lost_symmetry: Cause | None = None
     level: OpenLevel = field(default_factory=OpenLevel)
+    unmonitored_levels: int = 0
+    """The number of levels, from the first, that this build's liveness monitor has not seen."""
+    is_remonitoring: bool = False
+    """Whether the shards' candidates and cursors belong to the deepest of those levels."""
+
+    @property
+    def facts(self) -> int:
+        """The facts of the liveness monitor about the complete levels."""
+        return self.total.facts | (MISSED if self.unmonitored_levels else 0)
+
+    def forget_facts(self) -> None:
+        """Drop all that the liveness monitor has found, also in the open level."""
+        level = self.level
+        self.total = replace(self.total, facts=0)
+        self.state_hits = {key: hit for key, hit in self.state_hits.items() if key < STUCK}
+        hits = {key: hit for key, hit in level.expansion.state_hits.items() if key < STUCK}
+        level.expansion = replace(level.expansion, facts=0, state_hits=hits)
+        level.closing = replace(level.closing, facts=0)
+        self.unmonitored_levels = max(0, self.depth + level.is_begun)
+        self.is_remonitoring = False
+
+    def add_facts(self, depth: int, tally: Tally) -> None:
+        """Add what the liveness monitor has found in a complete level, and no counts."""
+        self.total += Tally(facts=tally.facts)
+        for key, state in tally.state_hits.items():
+            if key >= STUCK or key == STEP_ERROR:  # the monitor may miss a state that raises
+                hit = LevelState(depth, state)
+                self.state_hits[key] = min(hit, self.state_hits.get(key, hit))
 
     @property
     def statistics(self) -> Statistics:
@@ -143,6 +172,8 @@ class SearchRecord:
             },
             parents={},
             level=OpenLevel(),
+            unmonitored_levels=min(self.unmonitored_levels, self.depth),
+            is_remonitoring=False,
         )
 
     def to_json(self) -> dict[str, Any]:
@@ -164,6 +195,8 @@ class SearchRecord:
             "raisers": sorted(self.raisers),
             "slowPath": _slowdowns_to_json(self.slowdowns),
             "lostSymmetry": None if lost is None else _cause_to_json(lost),
+            "unmonitoredLevels": self.unmonitored_levels,
+            "isRemonitoring": self.is_remonitoring,
             "level": {
                 "isClosing": level.is_closing,
                 "expansion": level.expansion.to_json(),
@@ -205,6 +238,8 @@ class SearchRecord:
                 _slowdowns_from_json(level["slowPath"]),
                 obstacle,
             ),
+            data.get("unmonitoredLevels", 0),
+            data.get("isRemonitoring", False),
         )
 
 

@@ -166,10 +166,10 @@ def _check_liveness(
     code, record, monitored = coordinator.code, coordinator.record, search.monitored
     if code is None or not monitored:
         return LivenessResult(unchecked), None
-    program, facts = search.system.program, record.total.facts
+    program, facts = search.system.program, record.facts
     liveness = LivenessResult(())
     if facts & MISSED:
-        why = "the store was begun by another version, or compiled code cannot evaluate a condition"
+        why = "compiled code cannot evaluate a condition"
     elif STEP_ERROR in record.state_hits:  # the monitor may not have seen its source
         why = "a step raises an exception"
     elif facts & BACK_EDGE:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import count
 from pathlib import Path
 from typing import Final
 
@@ -11,7 +12,10 @@ from support.engines import native_options
 from support.oracles.erased_bounds import forced_widening
 from support.oracles.sharded_comparison import simulated_cluster
 
+from modelcheck.engines.native.search.interface import StopSearch
 from modelcheck.engines.options import EngineOptions, Options, OptLevel
+from modelcheck.engines.sharded import stored_levels
+from modelcheck.engines.sharded.coordinator import Coordinator
 from modelcheck.engines.sharded.store import checkpoint
 from modelcheck.liveness.acyclic import topological_sort
 from modelcheck.runner.engine_selection import search_and_cross_check
@@ -156,11 +160,9 @@ def test_a_store_stops_at_the_level_of_a_stuck_state(tmp_path):
 @thorough
 @pytest.mark.parametrize(
     ("name", "is_same_build", "expected"),
-    [("Finishing", True, Holds), ("Finishing", False, Inconclusive), ("Stuck", True, Violated)],
+    [("Finishing", True, Holds), ("Finishing", False, Holds), ("Stuck", True, Violated)],
 )
-def test_a_resumed_store_relies_only_on_checks_that_every_level_ran(
-    name, is_same_build, expected, tmp_path, monkeypatch
-):
+def test_a_resumed_store_keeps_its_verdict(name, is_same_build, expected, tmp_path, monkeypatch):
     native, options = replace(NATIVE, store=tmp_path), replace(CLAIM, keep_going=True)
     with monkeypatch.context() as first_run:
         if not is_same_build:
@@ -169,3 +171,37 @@ def test_a_resumed_store_relies_only_on_checks_that_every_level_ran(
     assert verdict(stopped) == Inconclusive(Reason.DEPTH)
     for _ in range(2):  # the second run finds a store that this build has written
         assert isinstance(verdict(check(name, options, native)), expected)
+
+
+@thorough
+@pytest.mark.parametrize(
+    ("name", "has_symmetry"),
+    [
+        ("Finishing", False),
+        ("Restarts", False),
+        ("Stuck", False),
+        ("Token", True),
+        ("Bounded", True),
+    ],
+)
+def test_the_checks_of_another_build_are_repeated_across_interruptions(
+    name, has_symmetry, tmp_path, monkeypatch
+):
+    native = replace(NATIVE, uses_symmetry=has_symmetry, store=tmp_path / "upgraded")
+    options, slices = replace(CLAIM, keep_going=True), count(1)
+    expected = check(name, options, replace(native, store=tmp_path / "new"))
+
+    def stop_often(coordinator: Coordinator) -> None:
+        if not coordinator.has_ended and next(slices) % 17 == 0:
+            raise StopSearch(Reason.TIME)
+
+    monkeypatch.setattr(stored_levels, "SLICE_S", 0.0)  # one block or shard in each slice
+    monkeypatch.setattr(Coordinator, "_end_slice", stop_often)
+    for run in count():
+        # The second upgrade comes while the levels of the first are being checked.
+        monkeypatch.setattr(checkpoint, "source_digest", lambda run=run: f"build {min(run, 2)}")
+        with simulated_cluster(1 + run % 2):
+            result = check(name, options, native)
+        if run >= 2 and result.stopped is not Reason.TIME:
+            break
+    assert (verdict(result), result.statistics) == (verdict(expected), expected.statistics)

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import threading
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any, Final, NamedTuple, TypeAlias
 
 from modelcheck.engines.sharded.visited import run_io
@@ -87,6 +87,25 @@ class Shard:
 
     def close_level(self, depth: int, classify: Classify | None, chunk_states: int) -> LevelCounts:
         """Make a level of the candidates that are not visited. Requires: there are candidates."""
+        chunks = self._merge_candidates(chunk_states)
+        level = self._write_level((self._drop_visited(chunk) for chunk in chunks), classify)
+        self.discard_candidates()
+        if any(level):
+            self.levels[depth] = level
+            self._visited.extend(run for run in level if run is not None)
+            self._compact()
+        return level.counts
+
+    def match_candidates(self, depths: Iterable[int], chunk_states: int) -> bool:
+        """Discard the candidates; return whether these levels have them all. Requires: some."""
+        levels = (self.levels.get(depth, Level()) for depth in depths)
+        runs = [run for level in levels for run in level if run is not None]
+        chunks = self._merge_candidates(chunk_states)
+        unmatched = sum(run_io.subtract(self._io, chunk, runs) for chunk in chunks)
+        self.discard_candidates()
+        return unmatched == 0
+
+    def _merge_candidates(self, chunk_states: int) -> run_io.Stream:
         io = self._io
         runs = self.candidates
         self.candidates = []  # a merge that fails may have released some
@@ -96,14 +115,7 @@ class Shard:
         if self.table.size:
             streams.append(self.table.drain())
         merged = run_io.union(io.routines, streams, min(total, io.block_states))
-        chunks = run_io.rechunk(io.routines, merged, min(total, chunk_states))
-        level = self._write_level((self._drop_visited(chunk) for chunk in chunks), classify)
-        self.discard_candidates()
-        if any(level):
-            self.levels[depth] = level
-            self._visited.extend(run for run in level if run is not None)
-            self._compact()
-        return level.counts
+        return run_io.rechunk(io.routines, merged, min(total, chunk_states))
 
     def _drop_visited(self, chunk: run_io.Block) -> run_io.Block:
         new = run_io.Block(chunk.address, run_io.subtract(self._io, chunk, reversed(self._visited)))

@@ -222,6 +222,13 @@ class ShardSet:
             self._flush_all_threads(shard)
             return target.close_level(depth, classify, self._chunk_states)
 
+    def match_candidates(self, shard: int, depths: Iterable[int]) -> bool:
+        """Do `Shard.match_candidates`. Requires: the shard has candidates."""
+        self._failure.check()
+        with self._failure:
+            self._flush_all_threads(shard)
+            return self._owned_shard(shard).match_candidates(depths, self._chunk_states)
+
     @property
     def has_revisit(self) -> bool:
         """Whether closing a level has found a candidate in an earlier one."""
