@@ -434,7 +434,7 @@ def _prepare_strengthening(
     # Templates are not claims: they may raise, and most are false.
     system = replace(context.system, claims=context.system.claims[:count])
     context = replace(context, unrolling=Unrolling(system))
-    evaluator = make_evaluator(system.current, states)
+    evaluator = make_evaluator(system.current, states, deadline.check_cancelled)
     totality = {name for name, _ in system.totality_invariants}
     plausible = [
         lemma

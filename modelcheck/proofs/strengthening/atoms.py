@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from modelcheck.ir.expr import Membership
 from modelcheck.ir.values import Value
 from modelcheck.proofs.encoding.transition_system import EncodedClaim
+from modelcheck.proofs.smt.cancellation import CancellationCheck
 from modelcheck.proofs.smt.terms import Formula, conj, neg
 from modelcheck.proofs.strengthening.bit_slicing import BitSlicedEvaluator
 from modelcheck.proofs.strengthening.predicate_templates import Template, add_definedness_guards
@@ -40,6 +41,8 @@ class AtomTable:
     """The atoms whose formula is not a constant, without duplicates."""
     constant_templates: frozenset[tuple[int, bool]]
     """The templates, with their truth value, that are constant over all reachable states."""
+    check_cancelled: CancellationCheck
+    """For the loops over its atoms, whose number grows with the types of the parameters."""
 
 
 def instantiate_templates(
@@ -73,7 +76,12 @@ def instantiate_templates(
         if not isinstance(predicate.formula, bool):
             nontrivial.setdefault(predicate.formula.get_id(), predicate)
     return AtomTable(
-        guarded_templates, evaluator.all_ones, by_key, tuple(nontrivial.values()), constant
+        guarded_templates,
+        evaluator.all_ones,
+        by_key,
+        tuple(nontrivial.values()),
+        constant,
+        evaluator.check_cancelled,
     )
 
 

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from functools import cached_property, reduce
 from typing import TypeAlias
 
+from modelcheck.proofs.smt.cancellation import CancellationCheck, never_cancel
 from modelcheck.proofs.smt.terms import Formula, Term, z3
 from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.semantics.packed_states import BitField, BitSlice, PackedStates
@@ -25,6 +26,7 @@ class BitSlicedEvaluator:
     states: PackedStates
     _cells: Mapping[int, BitField]
     """The bit field of each state variable, by z3 id."""
+    check_cancelled: CancellationCheck
     _cache: dict[int, tuple[Term, _Bits]] = field(default_factory=dict[int, "tuple[Term, _Bits]"])
     """A cache by z3 id.  It holds on to the term so that the id is not reused."""
 
@@ -62,6 +64,7 @@ class BitSlicedEvaluator:
                 stack += unevaluated
                 continue
             stack.pop()
+            self.check_cancelled()
             bits = self._apply_operator(node, [self._cache[part.get_id()][1] for part in operands])
             self._cache[node.get_id()] = node, bits
         return self._cache[term.get_id()][1]
@@ -173,7 +176,13 @@ class BitSlicedEvaluator:
         return (left_bit & ~right_bit | less & ~(left_bit ^ right_bit)) & self.all_ones
 
 
-def make_evaluator(variables: Iterable[Term], states: PackedStates) -> BitSlicedEvaluator:
+def make_evaluator(
+    variables: Iterable[Term],
+    states: PackedStates,
+    check_cancelled: CancellationCheck = never_cancel,
+) -> BitSlicedEvaluator:
     """Return an evaluator; `variables` are the state variables, in layout order."""
     pairs = zip(variables, states.cells, strict=True)
-    return BitSlicedEvaluator(states, {term.get_id(): cell for term, cell in pairs})
+    return BitSlicedEvaluator(
+        states, {term.get_id(): cell for term, cell in pairs}, check_cancelled
+    )

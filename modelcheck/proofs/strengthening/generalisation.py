@@ -18,6 +18,7 @@ from typing import Final, TypeAlias
 
 from modelcheck.ir.types import BOOL, EnumType, IntType, SortType, StrType, Type, literal_type
 from modelcheck.ir.values import Atom, Value
+from modelcheck.proofs.smt.cancellation import CancellationCheck, never_cancel
 from modelcheck.proofs.smt.terms import Formula, conj_all, disj_all, neg
 from modelcheck.proofs.strengthening.atoms import AtomTable, GroundPredicate
 from modelcheck.proofs.strengthening.predicate_templates import Template
@@ -34,6 +35,7 @@ _MAX_CLAUSES: Final = 8
 """The number of clauses generated per cube."""
 
 _MAX_EXPANSIONS: Final = 50_000
+_INSTANCES_PER_POLL: Final = 64
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,6 +66,7 @@ class ClauseLiteral:
 
     def encode_negation(self, values: Sequence[Value], table: AtomTable) -> Formula:
         """Encode that it is false for these values of the variables."""
+        table.check_cancelled()
         formula = table.by_key[self.atom_key(values)].formula
         return neg(formula) if self.polarity else formula
 
@@ -98,6 +101,7 @@ def generalise(cube: Iterable[tuple[GroundPredicate, bool]], table: AtomTable) -
     """Return clauses that block `cube` and hold in every reachable state, cheapest first.
 
     There are none if no state is reachable, since any clause would hold vacuously.
+    Raises: what `table.check_cancelled` raises.
     """
     return list(_ReachabilityOracle(cube, table).clauses()) if table.all_ones else []
 
@@ -142,8 +146,9 @@ class _ReachabilityOracle:
     def clauses(self) -> Iterator[Clause]:
         """Yield the cheapest clauses, or a greedily minimised one if that search finds none."""
         is_empty = True
+        find, check_cancelled = self._find_reachable_instance, self._table.check_cancelled
         for cost, chosen in islice(
-            minimal_hitting_sets(self._costs, self._find_reachable_instance), _MAX_CLAUSES
+            minimal_hitting_sets(self._costs, find, check_cancelled), _MAX_CLAUSES
         ):
             is_empty = False
             yield self._build_clause([self._literals[index] for index in chosen], cost)
@@ -170,7 +175,9 @@ class _ReachabilityOracle:
         pinned = (pair for literal in literals for pair in self._fixed_variable(literal))
         fixed = {variable.number: (value,) for variable, value in pinned}
         domains = (fixed.get(index) or enumerate_type(type_) for index, type_ in types.items())
-        for chosen in product(*domains):
+        for number, chosen in enumerate(product(*domains)):
+            if number % _INSTANCES_PER_POLL == 0:
+                self._table.check_cancelled()
             for index, value in zip(types, chosen, strict=True):
                 values[index] = value
             common = self._table.all_ones
@@ -266,6 +273,7 @@ def _rigid_literals(
         if not template.is_rigid or BOOL in (parameter.type for parameter in template.parameters):
             continue  # 0 and 1 would collide with `False` and `True`
         for chosen in permutations(variables, len(template.parameters)):
+            table.check_cancelled()
             atom = table.by_key.get((number, tuple(elements[x.number] for x in chosen)))
             if atom is not None and isinstance(atom.formula, bool):
                 yield ClauseLiteral(number, chosen, atom.formula), _RIGID_LITERAL_COST
@@ -290,7 +298,9 @@ Indexes: TypeAlias = tuple[int, ...]
 
 
 def minimal_hitting_sets(
-    costs: Sequence[float], find_example: Callable[[Indexes], Sequence[bool] | None]
+    costs: Sequence[float],
+    find_example: Callable[[Indexes], Sequence[bool] | None],
+    check_cancelled: CancellationCheck = never_cancel,
 ) -> Iterator[tuple[float, Indexes]]:
     """Yield the cost and indexes of minimal unsatisfiable sets of literals, cheapest first.
 
@@ -310,6 +320,7 @@ def minimal_hitting_sets(
     for _ in range(_MAX_EXPANSIONS):
         if not heap:
             return
+        check_cancelled()
         lower_bound, _, chosen = heappop(heap)
         # A superset of a solution is not minimal.
         if any(other.issubset(chosen) for other in solutions):

@@ -18,13 +18,14 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from modelcheck.ir.graph_search import depth_first
+from modelcheck.limits import CancelledError
 from modelcheck.proofs.encoding.unrolling import Unrolling
 from modelcheck.proofs.induction.k_induction import EVALUATION, Goal, ProofContext
+from modelcheck.proofs.smt.cancellation import cancellation_reason
 from modelcheck.proofs.smt.solver import Sat, Solver, SolverAnswer, Unknown, Unsat
 from modelcheck.proofs.smt.terms import Formula, Term, as_term, disj, is_true_in, neg, z3
 from modelcheck.proofs.strengthening.atoms import AtomTable, GroundPredicate
 from modelcheck.proofs.strengthening.generalisation import Clause, generalise, template_cost
-from modelcheck.semantics.results.verdict import Reason
 
 _INDUCTIVE_COST_SLACK: Final = 0.9
 """The extra cost accepted for a lemma that is already relatively inductive."""
@@ -65,6 +66,7 @@ def strengthen(
     """Find lemmas that make `goals` inductive, trying the `hints` first.
 
     Requires: all goals, hints and known invariants hold in every state of `table`.
+    Raises: what `table.check_cancelled` raises before the search begins.
     """
     return _LemmaSearch(context, table, goals, hints).search()
 
@@ -99,8 +101,8 @@ class _LemmaSearch:
         """Search until all goals are inductive or no lemma blocks a counterexample."""
         try:
             why = self._block_counterexamples()
-        except KeyboardInterrupt:
-            why = Unknown(Reason.INTERRUPTED, "")
+        except (CancelledError, KeyboardInterrupt) as error:
+            why = Unknown(cancellation_reason(error), "")
         return StrengtheningResult(tuple(self._lemmas), next(iter(self._pending), None), why)
 
     def _block_counterexamples(self) -> Unknown | None:
@@ -205,6 +207,7 @@ class Lifter:
         self._literals = [(neg(name), name) for name in names]
         """The negative and positive literal of each atom."""
         for name, atom in zip(names, self._atoms, strict=True):
+            table.check_cancelled()
             self.solver.add(name == as_term(at(atom.formula, 0)))
         for number, transition in enumerate(system.transitions):
             chosen = at(system.selector == number, 0)
@@ -220,7 +223,10 @@ class Lifter:
     ) -> Sequence[tuple[GroundPredicate, bool]] | Unknown:
         """Return literals of the pre-state that force the violation; all, if no subset does."""
         model, at = cti.model, self._unrolling.at_frame
-        truths = [is_true_in(model, at(atom.formula, 0)) for atom in self._atoms]
+        truths: list[bool] = []
+        for atom in self._atoms:
+            self._table.check_cancelled()
+            truths.append(is_true_in(model, at(atom.formula, 0)))
         query = z3.FreshConst(z3.BoolSort(), "question")
         # With the transition and its inputs fixed, the post-state is a function of the pre-state.
         # The query says that this step does not violate the goal, so an unsat core is a set of

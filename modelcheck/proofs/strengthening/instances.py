@@ -57,7 +57,7 @@ class Instance:
         self.resample = resample
         """Returns the same model with many more samples, which takes seconds."""
         self.normal = normalise(module)
-        self.samples = Samples(self.module, states)
+        self.samples = Samples(self.module, states, deadline.check_cancelled)
         first = max(map(_magnitude, states[0] if states else ()), default=0)
         self._limit = first + _HEADROOM * (1 + is_fixed)
         bounded = self._with_bounds(self.normal, bounds_integers=False)

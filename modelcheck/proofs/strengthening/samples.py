@@ -15,6 +15,7 @@ from modelcheck.ir.expr import Expr
 from modelcheck.ir.module import Module
 from modelcheck.ir.traversal import children, free_variables, is_expr, replace_children
 from modelcheck.ir.values import MapValue, Value
+from modelcheck.proofs.smt.cancellation import CancellationCheck, never_cancel
 from modelcheck.semantics.interpreter.environment import Env, EvaluationError
 from modelcheck.semantics.interpreter.evaluation import evaluate
 from modelcheck.semantics.interpreter.operations import elements, unpack
@@ -29,8 +30,14 @@ _Key = TypeVar("_Key")
 class Samples:
     """States of one model.  The only binders it evaluates are `any`, `all`, and lists and sets."""
 
-    def __init__(self, module: Module, states: Sequence[State]) -> None:
+    def __init__(
+        self,
+        module: Module,
+        states: Sequence[State],
+        check_cancelled: CancellationCheck = never_cancel,
+    ) -> None:
         """Partition the states by the value of each field."""
+        self.check_cancelled = check_cancelled
         self.all_ones: BitSlice = (1 << len(states)) - 1
         self.fields: dict[str, Partition] = {}
         for index, field in enumerate(module.fields):
@@ -48,6 +55,7 @@ class Samples:
         """Return the states in which `expr` has each value."""
         key = self._key(expr, locals_)
         if key not in self._partitions:
+            self.check_cancelled()
             self._partitions[key] = _merge(self._cases(expr, locals_))
         return self._partitions[key]
 

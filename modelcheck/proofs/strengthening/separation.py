@@ -82,6 +82,8 @@ class SampleTable:
                     return 0
             if depth == len(order):
                 return states
+            if depth == 0 or depth < len(order) - 2:  # the two innermost loops are short
+                self.samples.check_cancelled()
             for index in range(len(self.domains[kinds[order[depth]]])):
                 values[order[depth]] = index
                 if found := search(depth + 1, states):

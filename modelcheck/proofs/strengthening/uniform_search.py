@@ -350,6 +350,7 @@ class _Round:
         if ANY_VALUE in key:
             cases = self._search.tables[self._instance].cases(key)
             return disj_all(self._literal(x, polarity) for x in cases)
+        self._instance.deadline.check_cancelled()
         formula = self._formulas.get(key, not polarity)
         return formula if polarity else neg(formula)
 
@@ -500,16 +501,16 @@ class _Atoms:
         self._rigid = sum(1 << at for x, at in ground.items() if isinstance(x.formula, bool))
         bounds = () if instance.is_fixed else {*instance.bounds.values()}
         self._bounds = sum(1 << at for at, key in enumerate(keys) if templates[key[0]] in bounds)
-        self._lifter = Lifter(context, AtomTable(templates, 0, {}, (*self._indexes,), frozenset()))
+        check_cancelled = context.deadline.check_cancelled
+        lifted = AtomTable(templates, 0, {}, (*self._indexes,), frozenset(), check_cancelled)
+        self._lifter = Lifter(context, lifted)
         at = context.unrolling.at_frame
         self._lifter.solver.add(*(at(formula, 0) for formula in context.state_invariants))
         one, zero = z3.BitVecVal(1, 1), z3.BitVecVal(0, 1)
         # One bit-vector of all atoms lets a single evaluation read them from a model.
         bits = [z3.If(as_term(at(formulas[key], 0)), one, zero) for key in reversed(keys)]
         self._truth = z3.Concat(zero, zero, *bits)
-        self.separator = Separator(
-            atoms, variables, [*tables.values()], context.deadline.check_cancelled
-        )
+        self.separator = Separator(atoms, variables, [*tables.values()], check_cancelled)
 
     def separate(self, cti: CounterexampleToInduction) -> Cube | None:
         """Return a cheap cube that contains the pre-state and no sample, if one is found."""

@@ -11,9 +11,13 @@ import pytest
 from modelcheck.limits import CancelledError, Deadline
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.encoding.encoder import encode_system
+from modelcheck.proofs.prove.inference import prove_with_inferred_lemmas
 from modelcheck.proofs.smt.integers import BitVectorEncoding
+from modelcheck.proofs.strengthening.bit_slicing import BitSlicedEvaluator
+from modelcheck.proofs.strengthening.generalisation import ClauseLiteral
+from modelcheck.proofs.strengthening.instances import Instance
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.semantics.results.verdict import Limits, Reason
 
 SPECS = Path(__file__).parents[3] / "specs"
 
@@ -49,3 +53,57 @@ def test_interrupt_and_memory_limit_are_distinguished_from_a_timeout() -> None:
     with pytest.raises(CancelledError) as stopped:
         Deadline(None, is_out_of_memory=lambda: True).check_cancelled()
     assert stopped.value.reason is Reason.MEMORY
+
+
+ORBIT = """
+from typing import Annotated
+from annotated_types import Interval
+from modelcheck import Spec, action, invariant
+
+class Orbit(Spec):
+    x: Annotated[int, Interval(ge=0, le=30)] = 2
+    y: Annotated[int, Interval(ge=0, le=30)] = 3
+
+    @action
+    def step(self) -> None:
+        self.x, self.y = self.y, (self.x * self.y + 7) % 31
+
+    @invariant
+    def misses(self) -> bool:
+        return not (self.x == 20 and self.y == 17)
+"""
+
+
+@pytest.mark.parametrize(
+    ("owner", "method", "limit", "slack"),
+    [
+        (ClauseLiteral, "atom_key", 5000, 3000),
+        (BitSlicedEvaluator, "_apply_operator", 10, 10),
+    ],
+)
+def test_the_search_for_lemmas_polls_the_deadline(
+    owner: type, method: str, limit: int, slack: int, tmp_path: Path, monkeypatch
+) -> None:
+    (tmp_path / "orbit.py").write_text(ORBIT, encoding="utf-8")
+    spec = prepare_single_spec(str(tmp_path / "orbit.py"), ())
+    work, calls = getattr(owner, method), 0
+
+    def count_work(*arguments: object) -> object:
+        nonlocal calls
+        calls += 1
+        assert calls < limit + slack
+        return work(*arguments)
+
+    monkeypatch.setattr(owner, method, count_work)
+    deadline = Deadline(1000.0, now=lambda: 1000.0 * (calls >= limit))
+    with suppress(CancelledError):
+        prove_with_inferred_lemmas(spec, ["misses"], Limits(), deadline)
+    assert calls >= limit
+
+
+def test_evaluation_on_samples_polls_the_deadline(tmp_path: Path) -> None:
+    (tmp_path / "orbit.py").write_text(ORBIT, encoding="utf-8")
+    module = prepare_single_spec(str(tmp_path / "orbit.py"), ()).loaded.module
+    instance = Instance(module, [(2, 3)], Deadline(0.0, now=lambda: 1.0), is_fixed=True)
+    with pytest.raises(CancelledError):
+        _ = instance.violated_claims
