@@ -5,6 +5,7 @@ from __future__ import annotations
 import ctypes
 import mmap
 import sys
+from contextlib import suppress
 from typing import Final
 
 from modelcheck.host.resources import available_bytes, resident_bytes, total_bytes
@@ -43,7 +44,8 @@ class Region:
         except OSError as error:
             raise MemoryError from error
         if self.size >= _HUGE_PAGE and hasattr(mmap, "MADV_HUGEPAGE"):
-            self._bytes.madvise(mmap.MADV_HUGEPAGE)
+            with suppress(OSError):  # Only a hint: the kernel may have no huge pages.
+                self._bytes.madvise(mmap.MADV_HUGEPAGE)
         self.address = ctypes.addressof(ctypes.c_char.from_buffer(self._bytes))
 
     def read(self, start: int, size: int) -> bytes:
