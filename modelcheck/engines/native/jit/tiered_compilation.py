@@ -294,7 +294,7 @@ class _CachingCompiler:
         code = self.cache.load(name)
         if code is None:
             code = compile_module(text, opt_level)
-            store_for_build(self.cache, name, code)
+            self.cache.store(name, code)  # Its key has the text, whichever build emitted that.
         store_for_build(self.cache, self._identity_key(ir_unit, opt_level), name.encode())
         return code
 
@@ -309,7 +309,7 @@ def compile_cached(text: str, opt_level: OptLevel, cache: Cache) -> bytes:
     if cached is not None:
         return cached
     code = Future(lambda: compile_module(text, opt_level)).result()
-    store_for_build(cache, key, code)
+    cache.store(key, code)
     return code
 
 
