@@ -33,6 +33,7 @@ from typing import Final
 from fuzz import partial_operations, protocols, ranked_protocols, threshold_protocols
 from fuzz.source import specs
 from fuzz.source.draw import RandomSource, seeded_randint
+from support.first_search import without_first_search
 from support.oracles import method_comparison
 from tabulate import tabulate
 
@@ -174,7 +175,8 @@ def check_proof_soundness(
     tally, proved_with_lemmas = Counter({"specs": 1}), frozenset[str]()
     if suite.finds_lemmas and number % LEMMA_SEARCH_INTERVAL == 1:
         symbolic = family.for_all if family.finds_for_all else ()
-        (outcome,) = prove_all(ProveRequest(spec, size, for_all=symbolic, find=True))
+        with without_first_search():
+            (outcome,) = prove_all(ProveRequest(spec, size, for_all=symbolic, find=True))
         if isinstance(outcome, Outcome):
             lemmas = [*_lemma_methods(outcome)]
             path.write_text(

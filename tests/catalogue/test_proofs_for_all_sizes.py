@@ -10,14 +10,17 @@ from functools import cache
 from pathlib import Path
 
 import pytest
+from support.first_search import without_first_search
 
 from modelcheck.proofs.prove.command import prove_all
 from modelcheck.proofs.prove.counterexamples import confirm_violation, instantiate_spec
+from modelcheck.proofs.prove.manifest_proofs import reprove
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.runner.spec_loading import (
     PreparedSpec,
     load_target,
+    prepare_single_spec,
     prepare_spec,
     resolve_single_target,
 )
@@ -117,7 +120,8 @@ def test_a_wrong_threshold_is_violated_at_small_sizes(
     request = ProveRequest(
         str(ALL_N / variant), for_all=tuple(for_all.split(",")), properties=(claim,)
     )
-    (outcome,) = prove_all(request)
+    with without_first_search():
+        (outcome,) = prove_all(request)
     assert isinstance(outcome, Outcome)
     (failed,) = outcome.result.properties
     (proof,) = outcome.result.proofs
@@ -152,6 +156,8 @@ def test_a_broken_broadcast_is_not_proved(variant: str, claim: str, for_all: str
     assert isinstance(outcome, Outcome)
     (result,) = outcome.result.properties
     assert isinstance(result.verdict, Violated)
+    # The search has answered, so ask the prover too.
+    assert not reprove(prepare_single_spec(request.spec, ()), [claim], None, sizes, 0).proved
 
 
 @pytest.mark.no_cover
@@ -163,7 +169,8 @@ def test_the_consistency_of_echo_broadcast_needs_more_than_three_processes_per_f
 @pytest.mark.no_cover
 @pytest.mark.parametrize("variant", ["HalfIsEnough", "HalfMayCrash"])
 def test_majority_vote_variants_are_violated_at_their_own_sizes(variant: str) -> None:
-    (outcome,) = prove_all(ProveRequest(str(ALL_N / f"majority_vote.py::{variant}")))
+    with without_first_search():
+        (outcome,) = prove_all(ProveRequest(str(ALL_N / f"majority_vote.py::{variant}")))
     assert isinstance(outcome, Outcome)
     failed = {each.name for each in outcome.result.properties if isinstance(each.verdict, Violated)}
     expected = {"HalfIsEnough": "agreement", "HalfMayCrash": "unanimity_when_quiet"}

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Final
 
 import pytest
+from support.first_search import prover_alone  # noqa: F401  # an autouse fixture
 from support.oracles.tlc import NoVerdictError, needs_tlc, run_tlc
 
 from modelcheck.cli.main import run

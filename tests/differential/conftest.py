@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Final
 
 import pytest
+from support.first_search import prover_alone  # noqa: F401  # an autouse fixture
 
 _NAMES: Final = ("path", "stem", "spec")
 """The test parameters that identify a spec."""

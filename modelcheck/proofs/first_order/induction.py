@@ -105,7 +105,7 @@ class InductionProver:
         self.cores = {name: {} for name in conditions.queries}
         self._prove_invariants()
         for name in conditions.queries:
-            if name not in conditions.invariants:
+            if name not in conditions.invariants and name not in self.failures:
                 self._prove_claim(name)
         if conditions.unencoded is not None:
             self.failures.setdefault(EVALUATION, Unknown(Reason.UNKNOWN, conditions.unencoded))

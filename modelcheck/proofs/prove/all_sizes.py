@@ -88,6 +88,7 @@ def prove_for_all_sizes(task: ProofTask) -> Attempt:
         task.proof_deadline,
         request.wants_certificate,
         explanation_timeout_s=_EXPLANATION_TIMEOUT_S if request.find else None,
+        refuted=task.refuted,
     )
     omitted: set[str] = set()
     candidates: tuple[InferredLemma, ...] = ()
@@ -152,7 +153,7 @@ def _find_best_trial(
     task.report("trying the spec's own lemmas")
     trial = Trial((*task.selected_names,), (), plain.results)
     if trial.open_claims and assumptions_hold(task.spec):
-        search = find_counterexamples(task.spec, trial.open_claims, task.proof_deadline)
+        search = task.search(trial.open_claims, task.proof_deadline)
         attempt = replace(attempt, violations={**attempt.violations, **search.violations})
     trial = replace(trial, claims=tuple(x for x in trial.claims if x not in attempt.violations))
     if not trial.open_claims:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Final
@@ -12,10 +12,13 @@ from modelcheck.proofs.induction.k_induction import (
     EVALUATION,
     Goal,
     Proofs,
+    Refuted,
 )
 from modelcheck.proofs.prove.assumption_analysis import AssumptionAnalysis
 from modelcheck.proofs.prove.counterexamples import (
+    NOT_SEARCHED,
     SEARCH_TIMEOUT_S,
+    CounterexampleSearch,
     assumptions_hold,
     find_counterexamples,
 )
@@ -35,7 +38,7 @@ from modelcheck.semantics.results.proof import (
     InferredLemma,
     ReachableSet,
 )
-from modelcheck.semantics.results.verdict import PropertyResult, Reason
+from modelcheck.semantics.results.verdict import PropertyResult, Reason, Violated
 
 TIME_SHARE_DIVISOR: Final = 4
 """The inverse of the share of the time that is reserved for a secondary search."""
@@ -87,6 +90,10 @@ class ProofTask:
     proof_deadline: Deadline
     """The end of z3's work, which leaves time to search for violations of the open claims."""
     limits: EncodingLimits
+    first_search: CounterexampleSearch = NOT_SEARCHED
+    """The result of the search at the declared size that precedes every method."""
+    searched_names: frozenset[str] = frozenset()
+    """The claims about which a later search would find out no more."""
 
     @staticmethod
     def start(spec: PreparedSpec, request: ProveRequest, deadline: Deadline) -> ProofTask:
@@ -118,6 +125,15 @@ class ProofTask:
         wanted = self.request.properties or {*names}.difference(self.lemma_names)
         return [name for name in names if name in wanted]
 
+    @property
+    def refuted(self) -> dict[str, Refuted]:
+        """The claims that the first search has refuted, which need no proof."""
+        return {
+            name: Refuted(result.verdict.trace, {})
+            for name, result in self.first_search.violations.items()
+            if isinstance(result.verdict, Violated)
+        }
+
     def report(self, stage: str) -> None:
         """Show the user what is being done."""
         self.deadline.report(partial(StageProgress, 0, 0, 0, 0, stage=stage))
@@ -126,11 +142,21 @@ class ProofTask:
         """Return the deadline of a stage, which Ctrl-C and the memory limit end too."""
         return replace(self.deadline, expires_at=self.deadline.now() + seconds)
 
+    def search(self, names: Collection[str], deadline: Deadline) -> CounterexampleSearch:
+        """Search the declared size for counterexamples, unless the first search has the answer."""
+        search = self.first_search
+        known = {name: result for name, result in search.violations.items() if name in names}
+        pending = [name for name in names if name not in known]
+        if not self.searched_names.issuperset(pending):
+            search = find_counterexamples(self.spec, pending, deadline)
+            known |= search.violations
+        return replace(search, violations=known)
+
     def find_violated_lemmas(self) -> Mapping[str, PropertyResult]:
         """Return the lemmas that a short explicit-state search refutes."""
         if not self.lemma_names or not assumptions_hold(self.spec):
             return {}
-        return find_counterexamples(self.spec, self.lemma_names, self.deadline).violations
+        return self.search(self.lemma_names, self.deadline).violations
 
     def certify(
         self,

@@ -1,13 +1,15 @@
 """Implementation of `mc prove`: choose a method of proof, and report what it has found.
 
 The methods are `prove_at_fixed_size`, `prove_with_inference` and `prove_for_all_sizes`.  Each
-returns an `Attempt`.  Every reported violation has been replayed by the Python engine.
+returns an `Attempt`.  A brief explicit-state search precedes them, since it refutes most false
+claims far sooner.  Every reported violation has been replayed by the Python engine.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from typing import Final
 
 from modelcheck.compiler.tiers import require_compiled
 from modelcheck.host.interrupts import latch_interrupts
@@ -19,17 +21,22 @@ from modelcheck.proofs.induction.k_induction import (
     EVALUATION,
     Proved,
 )
-from modelcheck.proofs.parametric.symbolic_parameters import sorts_among
+from modelcheck.proofs.parametric.symbolic_parameters import (
+    analyse_symbolic_parameters,
+    analyse_unbounded_sorts,
+    sorts_among,
+)
 from modelcheck.proofs.prove import errors
 from modelcheck.proofs.prove.added_lemmas import InvalidLemmaError, add_lemmas
 from modelcheck.proofs.prove.all_sizes import prove_for_all_sizes
-from modelcheck.proofs.prove.attempt import Attempt, ProofTask
-from modelcheck.proofs.prove.counterexamples import assumptions_hold
+from modelcheck.proofs.prove.attempt import TIME_SHARE_DIVISOR, Attempt, ProofTask
+from modelcheck.proofs.prove.counterexamples import assumptions_hold, find_counterexamples
 from modelcheck.proofs.prove.cross_check import cross_check_result
 from modelcheck.proofs.prove.failed_inference import explain_failure
 from modelcheck.proofs.prove.fixed_size import prove_at_fixed_size
 from modelcheck.proofs.prove.inference import (
     prove_with_inference,
+    time_share,
 )
 from modelcheck.proofs.prove.recheck import (
     with_inferred_lemmas,
@@ -38,6 +45,7 @@ from modelcheck.proofs.prove.relational_form import confirm_on_ordinary_form, fo
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.prove.verdicts import (
     build_result,
+    keep_violations,
 )
 from modelcheck.proofs.smt import cancellation
 from modelcheck.proofs.strengthening.lemma_printer import print_conjuncts
@@ -46,7 +54,9 @@ from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.spec_runner import for_each_spec
 from modelcheck.runner.speculation import check_presumptions, with_presumptions
 from modelcheck.semantics.results.verdict import Reason, Result
-from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.diagnostic import ConfigError, SpecError
+
+_BRIEF_SEARCH_STATES: Final = 20_000
 
 
 def prove_all(
@@ -106,10 +116,14 @@ def _prove_spec(
         task, attempt = ProofTask.start(spec, request, deadline), Attempt()
         try:
             with cancellation.translate_z3_errors(is_out_of_memory):
-                task = _with_evaluation(task)
-                attempt = _attempt_proof(task)
-                if not request.find and (wider := _with_evaluation(task)) is not task:
-                    task, attempt = wider, _attempt_proof(wider)  # the encoding was narrowed
+                task = _search_first(task)
+                attempt = _refutation(task)
+                keep_violations(task, attempt)
+                if _needs_prover(task):
+                    task = _with_evaluation(task)
+                    attempt = _attempt_proof(task)
+                    if not request.find and (wider := _with_evaluation(task)) is not task:
+                        task, attempt = wider, _attempt_proof(wider)  # the encoding was narrowed
                 result = build_result(task, attempt)
         except CancelledError as error:  # usually during encoding
             result = build_result(task, attempt.abandon(error.reason))
@@ -138,6 +152,49 @@ def _check_symbolic_parameters(spec: PreparedSpec, request: ProveRequest) -> Non
     both = [errors.SymbolicConstantGiven(n, parameters[n]) for n in names if n in parameters]
     if fixed or both:
         raise ConfigError(*fixed, *both)
+
+
+def _search_first(task: ProofTask) -> ProofTask:
+    """Search for counterexamples at the declared size, if the assumptions allow that size.
+
+    Raises: `CancelledError` after Ctrl-C.
+    """
+    if not assumptions_hold(task.spec):
+        return task
+    names = [*dict.fromkeys((*task.lemma_names, *task.selected_names))]
+    # Lemmas and inference need a search of full length anyway, which this one then replaces.
+    is_full = task.request.find or bool(task.lemma_names)
+    deadline = task.proof_deadline
+    if deadline.expires_at is not None:
+        deadline = time_share(deadline, 1 / TIME_SHARE_DIVISOR)
+    try:
+        max_states = None if is_full else _BRIEF_SEARCH_STATES
+        search = find_counterexamples(task.spec, names, deadline, max_states)
+    except (ConfigError, SpecError):  # a spec that cannot be searched may still have a proof
+        return task
+    except KeyboardInterrupt:
+        raise CancelledError(Reason.INTERRUPTED) from None
+    is_final = search.is_complete or (is_full and not deadline.has_expired)
+    return replace(task, first_search=search, searched_names=frozenset(names if is_final else ()))
+
+
+def _refutation(task: ProofTask) -> Attempt:
+    """Return what the first search has found, as an attempt."""
+    refuted = task.refuted
+    return Attempt([(x, refuted[x.name]) for x in task.placeholder_goals if x.name in refuted])
+
+
+def _needs_prover(task: ProofTask) -> bool:
+    """Return whether anything is left to prove.  Raises: `ConfigError` for a wrong `--for-all`."""
+    request, loaded = task.request, task.spec.loaded
+    is_refuted = bool(request.properties) and task.refuted.keys() >= {*request.properties}
+    if request.wants_certificate or not is_refuted:
+        return True
+    if sorts_among(loaded.module, request.for_all):
+        analyse_unbounded_sorts(loaded, request.for_all)
+    elif request.for_all:
+        analyse_symbolic_parameters(loaded, request.for_all)
+    return False
 
 
 def _with_evaluation(task: ProofTask) -> ProofTask:

@@ -158,10 +158,13 @@ class CounterexampleSearch:
     is_complete: bool
 
 
+NOT_SEARCHED: Final = CounterexampleSearch({}, is_complete=False)
+
+
 def find_counterexamples(
-    spec: PreparedSpec, names: Iterable[str], deadline: Deadline
+    spec: PreparedSpec, names: Iterable[str], deadline: Deadline, max_states: int | None = None
 ) -> CounterexampleSearch:
-    """Search for counterexamples to the named claims until the deadline.
+    """Search for counterexamples to the named claims until the deadline, or `max_states`.
 
     Raises: `KeyboardInterrupt` after Ctrl-C.
     """
@@ -169,7 +172,9 @@ def find_counterexamples(
     for engine_options, states, timeout_s in _SEARCH_STAGES:
         if deadline.has_expired:
             break
-        limits = Limits(states=states, seconds=min(timeout_s, deadline.remaining_s))
+        limits = Limits(
+            states=min(states, max_states or states), seconds=min(timeout_s, deadline.remaining_s)
+        )
         options = Options(limits, keep_going=True, properties=frozenset(pending))
         with refusing_omitted_handlers(spec):
             result = search_and_cross_check(spec, options, engine_options)

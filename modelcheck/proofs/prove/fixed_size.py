@@ -56,7 +56,7 @@ def prove_at_fixed_size(task: ProofTask) -> Attempt:
     Raises: as `encode_spec` does.
     """
     base = encode_spec(task.spec, task.request.for_all, task.proof_deadline)
-    prover, goals = _Prover(task), task.placeholder_goals
+    prover, goals = _Prover(task, {**task.refuted}), task.placeholder_goals
     violations: Mapping[str, PropertyResult] = {}
     analysis = stopped = None
     try:
@@ -83,7 +83,7 @@ class _Prover:
     """Orders the inductions, and records each as it succeeds, so that cancellation loses none."""
 
     task: ProofTask
-    proofs: dict[str, ProofResult] = field(default_factory=dict)
+    proofs: dict[str, ProofResult]
     inductions: list[InductionProof] = field(default_factory=list)
     """The outline of a certificate: each induction assumes only those before it."""
 

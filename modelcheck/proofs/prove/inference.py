@@ -47,7 +47,6 @@ from modelcheck.proofs.prove.assumption_analysis import AssumptionAnalysis
 from modelcheck.proofs.prove.attempt import TIME_SHARE_DIVISOR, Attempt, ProofTask
 from modelcheck.proofs.prove.counterexamples import (
     bounded_bfs,
-    find_counterexamples,
 )
 from modelcheck.proofs.prove.errors import InferenceUnsupported
 from modelcheck.proofs.prove.induction import InductionProver
@@ -243,7 +242,7 @@ def _prove_readably(task: ProofTask, budget_s: float) -> Attempt:
 
 def _prove_by_strengthening(task: ProofTask, names: Sequence[str], budget_s: float) -> Attempt:
     """Refute the claims that have a short counterexample, and infer lemmas for the others."""
-    violations = find_counterexamples(task.spec, names, task.proof_deadline).violations
+    violations = task.search(names, task.proof_deadline).violations
     keep_violations(task, Attempt(violations=violations))
     names = [name for name in names if name not in violations]
     limits = Limits(memory_bytes=task.request.limits.memory_bytes)
@@ -458,7 +457,7 @@ def _prove_with_spacer(task: ProofTask, deadline: Deadline) -> Attempt:
         span = spec.loaded.sources[process.path].line_span(process.line)
         raise ConfigError(InferenceUnsupported(spec.spec, why, span=span))
     wanted = named_goals(context.system, task.selected_names)
-    proofs: dict[str, k_induction.ProofResult] = {}
+    proofs: dict[str, k_induction.ProofResult] = {**task.refuted}
     invariants: dict[str, tuple[str, ...]] = {}
     conjuncts: dict[str, Goal] = {}
     stopped: Reason | None = None
@@ -470,9 +469,10 @@ def _prove_with_spacer(task: ProofTask, deadline: Deadline) -> Attempt:
                 proofs[EVALUATION] = prove_by_induction(context, no_error_goal(context.system), 1)
             else:
                 inference = invariant_inference.prepare_inference(context)
-                for index, goal in enumerate(wanted):
+                pending = [goal for goal in wanted if goal.name not in proofs]
+                for index, goal in enumerate(pending):
                     # Time that one claim does not use goes to the later ones.
-                    time_slice = _time_slice(deadline, len(wanted) - index)
+                    time_slice = _time_slice(deadline, len(pending) - index)
                     result = invariant_inference.infer_invariant(inference, goal, time_slice)
                     if isinstance(result, invariant_inference.InferredInvariant):
                         lines = (line.name for line in result.conjuncts if line.formula is not True)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from itertools import product
 from typing import Final
@@ -69,6 +69,8 @@ class ParameterizedProver:
     """Whether the result only guides a search, so that the spec is not loaded at other sizes."""
     explanation_timeout_s: float | None = None
     """The time for z3 to find each counterexample to induction, whose sizes may be large."""
+    refuted: Mapping[str, Refuted] = field(default_factory=dict[str, Refuted])
+    """The claims that are known to be false, which are neither tried nor assumed."""
 
     @cached_property
     def normal(self) -> NormalModule:
@@ -84,9 +86,9 @@ class ParameterizedProver:
         """Lower counters again as plain integers, so that no type has a bound of one size."""
         loaded = spec.loaded
         erased = {
-            field.name: erase_int_bounds(field.type)
-            for field in loaded.module.fields
-            if field.name in self._unbounded_sorts.counters
+            counter.name: erase_int_bounds(counter.type)
+            for counter in loaded.module.fields
+            if counter.name in self._unbounded_sorts.counters
         }
         if erased:
             loaded = lower(loaded.file, loaded.module.name, field_types=erased)
@@ -122,7 +124,9 @@ class ParameterizedProver:
 
     @cached_property
     def _induction(self) -> FirstOrderProver:
-        return FirstOrderProver(self.conditions, self.deadline)
+        prover = FirstOrderProver(self.conditions, self.deadline)
+        prover.failures |= dict.fromkeys(self.refuted, NotInductive({}))
+        return prover
 
     @cached_property
     def unchecked_axioms(self) -> tuple[str, ...]:
@@ -166,6 +170,8 @@ class ParameterizedProver:
         return proofs, needs
 
     def _result_to_proof(self, goal: Goal, result: InductionResult) -> ProofResult:
+        if goal.name in self.refuted:
+            return self.refuted[goal.name]
         match result:
             case ProvedForAllSizes(lemmas):
                 return Proved(1, tuple(sorted(lemmas)))

@@ -48,14 +48,13 @@ from modelcheck.semantics.results.proof import (
 )
 from modelcheck.semantics.results.verdict import PropertyResult, Reason, Result
 from modelcheck.semantics.trace import Binding, Trace
-from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.diagnostic import ConfigError, InternalError, SpecError
 
 _REACHABILITY_MAX_STATES: Final = 20_000
 """The state limit when checking whether a counterexample to induction is reachable."""
 _REACHABILITY_TIMEOUT_S: Final = 2.0
 _MAX_READABLE_SIZE: Final = 7
 """A counterexample with a larger or negative parameter is replaced by a small one if possible."""
-_NOT_SEARCHED: Final = counterexamples.CounterexampleSearch({}, is_complete=False)
 _NO_CERTIFICATE_NOTE: Final = (
     "no certificate: time limit reached before its obligations were generated"
 )
@@ -76,7 +75,7 @@ def build_result(task: ProofTask, attempt: Attempt) -> Result:
     undecided = [goal.name for goal, proof in proofs if not is_decided(proof)]
     # The builder records in this copy if it is cancelled itself.
     deadline = replace(task.deadline, stopped=attempt.stopped)
-    builder = _VerdictBuilder(spec, request, deadline, attempt, undecided)
+    builder = _VerdictBuilder(task, spec, request, deadline, attempt, undecided)
     properties = [result for name, result in violations.items() if name in wanted]
     values = _symbolic_constant_values(spec, request)
     claim_proofs = [ClaimProof(result.name, values=values) for result in properties]
@@ -131,6 +130,7 @@ def _with_imports(spec: PreparedSpec, lemma: InferredLemma) -> InferredLemma:
 class _VerdictBuilder:
     """Converts a spec's proof results to verdicts; `unproved` names the open claims."""
 
+    task: ProofTask
     spec: PreparedSpec
     request: ProveRequest
     deadline: Deadline
@@ -139,6 +139,13 @@ class _VerdictBuilder:
 
     def build_verdict(self, goal: Goal, proof: ProofResult) -> tuple[verdicts.Verdict, ClaimProof]:
         """Return a claim's verdict; after cancellation, do no further analysis."""
+        if goal.name in self.task.refuted:
+            if isinstance(proof, Proved):  # other proofs may rest on this one
+                message = f"{goal.name} is proved, but a search has violated it"
+                raise InternalError(message)
+            values = _symbolic_constant_values(self.spec, self.request)
+            violation = self.task.first_search.violations[goal.name]
+            return violation.verdict, ClaimProof(goal.name, values=values)
         if self.deadline.stopped is None:
             with catch_cancellation(self.deadline):
                 return self._analyse_proof(goal, proof)
@@ -214,10 +221,10 @@ class _VerdictBuilder:
         if self.deadline.stopped is Reason.INTERRUPTED or (
             self.request.for_all and not counterexamples.assumptions_hold(self.spec)
         ):
-            return _NOT_SEARCHED
+            return counterexamples.NOT_SEARCHED
         with catch_cancellation(self.deadline):
-            return counterexamples.find_counterexamples(self.spec, self.unproved, self.deadline)
-        return _NOT_SEARCHED
+            return self.task.search(self.unproved, self.deadline)
+        return counterexamples.NOT_SEARCHED
 
     def _required_assumptions(self, goal: Goal) -> tuple[AssumptionNecessity, ...]:
         """Report the assumptions that a selected claim needs; only with `--for-all`."""

@@ -36,6 +36,7 @@ from modelcheck.semantics.results.verdict import (
     Violated,
 )
 from modelcheck.source.diagnostic import SpecError
+from support.first_search import without_first_search
 
 DEPTH: Final = 3
 """The BMC depth."""
@@ -190,7 +191,8 @@ def _compare_with_bmc(spec: str, explored: Result) -> Counter[str]:
 
 
 def _compare_with_induction(spec: str, explored: Result) -> Counter[str]:
-    proved = only_result(prove_all(ProveRequest(spec, k=K)))
+    with without_first_search():
+        proved = only_result(prove_all(ProveRequest(spec, k=K)))
     if proved is None:
         return Counter()
     violated, tally = safety_trace_lengths(explored), Counter[str]()

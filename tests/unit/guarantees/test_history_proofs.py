@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
+from support.first_search import prover_alone  # noqa: F401  # an autouse fixture
 from support.oracles.first_order_comparison import load_finite_instance
 
 from modelcheck.cli.main import run

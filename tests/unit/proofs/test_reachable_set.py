@@ -163,7 +163,7 @@ def test_z3_rejects_a_broken_variant_that_no_search_reported(
 def test_a_violation_beyond_the_short_search_gets_its_trace(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(inference, "find_counterexamples", find_nothing)
+    monkeypatch.setattr(ProofTask, "search", find_nothing)
     result = find(SQUARES.replace("!= 15", "!= 16"))
     assert [(x.name, verdict.trace.depth) for x, verdict in result.violations] == [("skips", 4)]
     assert result.cross_check is not None
@@ -273,7 +273,7 @@ def test_a_violation_survives_a_limit_in_the_diagram(monkeypatch: pytest.MonkeyP
     def time_out(*_: object) -> None:
         raise CancelledError(Reason.TIME)
 
-    monkeypatch.setattr(inference, "find_counterexamples", find_nothing)
+    monkeypatch.setattr(ProofTask, "search", find_nothing)
     monkeypatch.setattr(counterexamples, "find_counterexamples", find_nothing)
     monkeypatch.setattr(reachable_set, "build_diagram", time_out)
     assert [x.name for x, _ in find(SQUARES.replace("!= 15", "!= 16")).violations] == ["skips"]
