@@ -8,12 +8,24 @@
 
 Without a cycle, a fair behaviour ends by stuttering in a state that enables no fair step.  The
 claim holds if no such state is pending, and no step escapes.  See docs/explanation/soundness.md.
+
+In `implies(premise, formula)`, a state is pending only if it also satisfies the premise's `p`.  The
+last state decides the premise, provided that:
+
+    always(p)                 no step leads from not p to: p
+    eventually(p)             no step leads from p to: not p
+    always(eventually(p))
+    eventually(always(p))
+
+A step that regains the `p` of `always(p)` could not cause a false `holds`.  But after one, the last
+state shows neither a counterexample nor that the claim is more than vacuous.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, replace
+from functools import partial, reduce
 from typing import Final
 
 from modelcheck.ir import expr as ex
@@ -49,7 +61,7 @@ class Obligation:
     """One conjunct of a temporal claim, as conditions over the claim's parameters.
 
     `escapes` is about a step.  `antecedent` is the `p` of `leads_to` as written, and `triggered` is
-    that condition with the quantifiers and guards around it.
+    that condition with the quantifiers, guards and premises around it.
     """
 
     claim: Temporal
@@ -57,6 +69,8 @@ class Obligation:
     triggered: Expr
     pending: Expr
     escapes: Expr
+    has_premise: bool = False
+    """Whether it has a temporal premise, which only a triggered terminal state shows to be met."""
 
     def as_cover(self, condition: Expr) -> Claim:
         """Return the claim that one of the conditions is true for some binding."""
@@ -98,17 +112,24 @@ def _split(claim: Temporal, formula: Formula, *, is_always: bool) -> Iterator[Ob
                 yield from _split(claim, part, is_always=is_always)
         case QuantifiedFormula(Quantifier.ALL, generators, inner):
             yield from within(inner, lambda condition: _for_some(condition, generators))
-        case FormulaCall(name, parameters, arguments, inner):
-            yield from within(
-                inner,
-                lambda body: ex.Call(_predicate(name, parameters, body), arguments, False, ty.BOOL),
-            )
+        case FormulaCall(of=inner):
+            yield from within(inner, partial(_call, formula))
         case Implies(StatePredicate(guard), inner) if not reads_state(guard):
             yield from within(inner, lambda condition: _both(guard, condition))
         case TemporalOp(Quantifier.ALL, inner):
             yield from _split(claim, inner, is_always=True)
         case Implies(StatePredicate(antecedent), inner) if is_always:
             yield _response(claim, antecedent, inner)
+        case Implies(premise, inner):
+            is_met, escapes = _reduce_premise(premise)
+            for part in _split(claim, inner, is_always=is_always):
+                yield replace(
+                    part,
+                    triggered=_both(is_met, part.triggered),
+                    pending=_both(is_met, part.pending),
+                    escapes=ex.Or((escapes, part.escapes)),
+                    has_premise=True,
+                )
         case TemporalOp(Quantifier.ANY, StatePredicate(goal)) if not is_always:
             # If the goal could be lost again, a pending state would not be a counterexample.
             yield replace(_response(claim, _TRUE, formula), escapes=_step(goal, ex.Not(goal)))
@@ -127,6 +148,30 @@ def _response(claim: Temporal, antecedent: Expr, consequent: Formula) -> Obligat
         case _:
             raise _NoRuleError
     return Obligation(claim, antecedent, antecedent, pending, escapes)
+
+
+def _reduce_premise(premise: Formula) -> tuple[Expr, Expr]:
+    """Return the condition on the last state that decides a premise, and the steps that escape."""
+    match premise:
+        case TemporalOp(Quantifier.ALL, StatePredicate(condition)):
+            return condition, _step(ex.Not(condition), condition)
+        case TemporalOp(Quantifier.ANY, StatePredicate(condition)):
+            return condition, _step(condition, ex.Not(condition))
+        case TemporalOp(outer, TemporalOp(inner, StatePredicate(condition))) if outer is not inner:
+            return condition, _FALSE
+        case Junction(Quantifier.ALL, parts) if parts:
+            conditions, steps = zip(*map(_reduce_premise, parts), strict=True)
+            return reduce(_both, conditions), ex.Or((*steps, _FALSE))
+        case FormulaCall(of=inner):
+            condition, escapes = _reduce_premise(inner)
+            return _call(premise, condition), _call(premise, escapes)
+        case _:
+            raise _NoRuleError
+
+
+def _call(helper: FormulaCall, body: Expr) -> Expr:
+    function = _predicate(helper.name, helper.parameters, body)
+    return ex.Call(function, helper.arguments, False, ty.BOOL)
 
 
 def _step(before: Expr, after: Expr) -> Expr:

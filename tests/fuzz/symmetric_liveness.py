@@ -271,10 +271,29 @@ _PROGRESS_FORMULAS: Final = (
 )
 
 
-def terminating_spec(random: Random, claims: int) -> str:
+_PREMISES: Final = (
+    *["always({0})"] * 3,
+    "eventually(always({0}))",
+    "always(eventually({0}))",
+    "eventually({0})",
+    "all_of(always({0}), eventually({1}))",
+    "self.is_good(p)",
+)
+
+_IMPLICATIONS: Final = (
+    *["implies({premise}, {first})"] * 4,
+    "always(implies({premise}, {first}))",
+    "implies({premise}, all_of(implies({inner}, {first}), {second}))",
+)
+
+_ASSUMPTIONS: Final = (*_CONDITIONS, "X not in self.done", "self.phase < 2", "self.phase != 1")
+
+
+def terminating_spec(random: Random, claims: int, implications: int = 0) -> str:
     """Return the source of a spec named `Generated`, of which about two in three have no cycle.
 
-    The others pass a token within an orbit, undo progress, or return with a higher round.
+    The others pass a token within an orbit, undo progress, or return with a higher round.  The
+    `implications` are further claims, with temporal premises; they leave the rest as it is.
     """
 
     def one_in(count: int) -> bool:
@@ -293,6 +312,14 @@ def terminating_spec(random: Random, claims: int) -> str:
     def formula(*names: str) -> str:
         atoms = (f"lambda: {condition(options, *names)}" for options in (_CONDITIONS, _GOALS))
         return random.choice(_PROGRESS_FORMULAS).format(*atoms)
+
+    def premise(options: tuple[str, ...]) -> str:
+        atoms = (f"lambda: {test(_ASSUMPTIONS, 'p')}" for _ in range(2))
+        return random.choice(options).format(*atoms)
+
+    def consequence() -> str:
+        goal = f"lambda: {condition(_GOALS, 'p')}"
+        return random.choice((f"always(eventually({goal}))", f"eventually({goal})", formula("p")))
 
     has_rounds, has_fair_sets, has_token = one_in(5), one_in(2), one_in(4)
     text = _PROGRESS_HEAD.format(
@@ -340,6 +367,18 @@ def terminating_spec(random: Random, claims: int) -> str:
         text += f"        return {body}\n"
     if "self.part" in text:
         text += f"\n    def part(self, p: P) -> Formula:\n        return {formula('p')}\n"
+    for number in range(claims, claims + implications):
+        body = random.choice(_IMPLICATIONS).format(
+            premise=premise(_PREMISES),
+            inner=premise(_PREMISES),
+            first=consequence(),
+            second=consequence(),
+        )
+        text += f"\n    @temporal\n    def claim{number}(self, p: P) -> Formula:\n"
+        text += f"        return {body}\n"
+    if "self.is_good" in text:
+        text += "\n    def is_good(self, p: P) -> Formula:\n"
+        text += f"        return {premise(_PREMISES[:-1])}\n"
     if "self.is_held" in text:  # in a helper, since the test would narrow the field's type
         text += "\n    def is_held(self) -> bool:\n        return self.holder is not None\n"
     return text

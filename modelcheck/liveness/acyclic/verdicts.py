@@ -44,8 +44,11 @@ def decide(
     def has_bindings(function: Function) -> bool:
         return any(True for _ in claim_bindings(function, program))
 
+    def is_exercised(index: int, part: Obligation) -> bool:
+        needs_behaviour = stopped is not None or part.has_premise
+        return bool(fact(facts, Fact.WITNESSED if needs_behaviour else Fact.TRIGGERED) >> index & 1)
+
     failed = fact(facts, Fact.ESCAPED) | fact(facts, Fact.STUCK) | fact(facts, Fact.NEEDS_FAULT)
-    exercised = fact(facts, Fact.TRIGGERED if stopped is None else Fact.WITNESSED)
     parts = list(enumerate(obligations(module, monitored)))
     results: list[PropertyResult] = []
     notes: list[vacuity.VacuousPass] = []
@@ -53,7 +56,7 @@ def decide(
         own = {index: part for index, part in parts if part.claim.name == name}
         if any(failed >> index & 1 for index in own):
             continue
-        if unexercised := [part for index, part in own.items() if not exercised >> index & 1]:
+        if unexercised := [part for index, part in own.items() if not is_exercised(index, part)]:
             part = unexercised[0]
             if stopped or len(own) > 1 or not _is_plain(part) or not has_bindings(part.claim.head):
                 continue

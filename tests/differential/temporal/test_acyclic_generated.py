@@ -25,3 +25,4 @@ def test_the_rules_prove_and_refute_only_what_the_full_search_does(tmp_path):
     assert tally["claims proved by the rules"] >= tally["specs"] / 2
     assert tally["claims refuted by a stuck state"] >= tally["specs"] / 2
     assert tally["claims proved by the rules end to end"]
+    assert tally["claims with a premise proved by the rules"]

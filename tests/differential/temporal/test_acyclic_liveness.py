@@ -46,6 +46,7 @@ def verdict(result: Result) -> Holds | Violated | Inconclusive:
     [
         ("Shortcut", Holds, True, 0),
         ("Token", Violated, False, 0),
+        ("Crashes", Holds, True, 0),
         *(
             pytest.param(*case, marks=thorough)
             for case in (
@@ -68,6 +69,12 @@ def verdict(result: Result) -> Holds | Violated | Inconclusive:
                 ("NarrowFairSet", Violated, False, 0),
                 ("Rises", Violated, False, 0),
                 ("Raises", Inconclusive, False, 0),
+                ("Recovers", Holds, True, 0),
+                ("ForgetsWhileDown", Holds, False, 0),
+                ("ForgetsAndCounts", Violated, False, 0),
+                ("AllCrash", Holds, False, 1),
+                ("AllCrashAndRecover", Holds, False, 1),
+                ("PremiseIsLost", Violated, False, 0),
             )
         ),
     ],
@@ -111,7 +118,7 @@ def test_the_needed_fairness_comes_from_the_full_search():
 
 
 @thorough
-@pytest.mark.parametrize("name", ["Finishing", "Bounded", "NeverTriggered", "Stuck"])
+@pytest.mark.parametrize("name", ["Finishing", "Bounded", "NeverTriggered", "Stuck", "Crashes"])
 def test_a_store_has_the_verdict_of_the_search_in_memory(name, tmp_path):
     result, expected = check(name, native=replace(NATIVE, store=tmp_path)), check(name)
     assert result.untested == expected.untested
@@ -131,7 +138,9 @@ def test_a_cluster_decides_liveness():
 
 
 @thorough
-@pytest.mark.parametrize("name", ["Token", "Restarts", "Rises", "Escapes", "Shortcut"])
+@pytest.mark.parametrize(
+    "name", ["Token", "Restarts", "Rises", "Escapes", "Shortcut", "ForgetsWhileDown", "AllCrash"]
+)
 def test_a_store_is_inconclusive_where_the_safety_checks_do_not_apply(name, tmp_path):
     result = check(name, native=replace(NATIVE, store=tmp_path))
     assert verdict(result) == Inconclusive(Reason.NOT_SHARDED)
@@ -169,3 +178,27 @@ def test_a_resumed_store_relies_only_on_checks_that_every_level_ran(
     assert verdict(stopped) == Inconclusive(Reason.DEPTH)
     for _ in range(2):  # the second run finds a store that this build has written
         assert isinstance(verdict(check(name, options, native)), expected)
+
+
+@pytest.mark.parametrize(
+    ("name", "claims"),
+    [
+        ("OpenGroup", None),
+        *(
+            pytest.param(*case, marks=thorough)
+            for case in (
+                ("Broadcast", None),
+                ("Recovery", frozenset({"history.agreement", "history.uniform_agreement"})),
+                ("Consensus", None),
+            )
+        ),
+    ],
+)
+def test_the_promises_of_a_history_are_decided_without_a_second_search(name, claims):
+    spec = prepare_single_spec(f"{SPECS.with_name('acyclic_histories.py')}::{name}", ())
+    result, full = (
+        search_and_cross_check(spec, Options(properties=claims, reduces_liveness=reduces), NATIVE)
+        for reduces in (True, False)
+    )
+    assert result.is_liveness_reduced
+    assert replace(result, liveness_states=None) == replace(full, liveness_states=None)

@@ -34,6 +34,8 @@ from modelcheck.semantics.results.verdict import (
 )
 
 _CLAIMS: Final = 6
+_IMPLICATIONS: Final = 4
+"""The number of further claims, which have a temporal premise."""
 _OPTIONS: Final = Options(keep_going=True, picks_best_traces=False)
 _PYTHON: Final = EngineOptions(Engine.PYTHON, cross_check=0)
 _NATIVE: Final = EngineOptions(Engine.NATIVE, workers=1, cross_check=0, opt_level=OptLevel.NONE)
@@ -49,7 +51,8 @@ _FEATURES: Final = {
 
 def generated_source(seed: int) -> str:
     """Return the spec with this number."""
-    return terminating_spec(Random(seed), _CLAIMS)  # noqa: S311  # to be repeatable, not secret
+    random = Random(seed)  # noqa: S311  # to be repeatable, not secret
+    return terminating_spec(random, _CLAIMS, _IMPLICATIONS)
 
 
 def compare_generated(seed: int, folder: Path, *, is_end_to_end: bool = False) -> Counter[str]:
@@ -73,7 +76,7 @@ def compare_generated(seed: int, folder: Path, *, is_end_to_end: bool = False) -
         results[" with a store"] = search_and_cross_check(
             spec, _OPTIONS, replace(_NATIVE, store=store)
         )
-    tally = Counter(specs=1, claims=_CLAIMS)
+    tally = Counter(specs=1, claims=_CLAIMS + _IMPLICATIONS)
     names = frozenset(name for each in results.values() for name in _verdicts(each, _is_decided))
     if names:
         expected = search_and_cross_check(spec, replace(_OPTIONS, properties=names), _PYTHON)
@@ -111,6 +114,8 @@ def _compare(actual: Result, expected: Result) -> Iterator[str]:
             for prefix in (name, "moves"):  # the latter are the `@fair` sets
                 assert _notes(actual, prefix) == _notes(expected, prefix), f"notes on {prefix}"
             yield "proved by the rules"
+            if int(name.removeprefix("claim")) >= _CLAIMS:
+                yield "with a premise proved by the rules"
 
 
 def _notes(result: Result, prefix: str) -> list[object]:

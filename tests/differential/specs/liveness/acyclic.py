@@ -300,3 +300,84 @@ class JamsEarly(Grows):
     def jam(self) -> None:
         require(self.n == 3)
         self.is_jammed = True
+
+
+class Crashes(Finishing):
+    """A node that crashes does not finish, and the claim excuses it."""
+
+    down: set[Node] = set()  # noqa: RUF012
+    crashed: set[Node] = set()  # noqa: RUF012
+
+    @action(fault=True)
+    def crash(self, p: Node) -> None:
+        require(p not in self.crashed)
+        self.down.add(p)
+        self.crashed.add(p)
+
+    @action(fair="weak")
+    def finish(self, p: Node) -> None:
+        require(p in self.started and p not in self.down)
+        self.done.add(p)
+
+    def catches_up(self, p: Node) -> Formula:
+        return always(eventually(lambda: p not in self.started or p in self.done))
+
+    @temporal
+    def claim(self, p: Node) -> Formula:
+        return implies(always(lambda: p not in self.down), self.catches_up(p))
+
+
+class Recovers(Crashes):
+    @action
+    def recover(self, p: Node) -> None:
+        self.down.discard(p)
+
+    @temporal
+    def claim(self, p: Node) -> Formula:
+        return implies(eventually(always(lambda: p not in self.down)), self.catches_up(p))
+
+
+class ForgetsAndCounts(Recovers):
+    """A node that has recovered never finishes, although the claim expects it to."""
+
+    @action(fair="weak")
+    def finish(self, p: Node) -> None:
+        require(p in self.started and p not in self.crashed)
+        self.done.add(p)
+
+
+class ForgetsWhileDown(ForgetsAndCounts):
+    """The premise is true in a pending terminal state, but not on any path to it."""
+
+    @temporal
+    def claim(self, p: Node) -> Formula:
+        return implies(always(lambda: p not in self.down), self.catches_up(p))
+
+
+class AllCrash(Crashes):
+    """The premise is true at first, but on no fair behaviour."""
+
+    @action(fair="weak")
+    def crash(self, p: Node) -> None:
+        require(p not in self.crashed)
+        self.down.add(p)
+        self.crashed.add(p)
+
+
+class AllCrashAndRecover(AllCrash):
+    """The premise is also true at the end."""
+
+    @action(fair="weak")
+    def recover(self, p: Node) -> None:
+        self.down.discard(p)
+
+
+class PremiseIsLost(Finishing):
+    """A node is busy at some time, but in no terminal state."""
+
+    @temporal
+    def claim(self, p: Node) -> Formula:
+        return implies(
+            eventually(lambda: p in self.started and p not in self.done),
+            always(eventually(lambda: len(self.done) > 1)),
+        )
