@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from operator import attrgetter
@@ -15,7 +15,8 @@ from modelcheck.crosscheck.unwinding import Unwinding
 from modelcheck.crosscheck.values import Undecidable
 from modelcheck.lang import Cancelled, Component, Disabled
 from modelcheck.lang.components import default_components
-from modelcheck.lang.intrinsics import Run, current_run
+from modelcheck.lang.intrinsics import LazySubsets, Run, current_run
+from modelcheck.lang.lazy_choices import LAZY_GLOBALS
 from modelcheck.lang.marks import MARK, Mark, Role
 from modelcheck.lang.order import is_a
 from modelcheck.lang.processes import ProcessLayout, processes_of
@@ -74,7 +75,7 @@ class Call:
     is_enabled: bool = True
     error: Exception | None = None
     is_guess: bool = False
-    options: list[list[Pick]] = field(default_factory=list[list[Pick]])
+    options: list[Collection[Pick]] = field(default_factory=list[Collection[Pick]])
     arguments: list[object] = field(default_factory=list[object])
     chosen: list[object] = field(default_factory=list[object])
     uncaught: list[BaseException] = field(default_factory=list[BaseException])
@@ -96,7 +97,7 @@ class LiveModule:
     def __init__(self, spec: SpecFile) -> None:
         self.spec, self.hooks = spec, rules.Hooks(is_active=spec.is_python_tier)
         rewrite = processes.rewrite if spec.layouts else rules.rewrite
-        hooks = {rules.Hooks.NAME: self.hooks, processes.Loop.NAME: processes.Loop}
+        hooks = {rules.Hooks.NAME: self.hooks, processes.Loop.NAME: processes.Loop, **LAZY_GLOBALS}
         self.unwinding = Unwinding()
         namespaces = spec.execute(rewrite, {**hooks, Unwinding.NAME: self.unwinding})
         self.hooks.is_active = True
@@ -115,6 +116,7 @@ class LiveModule:
         sorts = (cls for cls in self.classes.values() if issubclass(cls, Sort))
         self.elements = {values.Reader().read(obj): obj for sort in sorts for obj in sort}
         self._marks: dict[type, dict[str, Mark]] = {}
+        self._picks: dict[object, dict[Pick, int]] = {}
 
     @cached_property
     def constant_parts(self) -> list[tuple[values.Plain, values.PyObject]]:
@@ -130,6 +132,18 @@ class LiveModule:
             found = ((name, getattr(getattr(cls, name, None), MARK, None)) for name in dir(cls))
             self._marks[cls] = {name: mark for name, mark in found if isinstance(mark, Mark)}
         return self._marks[cls]
+
+    def picks(self, options: Sequence[object]) -> dict[Pick, int]:
+        """Return the index of each option.  Ranges and subsets are read only once."""
+        if isinstance(options, LazySubsets):
+            key = (*map(values.Reader().read_field, options.members),), options.sizes
+        elif isinstance(options, range):
+            key = options
+        else:
+            return _index_picks(options)
+        if key not in self._picks:
+            self._picks[key] = _index_picks(options)
+        return self._picks[key]
 
     def replay(self, moves: Sequence[Move]) -> LiveInstance:
         """Return a new instance that has made these moves.  Raises: `Undecidable` if it cannot."""
@@ -161,6 +175,15 @@ class LiveModule:
                     if other != picks[position]
                 ]
         raise Undecidable
+
+
+def _index_picks(options: Iterable[object]) -> dict[Pick, int]:
+    picks: dict[Pick, int] = {}
+    ranks: dict[values.Plain, int] = {}
+    for index, value in enumerate(map(values.Reader().read_field, options)):
+        ranks[value] = ranks.get(value, -1) + 1
+        picks[Pick(value, ranks[value])] = index
+    return picks
 
 
 def _by_unique_name(classes: set[type]) -> dict[str, type]:
@@ -306,20 +329,16 @@ class LiveInstance:
         """Implement `oneof`: take the first wanted pick that is on offer."""
         if self._call is None:
             raise Undecidable
-        picks: list[Pick] = []
-        ranks: dict[values.Plain, int] = {}
-        for value in map(values.Reader().read_field, options):
-            ranks[value] = ranks.get(value, -1) + 1
-            picks.append(Pick(value, ranks[value]))
+        picks = self.module.picks(options)
         pick = next((wanted for wanted in self._wanted if wanted in picks), None)
         if pick is None:
-            pick = self._random.choice(picks) if self._random else picks[0]
+            pick = self._random.choice([*picks]) if self._random else next(iter(picks))
         else:
             self._wanted.remove(pick)
         call = self._call
         call.move = call.move._replace(picks=(*call.move.picks, pick))
         call.options.append(picks)
-        call.chosen.append(options[picks.index(pick)])
+        call.chosen.append(options[picks[pick]])
         return call.chosen[-1]
 
     def before(self, state: object) -> object:

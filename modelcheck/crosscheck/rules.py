@@ -31,6 +31,7 @@ from typing import Final, TypeAlias
 
 from modelcheck.crosscheck.values import PyObject, Reader, format_plain
 from modelcheck.lang import Map, oneof
+from modelcheck.lang.lazy_choices import defer_subsets
 from modelcheck.lang.order import class_of, in_order, is_a
 
 Namespace: TypeAlias = Mapping[str, PyObject]
@@ -80,6 +81,7 @@ def drop_zero_counts(objects: Iterable[PyObject]) -> None:
 def rewrite(tree: ast.Module) -> ast.Module:
     """Route iteration and `while` conditions through `Hooks`, in place."""
     for node in [*ast.walk(tree)]:
+        defer_subsets(node)  # only for speed
         match node:
             case ast.For() | ast.comprehension():
                 node.iter = _hook("ordered", node.iter)

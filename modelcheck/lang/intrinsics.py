@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextvars import ContextVar
+from functools import lru_cache
 from itertools import combinations
-from typing import TYPE_CHECKING, Concatenate, Literal, NoReturn, Protocol, TypeVar, overload
+from typing import TYPE_CHECKING, Concatenate, Final, Literal, NoReturn, Protocol, TypeVar, overload
 
 from modelcheck.lang.order import in_order
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Callable, Iterable
 
 _T = TypeVar("_T")
 _A = TypeVar("_A")
@@ -93,10 +95,12 @@ def oneof(options: Iterable[object] | type[bool]) -> object:
         message = "oneof(...) chooses on behalf of a run: `mc check` explores every choice"
         raise OutsideRunError(message)
     candidates = (False, True) if options is bool else options
-    listed = list(candidates)  # pyrefly: ignore[bad-argument-type]  # `bool` has no subclass
-    if not listed:
+    # A copy would take time in each run of the method, of which there is one for each option.
+    if not (isinstance(candidates, Sequence) and type(candidates) in _UNCOPIED):
+        candidates = list(candidates)  # pyrefly: ignore[bad-argument-type]  # `bool` has no subclass
+    if not candidates:
         raise Disabled
-    return run.choose(listed)
+    return run.choose(candidates)
 
 
 def subsets(
@@ -110,15 +114,41 @@ def subsets(
 
     Smaller subsets come first. Cost: exponential in the number of elements.
     """
-    distinct = list(dict.fromkeys(in_order(elements)))
-    min_size = min if size is None else size
-    max_size = size if size is not None else len(distinct) if max is None else max
-    return [
-        frozenset(chosen)
-        for count in range(len(distinct) + 1)  # not `max_size`, which may be huge
-        if min_size <= count <= max_size
-        for chosen in combinations(distinct, count)
-    ]
+    lazy = LazySubsets(elements, size=size, min=min, max=max)
+    return [frozenset(each) for count in lazy.sizes for each in combinations(lazy.members, count)]
+
+
+class LazySubsets(Sequence[frozenset[_T]]):
+    """The result of `subsets`, which builds only those that are read; see `lazy_choices`."""
+
+    def __init__(
+        self,
+        elements: Iterable[_T],
+        *,
+        size: int | None = None,
+        min: int = 0,  # noqa: A002  # as in `subsets`
+        max: int | None = None,  # noqa: A002
+    ) -> None:
+        self.members = list(dict.fromkeys(in_order(elements)))
+        min_size = min if size is None else size
+        max_size = size if size is not None else len(self.members) if max is None else max
+        counts = range(len(self.members) + 1)  # not `max_size`, which may be huge
+        self.sizes = tuple(count for count in counts if min_size <= count <= max_size)
+
+    def __len__(self) -> int:
+        return len(_positions(len(self.members), self.sizes))
+
+    def __getitem__(self, index: int) -> frozenset[_T]:  # pyrefly: ignore[bad-override]  # no slices
+        positions = _positions(len(self.members), self.sizes)[index]
+        return frozenset([self.members[position] for position in positions])
+
+
+@lru_cache(maxsize=64)
+def _positions(count: int, sizes: tuple[int, ...]) -> list[tuple[int, ...]]:
+    return [chosen for size in sizes for chosen in combinations(range(count), size)]
+
+
+_UNCOPIED: Final = frozenset({list, tuple, range, LazySubsets})
 
 
 def old(state: _T) -> _T:

@@ -16,6 +16,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Final, TypeVar
 
 from modelcheck.compiler.python_tier.effects import EffectAnalysis, find_searches, last_name
+from modelcheck.lang.lazy_choices import defer_subsets
 from modelcheck.loader.syntax import canonical_iteration
 from modelcheck.runtime.caches import CACHE_NAMES, CacheMonitor
 from modelcheck.runtime.control import CONSUMER_NAMES, Unpacking
@@ -92,6 +93,7 @@ def instrument(tree: _N) -> _N:
     _rewrite_searches(find_searches(effects), nodes)
     unordered: set[ast.expr] = set()
     for node in list(ast.walk(tree)):  # a parent precedes its children
+        defer_subsets(node)
         match node:
             case _ if node in annotations:
                 pass

@@ -252,9 +252,9 @@ class ChoiceEnumerator:
         position = self._position
         self._position += 1
         if position == len(self._script):
-            ordered = (
-                sorted(dict.fromkeys(options), key=place_of) if len(options) > 1 else list(options)
-            )
+            ordered = list(options)
+            if len(ordered) > 1:
+                ordered = sorted(dict.fromkeys(ordered), key=place_of)
             self._script.append((ordered, self._forced_index(position, ordered)))
         offered, chosen = self._script[position]
         return offered[chosen]

@@ -16,6 +16,7 @@ from itertools import repeat
 from typing import Any, Final, NamedTuple, TypeAlias, TypeVar
 
 from modelcheck.lang.intrinsics import current_run
+from modelcheck.lang.lazy_choices import LAZY_GLOBALS, defer_subsets
 from modelcheck.lang.order import in_order
 from modelcheck.loader.syntax.traversal import scope_statements, walk
 from modelcheck.runtime.control import MAX_ITERATIONS
@@ -89,6 +90,7 @@ def canonicalise_iteration(tree: _N) -> _N:
         rewrite_search(search, _search_hook)
     has_while = False
     for node in walk(tree):
+        defer_subsets(node)
         match node:
             case ast.While():
                 has_while = True
@@ -142,6 +144,7 @@ INJECTED_GLOBALS: Final = {
     _COUNTER_NAME: _counter_unless_importing,
     _PRINT_NAME: _unless_checking,
     _SEARCH_NAME: _search,
+    **LAZY_GLOBALS,
 }
 """The globals that the rewritten code needs."""
 
