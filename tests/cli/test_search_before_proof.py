@@ -151,3 +151,11 @@ def test_a_proof_of_a_refuted_claim_is_an_internal_error(prove, monkeypatch):
 
     monkeypatch.setattr(command, "_attempt_proof", prove_everything)
     assert prove("Count") == ["MC374"]
+
+
+def test_ctrl_c_during_the_search_leaves_every_claim_inconclusive(prove, monkeypatch):
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(counterexamples, "search_and_cross_check", interrupt)
+    assert {*prove("Count").values()} == {"inconclusive"}

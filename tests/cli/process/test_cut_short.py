@@ -16,6 +16,7 @@ from multiprocessing import RawArray, RawValue
 
 import pytest
 import z3
+from support.first_search import prover_alone  # noqa: F401  # an autouse fixture
 from support.fuzzing import example_count
 
 from modelcheck import limits
