@@ -115,16 +115,20 @@ def parse_module(source: SourceFile) -> ParsedModule:
 
 @cached_by_source
 def cached_ast(source: SourceFile) -> ast.Module:
-    """Return the shared result of `parse_expanded`, which must not be modified."""
-    return parse_expanded(source)
-
-
-def parse_expanded(source: SourceFile) -> ast.Module:
-    """Parse `source`, and expand its processes.
+    """Return the shared tree of `source` with its processes expanded, which must not be modified.
 
     Raises: as `parse` and `expand_processes` do.
     """
     return with_processes_expanded(parse(source), source)
+
+
+def parse_expanded(source: SourceFile) -> ast.Module:
+    """Return a tree like `cached_ast` that may be modified."""
+    if _reads_user_modules(source) or not _DEFINES_PROCESS.search(source.text):
+        return with_processes_expanded(parse(source), source)
+    from modelcheck.loader.syntax.processes.templates import clone
+
+    return clone(cached_ast(source))  # much quicker than a second expansion
 
 
 def running_tree(path: str) -> ast.Module:
@@ -135,7 +139,7 @@ def running_tree(path: str) -> ast.Module:
 @lru_cache(maxsize=CACHED_MODULES)
 def _tree_or_empty(source: SourceFile) -> ast.Module:
     with suppress(SpecError), warnings.catch_warnings(action="ignore"):
-        return parse_expanded(source)
+        return with_processes_expanded(parse(source), source)
     return ast.Module([], [])
 
 
