@@ -53,6 +53,7 @@ from modelcheck.loader.errors.checks import FieldReadBeforeSet, FieldsUnset, hid
 from modelcheck.loader.errors.expressions import TryStatement
 from modelcheck.loader.errors.typing import UnknownAttribute, UnsupportedType
 from modelcheck.loader.execution import UserModule
+from modelcheck.loader.parameter_overrides import HISTORY_MODULE
 from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.loader.syntax import canonical_iteration
 from modelcheck.loader.user_modules import is_component_module
@@ -152,14 +153,32 @@ def _lower_to_fixpoint(
                 return result
 
 
+def _has_inferred_only_senders(context: LoweringContext) -> bool:
+    """Return whether the only facts so far are the types of the senders in open groups.
+
+    The claims then see the same types in this round as in the next.  After any other fact they may
+    not, and what they infer from the earlier types orders the members of unions.  That order is
+    part of the digest of a store.
+    """
+    inference = context.inference
+    has_local_facts = any(facts.types or facts.unbound for facts in inference.functions.values())
+    if has_local_facts or inference.record_fields or inference.growing_fields:
+        return False
+    senders = {
+        part.qualified_name("submitted")
+        for part in context.root.descendants()
+        if any(base.__module__ == HISTORY_MODULE for base in part.cls.__mro__)
+    }
+    return bool(inference.fields) and senders.issuperset(inference.fields)
+
+
 def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> LoadedSpec:
     loaded = context.loaded
     spec = loaded.get_spec(name)
     members, inference = collect_members(context), context.inference
-    field_types = {**inference.fields}
     init = spec_classes.lower_spec_init(members, spec, context)
     actions, domains = spec_classes.lower_actions(members, spec, context)
-    if inference.rounds == 0 and inference.unsettled and inference.fields != field_types:
+    if inference.rounds == 0 and inference.unsettled and _has_inferred_only_senders(context):
         raise SpecError(inference.unsettled)  # The round is repeated, so the claims can wait.
     claims = spec_classes.lower_claims(members, context)
     temporal, fair = spec_classes.lower_temporal_claims(members, context)

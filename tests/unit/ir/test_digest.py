@@ -17,6 +17,7 @@ from modelcheck.ir.module import Field, Module, NamedConstant
 from modelcheck.ir.stmt import Function, Return
 from modelcheck.ir.types import BOOL, INT
 from modelcheck.ir.values import Atom, MapValue, Value
+from modelcheck.runner.spec_loading import prepare_single_spec
 
 CLASSES = [
     cls
@@ -191,3 +192,38 @@ def test_the_bounds_of_a_field_affect_the_digest() -> None:
     assert module_digest(one) != module_digest(
         replace(EMPTY, fields=(Field("n", replace(INT, high=3)),))
     )
+
+
+INFERRED_LATE = """
+from modelcheck import Spec, action, init, invariant
+
+class Copies(Spec):
+    @init
+    def start(self) -> None:
+        self.made = set()
+        self.seen = set()
+
+    @action
+    def copy(self) -> None:
+        for item in self.made:
+            self.seen.add(item)
+
+    @action
+    def make(self) -> None:
+        self.made.add(0)
+
+    @invariant
+    def small(self) -> bool:
+        items = []
+        for item in sorted(self.seen):
+            items.append(item)
+        items.append(None)
+        return len(items) < 9
+"""
+
+
+def test_a_claim_about_inferred_fields_has_its_released_digest(tmp_path: Path) -> None:
+    # The rounds of inference decide whether `items` holds `None | int` or `int | None`.
+    (path := tmp_path / "copies.py").write_text(INFERRED_LATE)
+    module = prepare_single_spec(str(path), ()).loaded.module
+    assert module_digest(module).startswith("b21d1c46edb02c83")  # from e2e03c6e
