@@ -280,6 +280,20 @@ def test_claims_are_lowered_again_only_if_walks_leave_a_cover(
     assert (spy.call_count, reasons(outcome)) == (lowerings, expected)
 
 
+EXITS = """
+    def is_up(self) -> bool:
+        if self.is_down:
+            raise SystemExit(0)
+        return True
+"""
+
+
+def test_an_exit_in_code_that_only_the_covers_call_does_not_end_the_check():
+    changes = {**RECOVERY, "promises": ("no_duplication",), "is_correct": "self.is_up()"}
+    outcome = checked({**changes, "members": EXITS})
+    assert (outcome.exit_code, outcome.history_notes) == (0, ())
+
+
 def test_a_history_without_promises_gets_a_note():
     outcome = checked({"promises": ()})
     (note,) = outcome.history_notes

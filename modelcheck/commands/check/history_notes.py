@@ -16,7 +16,7 @@ from itertools import islice
 from random import Random
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.crosscheck.instance import LiveInstance, LiveModule, Undecidable
+from modelcheck.crosscheck.instance import LiveInstance, LiveModule
 from modelcheck.engines.model import StepError
 from modelcheck.engines.options import Engine, Options
 from modelcheck.engines.python.spec_model import spec_model
@@ -167,8 +167,7 @@ class _CoverSearch:
 
         Most protocols have no recovery, so waiting for one usually takes every step.
         """
-        # If the instance fails, the search decides, or else there is no note.
-        with suppress(Undecidable, Exception):
+        try:
             for live in walks:
                 if not self.histories:
                     self.histories = [self._describe(live, each) for each in self._promising(spec)]
@@ -179,6 +178,10 @@ class _CoverSearch:
                         self.depths[name] = min(depth, self.depths.get(name, depth))
                 if not self._pending(with_recoveries=awaits_recovery):
                     return
+        except STOP_EXCEPTIONS:
+            raise
+        except BaseException:  # noqa: BLE001  # `is_correct` may raise anything, even `SystemExit`
+            return  # The search decides, or else there is no note.
 
     def _describe(self, live: LiveInstance, history: HistoryField) -> HistoryField:
         """Return the history with the covers that it has in `live`; note if it may recover."""
