@@ -284,7 +284,7 @@ class CrossChecker:
         """Evaluate the claims; return whether a constraint ends the walk.  Raises: `Found`."""
         moves, verdicts, is_excluded = tuple(live.moves), self.verdicts, False
         for name, mark in live.marks().items():
-            is_needed = name in verdicts.selected or mark.role in {Role.FINAL, Role.CONSTRAINT}
+            is_needed = name in verdicts.selected or mark.role in (Role.FINAL, Role.CONSTRAINT)
             is_checked = mark.role not in _NOT_INVARIANTS
             if not is_needed or not (is_checked or name in hits or mark.role is Role.CONSTRAINT):
                 continue

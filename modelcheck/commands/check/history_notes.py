@@ -153,8 +153,9 @@ class _CoverSearch:
         is_python = states <= _TINY_STATES or spec.loaded.reasons or self.first.engine == "python"
         limit = _MAX_PYTHON_STATES if is_python else _MAX_STATES
         walks = _random_walks(context, spec)
-        early = islice(walks, _EARLY_STEPS + states // _STATES_PER_STEP)
-        self.deadline.run_with_limits(lambda: self._walk(early, spec, awaits_recovery=False))
+        is_timed = self.request.limits.seconds is not None  # The search may leave no time.
+        early = walks if is_timed else islice(walks, _EARLY_STEPS + states // _STATES_PER_STEP)
+        self.deadline.run_with_limits(lambda: self._walk(early, spec, awaits_recovery=is_timed))
         if states <= limit and (not self.histories or self._pending()):
             self._search(context, limit)
         if not self.is_exhaustive and self._pending():

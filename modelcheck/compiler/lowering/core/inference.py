@@ -126,7 +126,7 @@ def find_dict_shapes(loaded: LoadedFile) -> DictShapes:
 @lru_cache(maxsize=CACHED_MODULES)
 def _used_keys(tree: ast.Module) -> tuple[frozenset[str], frozenset[str]]:
     """Return the literal keys that a module looks up, and those that it assigns to."""
-    nodes = walk(tree)
+    nodes = [x for x in walk(tree) if isinstance(x, (ast.Subscript, ast.Call, ast.MatchMapping))]
     uses = [key for node in nodes for key in _literal_keys(node)]
     stored = frozenset(key for key, is_store in uses if is_store)
     return frozenset(key for key, _ in uses), stored.union(*map(updated_entries, nodes))
