@@ -26,6 +26,7 @@ _T = TypeVar("_T")
 
 MAX_ATTEMPTS: Final = 300
 """The number of sequences of choices that are tried in order to follow one step."""
+_MAX_CACHED_CHOICES: Final = 64
 
 
 @dataclass(frozen=True)
@@ -134,7 +135,7 @@ class LiveModule:
         return self._marks[cls]
 
     def picks(self, options: Sequence[object]) -> dict[Pick, int]:
-        """Return the index of each option.  Ranges and subsets are read only once."""
+        """Return the index of each option.  Those of recent ranges and subsets are cached."""
         if isinstance(options, LazySubsets):
             key = (*map(values.Reader().read_field, options.members),), options.sizes
         elif isinstance(options, range):
@@ -142,6 +143,8 @@ class LiveModule:
         else:
             return _index_picks(options)
         if key not in self._picks:
+            if len(self._picks) == _MAX_CACHED_CHOICES:
+                self._picks.clear()
             self._picks[key] = _index_picks(options)
         return self._picks[key]
 

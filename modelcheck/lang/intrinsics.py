@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextvars import ContextVar
-from functools import lru_cache
 from itertools import combinations
+from math import comb
 from typing import TYPE_CHECKING, Concatenate, Final, Literal, NoReturn, Protocol, TypeVar, overload
 
 from modelcheck.lang.order import in_order
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable, Iterable, Iterator
 
 _T = TypeVar("_T")
 _A = TypeVar("_A")
@@ -114,8 +114,8 @@ def subsets(
 
     Smaller subsets come first. Cost: exponential in the number of elements.
     """
-    lazy = LazySubsets(elements, size=size, min=min, max=max)
-    return [frozenset(each) for count in lazy.sizes for each in combinations(lazy.members, count)]
+    # Without `iter`, Python asks for the length, which may overflow.
+    return [*iter(LazySubsets(elements, size=size, min=min, max=max))]
 
 
 class LazySubsets(Sequence[frozenset[_T]]):
@@ -135,17 +135,36 @@ class LazySubsets(Sequence[frozenset[_T]]):
         counts = range(len(self.members) + 1)  # not `max_size`, which may be huge
         self.sizes = tuple(count for count in counts if min_size <= count <= max_size)
 
+    def __bool__(self) -> bool:
+        return bool(self.sizes)
+
     def __len__(self) -> int:
-        return len(_positions(len(self.members), self.sizes))
+        return sum(comb(len(self.members), size) for size in self.sizes)
+
+    def __iter__(self) -> Iterator[frozenset[_T]]:
+        return (frozenset(each) for size in self.sizes for each in combinations(self.members, size))
 
     def __getitem__(self, index: int) -> frozenset[_T]:  # pyrefly: ignore[bad-override]  # no slices
-        positions = _positions(len(self.members), self.sizes)[index]
-        return frozenset([self.members[position] for position in positions])
+        for size in self.sizes:
+            count = comb(len(self.members), size)
+            if 0 <= index < count:
+                return frozenset(_nth_combination(self.members, size, index))
+            index -= count
+        raise IndexError
 
 
-@lru_cache(maxsize=64)
-def _positions(count: int, sizes: tuple[int, ...]) -> list[tuple[int, ...]]:
-    return [chosen for size in sizes for chosen in combinations(range(count), size)]
+def _nth_combination(members: Sequence[_T], size: int, index: int) -> list[_T]:
+    """Return the item at `index` of `combinations(members, size)`."""
+    chosen: list[_T] = []
+    for position, member in enumerate(members):
+        if len(chosen) == size:
+            break
+        with_member = comb(len(members) - position - 1, size - len(chosen) - 1)
+        if index < with_member:
+            chosen.append(member)
+        else:
+            index -= with_member
+    return chosen
 
 
 _UNCOPIED: Final = frozenset({list, tuple, range, LazySubsets})

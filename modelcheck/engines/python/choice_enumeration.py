@@ -252,7 +252,7 @@ class ChoiceEnumerator:
         position = self._position
         self._position += 1
         if position == len(self._script):
-            ordered = list(options)
+            ordered = [*iter(options)]  # the length of lazy options may overflow
             if len(ordered) > 1:
                 ordered = sorted(dict.fromkeys(ordered), key=place_of)
             self._script.append((ordered, self._forced_index(position, ordered)))

@@ -82,7 +82,7 @@ class Options:
 
     def ordered(self, members: Iterable[PyObject], hint: TypeHint | None = None) -> Offer:
         """Return the members that `hint` admits.  Raises: `Unfreezable`."""
-        heap, objects = self._heap, list(self._heap.control.by_position(members))
+        heap, objects = self._heap, [*iter(self._heap.control.by_position(members))]
         nodes: list[PyObject] = [*map(heap.by_id.get, map(id, objects))]
         if None in nodes:
             nodes = [errors.freeze_or_refuse(heap, obj, 0, "a choice") for obj in objects]

@@ -7,9 +7,11 @@ from itertools import combinations
 import pytest
 
 from modelcheck import subsets
+from modelcheck.crosscheck.instance import LiveModule
 from modelcheck.crosscheck.values import Reader
 from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.lang import intrinsics
+from modelcheck.runner.cross_check import spec_file
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import prepare_single_spec
 
@@ -95,3 +97,20 @@ def test_lazy_subsets_are_those_of_the_list(bounds, sizes):
     assert subsets("abcdea", **bounds) == expected
     lazy = intrinsics.LazySubsets("abcdea", **bounds)
     assert ([*lazy], len(lazy)) == (expected, len(expected))
+    assert [lazy[index] for index in range(len(lazy))] == expected
+
+
+def test_one_subset_is_built_without_listing_the_others(monkeypatch):
+    monkeypatch.delattr(intrinsics, "combinations")
+    lazy = intrinsics.LazySubsets(range(40))
+    assert (len(lazy), lazy[2**40 - 2]) == (2**40, frozenset(range(1, 40)))
+
+
+def test_the_cross_check_forgets_the_options_of_old_choices(tmp_path):
+    text = SPEC.format(choice="frozenset()", statement="pass", prelude="")
+    (path := tmp_path / "spec.py").write_text(text, "utf-8")
+    module = LiveModule(spec_file(prepare_single_spec(str(path), ())))
+    first = module.picks(range(1))
+    for stop in range(2, 200):
+        module.picks(range(stop))
+    assert module.picks(range(1)) is not first
