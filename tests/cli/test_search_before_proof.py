@@ -8,9 +8,11 @@ from dataclasses import replace
 import pytest
 
 from modelcheck.cli.main import run
+from modelcheck.engines.options import Engine
 from modelcheck.proofs.first_order.induction import InductionProver
 from modelcheck.proofs.induction.k_induction import Proved
 from modelcheck.proofs.prove import command, counterexamples, fixed_size
+from modelcheck.semantics.results.verdict import Limits
 
 SPEC = """\
 from typing import Final
@@ -159,3 +161,64 @@ def test_ctrl_c_during_the_search_leaves_every_claim_inconclusive(prove, monkeyp
 
     monkeypatch.setattr(counterexamples, "search_and_cross_check", interrupt)
     assert {*prove("Count").values()} == {"inconclusive"}
+
+
+WIDE_SPEC = """\
+from typing import Final
+
+from modelcheck import *
+
+N: Final[int] = {size}
+
+
+class Node(Symmetric, size=40): ...
+
+
+class Wide(Spec):
+    count: int = N
+
+    @action
+    def pick(self{parameter}) -> None:
+        {body}
+
+    @invariant
+    def natural(self) -> bool:
+        return self.count >= 0
+"""
+
+
+@pytest.mark.parametrize(
+    ("size", "parameter", "body"),
+    [
+        (10**9, "", "self.count = oneof(range(N))"),
+        (10**9, "", "self.count = oneof(range(self.count))"),
+        (0, "", "self.count = len(oneof(subsets(Node)))"),
+        (32, "", "self.count = oneof(range(2**N))"),
+        (10**9, ", new: int", "require(0 <= new < N); self.count = new"),
+    ],
+)
+def test_a_spec_with_a_huge_choice_is_not_searched_first(prove, monkeypatch, size, parameter, body):
+    monkeypatch.delattr(counterexamples, "search_and_cross_check")
+    monkeypatch.setattr(command, "_needs_prover", lambda _: False)
+    assert prove("Wide", text=WIDE_SPEC.format(size=size, parameter=parameter, body=body)) == {}
+
+
+def test_a_huge_number_outside_the_ranges_does_not_prevent_the_search(prove, monkeypatch):
+    monkeypatch.delattr(command, "_attempt_proof")
+    text = WIDE_SPEC.format(size=10**9, parameter="", body="self.count = -oneof(range(2))")
+    assert prove("Wide", "--property", "natural", text=text) == {"natural": "violated"}
+
+
+def test_the_search_leaves_a_small_memory_limit_to_the_proof(prove, monkeypatch):
+    engines, original = [], counterexamples.search_and_cross_check
+
+    def record(spec, options, engine_options):
+        engines.append(engine_options.engine)
+        return original(spec, options, engine_options)
+
+    monkeypatch.setattr(counterexamples, "search_and_cross_check", record)
+    monkeypatch.setattr(command, "_needs_prover", lambda _: False)
+    monkeypatch.setattr(Limits, "bounds_resources", False)  # stay in this process
+    text = WIDE_SPEC.format(size=0, parameter="", body="self.count += 1")
+    prove("Wide", "--memory", "1000M", text=text)
+    assert engines == [Engine.PYTHON]

@@ -30,7 +30,12 @@ from modelcheck.proofs.prove import errors
 from modelcheck.proofs.prove.added_lemmas import InvalidLemmaError, add_lemmas
 from modelcheck.proofs.prove.all_sizes import prove_for_all_sizes
 from modelcheck.proofs.prove.attempt import TIME_SHARE_DIVISOR, Attempt, ProofTask
-from modelcheck.proofs.prove.counterexamples import assumptions_hold, find_counterexamples
+from modelcheck.proofs.prove.counterexamples import (
+    PYTHON_SEARCH_STATES,
+    assumptions_hold,
+    find_counterexamples,
+    may_have_huge_choice,
+)
 from modelcheck.proofs.prove.cross_check import cross_check_result
 from modelcheck.proofs.prove.failed_inference import explain_failure
 from modelcheck.proofs.prove.fixed_size import prove_at_fixed_size
@@ -57,6 +62,8 @@ from modelcheck.semantics.results.verdict import Reason, Result
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 _BRIEF_SEARCH_STATES: Final = 20_000
+_MIN_NATIVE_SEARCH_BYTES: Final = 1 << 30
+"""Under a lower memory limit, LLVM and a native search could use up what the proof needs."""
 
 
 def prove_all(
@@ -159,22 +166,24 @@ def _search_first(task: ProofTask) -> ProofTask:
 
     Raises: `CancelledError` after Ctrl-C.
     """
-    if not assumptions_hold(task.spec):
+    if not assumptions_hold(task.spec) or may_have_huge_choice(task.spec.loaded.module):
         return task
     names = [*dict.fromkeys((*task.lemma_names, *task.selected_names))]
     # Lemmas and inference need a search of full length anyway, which this one then replaces.
-    is_full = task.request.find or bool(task.lemma_names)
+    max_states = None if task.request.find or task.lemma_names else _BRIEF_SEARCH_STATES
+    max_bytes = task.request.limits.memory_bytes
+    if max_bytes is not None and max_bytes < _MIN_NATIVE_SEARCH_BYTES:
+        max_states = PYTHON_SEARCH_STATES
     deadline = task.proof_deadline
     if deadline.expires_at is not None:
         deadline = time_share(deadline, 1 / TIME_SHARE_DIVISOR)
     try:
-        max_states = None if is_full else _BRIEF_SEARCH_STATES
         search = find_counterexamples(task.spec, names, deadline, max_states)
     except (ConfigError, SpecError):  # a spec that cannot be searched may still have a proof
         return task
     except KeyboardInterrupt:
         raise CancelledError(Reason.INTERRUPTED) from None
-    is_final = search.is_complete or (is_full and not deadline.has_expired)
+    is_final = search.is_complete or (max_states is None and not deadline.has_expired)
     return replace(task, first_search=search, searched_names=frozenset(names if is_final else ()))
 
 

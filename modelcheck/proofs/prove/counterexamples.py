@@ -9,6 +9,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
+from modelcheck.compiler.checks.call_graph import CallGraph
 from modelcheck.engines.model import StepError, Transition
 from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.engines.python.choice_enumeration import InternedState, use_context
@@ -17,7 +18,13 @@ from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.spec_model import spec_model
 from modelcheck.engines.python.transition_system import TransitionSystem, successors
 from modelcheck.engines.replay import RejectedStep, final_hits, replay_trace
+from modelcheck.ir.expr import Constant, Expr, Literal, Range, Subsets
+from modelcheck.ir.module import Module
+from modelcheck.ir.traversal import free_variables
+from modelcheck.ir.type_relations import nested_types
+from modelcheck.ir.types import SortType
 from modelcheck.limits import Deadline
+from modelcheck.passes.temporal_analysis import reads_state
 from modelcheck.proofs.induction.k_induction import EVALUATION
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.iteration_limits import (
@@ -26,13 +33,22 @@ from modelcheck.runner.iteration_limits import (
 )
 from modelcheck.runner.spec_loading import PreparedSpec, reload_spec
 from modelcheck.runner.speculation import refusing_omitted_handlers
-from modelcheck.semantics.interpreter.environment import Misspeculation
+from modelcheck.semantics.interpreter.environment import (
+    ActionDisabled,
+    Env,
+    EvaluationError,
+    Misspeculation,
+)
+from modelcheck.semantics.interpreter.evaluation import evaluate
 from modelcheck.semantics.results.verdict import Limits, PropertyResult, Reason, Violated
 from modelcheck.semantics.trace import State, Trace
 from modelcheck.source.diagnostic import ConfigError, InternalError, SpecError
 from modelcheck.source.frozen import frozen
 
 SEARCH_TIMEOUT_S: Final = 5.0
+PYTHON_SEARCH_STATES: Final = 300
+"""A search of no more states compiles nothing."""
+_MAX_OPTIONS: Final = 100_000
 
 
 def instantiate_spec(spec: PreparedSpec, values: Mapping[str, int]) -> PreparedSpec:
@@ -139,7 +155,7 @@ def _append_failing_step(spec: PreparedSpec, trace: Trace) -> Trace:
 
 
 _SEARCH_STAGES: Final = (
-    (EngineOptions(Engine.PYTHON, cross_check=0), 300, 0.5),
+    (EngineOptions(Engine.PYTHON, cross_check=0), PYTHON_SEARCH_STATES, 0.5),
     (EngineOptions(cross_check=0), 200_000, SEARCH_TIMEOUT_S),
 )
 """Engine, state limit and timeout of each stage.  The first avoids compile time.
@@ -183,9 +199,36 @@ def find_counterexamples(
             raise KeyboardInterrupt
         violations |= {claim.name: claim for claim, _ in result.violations if claim.name in pending}
         pending = [name for name in pending if name not in violations]
-        if result.complete or not pending:
+        if result.complete or not pending or limits.states == max_states:
             return CounterexampleSearch(violations, result.complete)
     return CounterexampleSearch(violations, is_complete=False)
+
+
+def may_have_huge_choice(module: Module) -> bool:
+    """Return whether a step seems to have so many options that no search should be risked.
+
+    An engine lists all options of a choice before it looks at the clock.  A range that depends on
+    the state counts as huge if any number in the spec is.
+    """
+    graph = CallGraph()
+    nodes = [node for function in graph.all_functions(module) for node in graph.nodes(function)]
+    subsets = (node for node in nodes if isinstance(node, Subsets))
+    members = (part for each in subsets for part in nested_types(each.type))
+    if any(isinstance(member, SortType) and 2**member.size > _MAX_OPTIONS for member in members):
+        return True
+    ranges = (node for node in nodes if isinstance(node, Range))
+    bounds = [bound for each in ranges for bound in (each.start, each.stop)]
+    numbers = [bound for bound in bounds if not (reads_state(bound) or any(free_variables(bound)))]
+    if len(numbers) < len(bounds):
+        numbers += (node for node in nodes if isinstance(node, Literal | Constant))
+    return any(map(_is_huge, numbers))
+
+
+def _is_huge(constant: Expr) -> bool:
+    with suppress(EvaluationError, ActionDisabled, Misspeculation):
+        value = evaluate(constant, Env({}, {}))
+        return isinstance(value, int) and abs(value) > _MAX_OPTIONS
+    return False
 
 
 def bounded_bfs(
