@@ -47,11 +47,6 @@ _VOCABULARY: Final = (
 )
 """The methods for lemmas.  An older subclass may have a claim of the same name."""
 
-_ADDED_LATER: Final = frozenset(
-    (*_EXTENDED_ONLY, *_CLASSIFY_ONLY, *_ON_REQUEST, *_VOCABULARY, "global_order")
-)
-"""A subclass may be older than these."""
-
 
 def missing_is_quiet() -> bool:
     """Fail: the default of `is_quiet`, since a constant would make its guarantees meaningless."""
@@ -91,7 +86,8 @@ class History(Component):
 
     def is_added_by_subclass(self, name: str, base: type) -> bool:
         """Return whether a subclass of `base` adds the claim, which then needs no promise."""
-        if name in _ADDED_LATER:
+        # A subclass may be older than these.
+        if name in {*_EXTENDED_ONLY, *_CLASSIFY_ONLY, *_ON_REQUEST, *_VOCABULARY, "global_order"}:
             return getattr(type(self), name, None) != getattr(base, name, None)
         return not hasattr(base, name)
 
