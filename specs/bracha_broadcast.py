@@ -183,7 +183,7 @@ class BrachaBroadcast(Spec):
         )
         return not echo_is_due and not ready_is_due and not delivery_is_due
 
-    # As promises, these two would be checked without symmetry reduction: too slow for N = 10.
+    # The history has a promise for each of these two, which says the same of its events.
 
     @temporal
     def totality(self, p: Process, q: Process) -> Formula:

@@ -152,7 +152,7 @@ class Isis(Spec):
         """No message is in flight, so a state without successors is not a deadlock."""
         return not self.network
 
-    # The promise `validity` says the same, but is checked without symmetry reduction.
+    # The promise `validity` says the same, in terms of the history.
     @temporal
     def delivery(self, r: Receiver, m: Message) -> Formula:
         """Every multicast message is eventually delivered by every receiver."""
