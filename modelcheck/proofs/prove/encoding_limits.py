@@ -66,6 +66,9 @@ from modelcheck.source.span import Span
 
 _MAX_K: Final = 3
 _MAX_SEARCHED_STATES: Final = 200_000
+_BRIEF_SEARCH_STATES: Final = 20_000
+_BRIEF_SEARCH_S: Final = 20.0
+_BRIEF_SEARCH_TIME_FRACTION: Final = 0.25
 _MAX_INTERPRETED_STATES: Final = 10_000
 
 
@@ -146,12 +149,28 @@ class EncodingLimits:
         if not loops or sorts_among(self.spec.loaded.module, self.for_all):
             return None
         try:
-            if self._searches_hide_nothing(loops) or self._explores_without_error():
+            if self._brief_search_suffices() or self._searches_hide_nothing(loops):
+                return None
+            if self._explores_without_error():
                 return None
             self.deadline.check_cancelled()
         except CancelledError as error:
             return Unknown(error.reason, describe_searches(loops))
         return Unknown(Reason.UNKNOWN, describe_searches(loops))
+
+    def _brief_search_suffices(self) -> bool:
+        """Return whether a spec with lemmas has a small model in which nothing raises.
+
+        The induction would prove all the lemmas again, which takes far longer than this search.
+        """
+        if self.for_all or not any(claim.lemma for claim in self.spec.loaded.module.claims):
+            return False
+        seconds = min(_BRIEF_SEARCH_S, self.deadline.remaining_s * _BRIEF_SEARCH_TIME_FRACTION)
+        with suppress(ConfigError, SpecError):  # the induction may succeed where a search cannot
+            return self._explores_without_error(
+                Limits(states=_BRIEF_SEARCH_STATES, seconds=seconds)
+            )
+        return False
 
     def _searches_hide_nothing(self, loops: frozenset[Span]) -> bool:
         """Prove `evaluation` with the searches run to their end, given that it holds without."""
@@ -175,7 +194,7 @@ class EncodingLimits:
         )
         return isinstance(_prove_side_goal(context, k_induction.no_error_goal(system)), Proved)
 
-    def _explores_without_error(self) -> bool:
+    def _explores_without_error(self, limits: Limits | None = None) -> bool:
         """Return whether an exhaustive search of the only model shows that nothing raises."""
         if self.for_all and not counterexamples.assumptions_hold(self.spec):
             return False
@@ -184,7 +203,7 @@ class EncodingLimits:
         # A claim is evaluated only if it is selected.
         claims = self.spec.loaded.module.claims
         names = {x.name for x in claims if x.kind.is_safety or x.kind is ClaimKind.COVER}
-        limits = Limits(states=_MAX_SEARCHED_STATES, seconds=seconds)
+        limits = limits or Limits(states=_MAX_SEARCHED_STATES, seconds=seconds)
         options = Options(limits, keep_going=True, properties=frozenset({EVALUATION, *names}))
         result = search_and_cross_check(self.spec, options, EngineOptions(cross_check=0))
         if result.stopped is Reason.INTERRUPTED:
