@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from pathlib import Path
 
 import pytest
@@ -12,13 +13,14 @@ from support.oracles.cvc5_solver import parse_with_cvc5, solve_with_cvc5
 from modelcheck.limits import Deadline
 from modelcheck.manifests.discovery import discover
 from modelcheck.manifests.parser import DEFAULT_MODEL, get_model, read_manifest
+from modelcheck.proofs.induction import certificate_obligations
 from modelcheck.proofs.prove.certificates import serialize_certificate
 from modelcheck.proofs.prove.command import prove_all
 from modelcheck.proofs.prove.recheck import recheck_certificate
 from modelcheck.proofs.prove.request import ProveRequest
-from modelcheck.proofs.smt.smtlib import check_script
+from modelcheck.proofs.smt.smtlib import check_script, to_smtlib
 from modelcheck.proofs.smt.solver import Sat, Unsat
-from modelcheck.proofs.smt.terms import z3
+from modelcheck.proofs.smt.terms import Formula, Term, as_term, z3
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.proof import InductionProof
 
@@ -64,6 +66,26 @@ DECLARED = [
 ]
 
 
+@pytest.fixture
+def _scripts_printed_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Reuse a script when the recheck has encoded the very same terms; z3 prints 1 MB a second.
+
+    z3 gives equal terms one id, for as long as they are alive.  Any other term is printed afresh.
+    """
+    scripts: dict[object, tuple[str, list[Term]]] = {}
+
+    def print_once(formulas: Iterable[Formula], comment: str) -> str:
+        formulas = [*formulas]
+        terms = [*map(as_term, formulas)]
+        key = (comment, *(term.get_id() for term in terms))
+        if key not in scripts:
+            scripts[key] = to_smtlib(formulas, comment), terms
+        return scripts[key][0]
+
+    monkeypatch.setattr(certificate_obligations, "to_smtlib", print_once)
+
+
+@pytest.mark.usefixtures("_scripts_printed_once")
 @pytest.mark.parametrize("path", DECLARED, ids=[path.stem for path in DECLARED])
 def test_cvc5_contradicts_no_proof_that_a_manifest_declares(path: Path, tmp_path: Path) -> None:
     expected = get_model(read_manifest(path), DEFAULT_MODEL).expected
