@@ -9,10 +9,9 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from contextlib import AbstractContextManager, nullcontext
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
 
-from modelcheck.logs.events import matches
+from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Iterator
@@ -26,7 +25,7 @@ ModelState: TypeAlias = Any
 """A state in the model's own representation: any hashable value but `None` or a `StepError`."""
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class StepError:
     """The outcome of a step that raised or left a bound; only the latter has a `state`."""
 
@@ -168,6 +167,8 @@ class Model(ABC):
         self, action: int, arguments: tuple[object, ...], state: ModelState, /
     ) -> Iterator[Transition]:
         """Yield the transitions of one action whose arguments match these, which may have `ANY`."""
+        from modelcheck.logs.events import matches  # only logs need it
+
         steps = self.action_successors(action, state)
         return (step for step in steps if all(map(matches, arguments, step.arguments)))
 

@@ -8,7 +8,7 @@ import os
 import sys
 import traceback
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from enum import Enum
 from functools import cached_property
 from pathlib import Path
@@ -38,10 +38,11 @@ from modelcheck.loader.parameter_overrides import (
 )
 from modelcheck.loader.syntax import language_imports, parameters, parser
 from modelcheck.loader.syntax.canonical_iteration import CANONICAL_ITERATION, Instrumentation
-from modelcheck.loader.syntax.parsed_module import cached_ast, cached_code, with_processes_expanded
-from modelcheck.loader.user_modules import PACKAGE_FOLDER, is_component_file, is_component_module
+from modelcheck.loader.syntax.parsed_module import cached_ast, cached_code, parse_expanded
+from modelcheck.loader.user_modules import component_path, is_component_module
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.exit_codes import ExitCode
+from modelcheck.source.frozen import frozen
 from modelcheck.source.render import render_diagnostics
 from modelcheck.source.span import NO_SPAN, HasLocation, SourceFile, Span, char_column, file_span
 
@@ -53,7 +54,7 @@ _MAX_MESSAGE_LENGTH = 200
 """For each value of the parameter, the constant of `HISTORY_MODULE` that it makes true."""
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class UserModule:
     """An executed user module; `name` is the `__module__` of its classes and functions."""
 
@@ -75,7 +76,7 @@ class UserModule:
         return self.source.span(node)
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class ExecutedModule:
     """The globals of an executed file, and the user modules that it imported.
 
@@ -103,7 +104,7 @@ class ExecutedModule:
             return None
 
 
-@dataclass(frozen=True)
+@frozen
 class ModuleRunner:
     """Executes a spec file; `path` is the real path, for debuggers and tracebacks.
 
@@ -175,14 +176,12 @@ class ModuleRunner:
         )
 
     def _compile(self, values: Mapping[str, parameters.LiteralValue] | None) -> CodeType:
-        if values is None and self.instrumentation is CANONICAL_ITERATION:
-            return cached_code(self.source, str(self.path))
-        tree = parser.parse(self.source)
-        if self.instrumentation.expands:
-            tree = with_processes_expanded(tree, self.source)
-        if values is not None:
-            tree = parameters.substitute_parameters(tree, self.source, values)
-        return parser.compile_tree(self.instrumentation.rewrite(tree), str(self.path), self.source)
+        rewrite, expands = self.instrumentation.rewrite, self.instrumentation.expands
+        if values is None:
+            return cached_code(self.source, str(self.path), rewrite, expands=expands)
+        tree = parse_expanded(self.source) if expands else parser.parse(self.source)
+        tree = parameters.substitute_parameters(tree, self.source, values)
+        return parser.compile_tree(rewrite(tree), str(self.path), self.source)
 
     def _to_load_error(self, error: BaseException, limit_s: float) -> SpecError | ConfigError:
         diagnostics = self._diagnose_declarations(error) or diagnose_exception(
@@ -239,8 +238,7 @@ class ModuleRunner:
             return self.source
         if not isinstance(filename, str) or not filename.endswith(".py"):
             return None
-        if is_component_file(Path(filename)):
-            shown = Path(filename).relative_to(PACKAGE_FOLDER.parent)
+        if (shown := component_path(Path(filename))) is not None:
             return parser.read_source(Path(filename), shown.as_posix())
         if not Path(filename).is_relative_to(self.path.parent) or "site-packages" in filename:
             return None

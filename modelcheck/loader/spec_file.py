@@ -6,7 +6,7 @@ import ast
 import hashlib
 import sys
 from collections.abc import Callable, Collection, Iterable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from enum import Enum
 from functools import cache, cached_property
 from pathlib import Path
@@ -33,6 +33,7 @@ from modelcheck.loader.syntax.parser import read_source
 from modelcheck.loader.syntax.traversal import module_classes
 from modelcheck.loader.user_modules import is_component_module
 from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import did_you_mean, quote_names
 from modelcheck.source.span import SourceFile, Span, file_span
 
@@ -111,7 +112,7 @@ def _is_abstract_method(node: ast.stmt) -> TypeGuard[ast.FunctionDef]:
             return False
 
 
-@dataclass(frozen=True, eq=False)
+@frozen(eq=False)
 class LoadedFile:
     """A spec file, executed with its parameters.
 
@@ -251,14 +252,13 @@ def load_spec_file(
             values if parameters else None, limit_s
         )
     namespace, imported = executed.namespace, executed.imported
-    if diagnostics := [
-        error for module in imported.values() for error in declaration_errors(module.source)
-    ]:
+    users = [module for module in imported.values() if not is_component_module(module.name)]
+    if diagnostics := [error for module in users for error in declaration_errors(module.source)]:
         raise SpecError(*diagnostics)
     own = _module_with_tree(runner.name, source, namespace, tree)
     if diagnostics := [
         error
-        for module in (own, *imported.values())
+        for module in (own, *users)
         if checks_definitions
         for error in check_unreachable_definitions(module)
     ]:

@@ -7,16 +7,17 @@ therefore holds everything that a method may have changed.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import field
 from operator import attrgetter
 
 from modelcheck.engines.python.codec import Codec
-from modelcheck.engines.python.value_conversion import format_object, to_declared_value
+from modelcheck.engines.python.value_conversion import format_object, value_converter
 from modelcheck.engines.python.value_interning import Frozen
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import Value
 from modelcheck.lang.components import Component, Wiring
 from modelcheck.runtime.structure import PyObject
+from modelcheck.source.frozen import frozen
 
 _MAX_REPR_WIDTH = 100
 """The longest `repr` that stays on one line."""
@@ -38,6 +39,7 @@ class InternTable:
         self.ids: dict[Frozen, int] = {}
         self.values: list[Frozen] = []
         self._decoded: dict[int, Value] = {}
+        self._to_value = value_converter(type_)
 
     def intern(self, obj: PyObject) -> int:
         """Freeze an object and return the id of its value.
@@ -54,12 +56,11 @@ class InternTable:
 
     def value(self, value_id: int) -> Value:
         if value_id not in self._decoded:
-            thawed = self.codec.thaw(self.values[value_id])
-            self._decoded[value_id] = to_declared_value(thawed, self.type)
+            self._decoded[value_id] = self._to_value(self.codec.thaw(self.values[value_id]))
         return self._decoded[value_id]
 
 
-@dataclass(frozen=True)
+@frozen
 class ObjectLayout:
     """The fields of a spec or component, with their indexes in a state, and its components."""
 

@@ -5,11 +5,12 @@ from __future__ import annotations
 import ctypes
 import mmap
 import sys
-from dataclasses import dataclass
+from contextlib import suppress
 from typing import Final
 
 from modelcheck.host.resources import available_bytes, resident_bytes, total_bytes
 from modelcheck.limits import RESERVED_BYTES
+from modelcheck.source.frozen import frozen
 
 _PAGE: Final = mmap.PAGESIZE
 _MAP_NORESERVE: Final = 0x4000 if sys.platform == "linux" else 0
@@ -43,7 +44,8 @@ class Region:
         except OSError as error:
             raise MemoryError from error
         if self.size >= _HUGE_PAGE and hasattr(mmap, "MADV_HUGEPAGE"):
-            self._bytes.madvise(mmap.MADV_HUGEPAGE)
+            with suppress(OSError):  # Only a hint: the kernel may have no huge pages.
+                self._bytes.madvise(mmap.MADV_HUGEPAGE)
         self.address = ctypes.addressof(ctypes.c_char.from_buffer(self._bytes))
 
     def read(self, start: int, size: int) -> bytes:
@@ -62,7 +64,7 @@ def round_up_to_pages(size: int) -> int:
     return -(-max(size, 1) // _PAGE) * _PAGE
 
 
-@dataclass(frozen=True, slots=True)
+@frozen(slots=True)
 class MemoryBudget:
     """The memory that a search may allocate, beyond what the process already uses."""
 
