@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from support.spec_library import BOUNDED_SPECS, load_cached_file, main_spec_name, variant_names
 
-from modelcheck.engines.options import DEFAULT_ENGINE_OPTIONS
+from modelcheck.engines.options import EngineOptions
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.proofs.bmc.command import run_bmc
 from modelcheck.runner.drivers.python import Options
@@ -98,7 +98,9 @@ def test_bmc_and_explicit_search_find_traces_of_equal_length(path: Path, name: s
     spec = prepare_small_spec(path, name)
     limits = Limits(depth=DEPTHS.get(path.stem, DEPTH))
     bounded = run_bmc(spec, Options(limits, keep_going=True))
-    explored = search_and_cross_check(spec, Options(keep_going=True), DEFAULT_ENGINE_OPTIONS)
+    # The gate cross-checks the search of each default model.
+    engine = EngineOptions(cross_check=None if path.stem in SMALL else 0)
+    explored = search_and_cross_check(spec, Options(keep_going=True), engine)
     depth = bounded.statistics.depth
     assert trace_lengths(bounded, depth) == trace_lengths(explored, depth)
     if bounded.complete:
