@@ -16,7 +16,7 @@ from itertools import islice
 from random import Random
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.crosscheck.instance import LiveInstance, LiveModule, Undecidable
+from modelcheck.crosscheck.instance import LiveInstance, LiveModule
 from modelcheck.engines.model import StepError
 from modelcheck.engines.options import Engine, Options
 from modelcheck.engines.python.spec_model import spec_model
@@ -153,8 +153,9 @@ class _CoverSearch:
         is_python = states <= _TINY_STATES or spec.loaded.reasons or self.first.engine == "python"
         limit = _MAX_PYTHON_STATES if is_python else _MAX_STATES
         walks = _random_walks(context, spec)
-        early = islice(walks, _EARLY_STEPS + states // _STATES_PER_STEP)
-        self.deadline.run_with_limits(lambda: self._walk(early, spec, awaits_recovery=False))
+        is_timed = self.request.limits.seconds is not None  # The search may leave no time.
+        early = walks if is_timed else islice(walks, _EARLY_STEPS + states // _STATES_PER_STEP)
+        self.deadline.run_with_limits(lambda: self._walk(early, spec, awaits_recovery=is_timed))
         if states <= limit and (not self.histories or self._pending()):
             self._search(context, limit)
         if not self.is_exhaustive and self._pending():
@@ -167,8 +168,7 @@ class _CoverSearch:
 
         Most protocols have no recovery, so waiting for one usually takes every step.
         """
-        # If the instance fails, the search decides, or else there is no note.
-        with suppress(Undecidable, Exception):
+        try:
             for live in walks:
                 if not self.histories:
                     self.histories = [self._describe(live, each) for each in self._promising(spec)]
@@ -179,6 +179,10 @@ class _CoverSearch:
                         self.depths[name] = min(depth, self.depths.get(name, depth))
                 if not self._pending(with_recoveries=awaits_recovery):
                     return
+        except STOP_EXCEPTIONS:
+            raise
+        except BaseException:  # noqa: BLE001  # `is_correct` may raise anything, even `SystemExit`
+            return  # The search decides, or else there is no note.
 
     def _describe(self, live: LiveInstance, history: HistoryField) -> HistoryField:
         """Return the history with the covers that it has in `live`; note if it may recover."""
