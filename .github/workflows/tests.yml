@@ -40,7 +40,7 @@ jobs:
           python-version: "3.11"
       - run: tests/lowest > lowest.txt
       - run: python -m pip install --constraint lowest.txt .[tests]
-      - run: python -m pytest -n auto --dist loadgroup
+      - run: python -m pytest -n auto --dist loadgroup -k "not test_the_library_passes_the_gate"
       - run: mc gate specs --fresh
 
   windows:
@@ -55,5 +55,5 @@ jobs:
         with:
           python-version: ${{ matrix.python }}
       - run: python -m pip install --constraint tests/versions.txt .[tests]
-      - run: python -m pytest -n auto --dist loadgroup
+      - run: python -m pytest -n auto --dist loadgroup -k "not test_the_library_passes_the_gate"
       - run: mc gate specs --fresh

@@ -1,4 +1,7 @@
-"""z3 and cvc5 agree on every obligation in the certificates of real protocols."""
+"""z3 and cvc5 agree on every obligation in the certificates of real protocols.
+
+Each library spec is proved once. Its certificate goes to cvc5, to a recheck and then to the gate.
+"""
 
 from __future__ import annotations
 
@@ -7,6 +10,7 @@ from pathlib import Path
 
 import pytest
 from support.certificates import all_obligations, build_test_certificate
+from support.certified_gate import Certified, run_certified_gate
 from support.fuzzing import example_count
 from support.oracles.cvc5_solver import parse_with_cvc5, solve_with_cvc5
 
@@ -66,6 +70,12 @@ DECLARED = [
 ]
 
 
+@pytest.fixture(scope="module")
+def certified() -> list[Certified]:
+    """Return the list of the library's proofs that have passed both solvers in this process."""
+    return []
+
+
 @pytest.fixture
 def _scripts_printed_once(monkeypatch: pytest.MonkeyPatch) -> None:
     """Reuse a script when the recheck has encoded the very same terms; z3 prints 1 MB a second.
@@ -87,7 +97,9 @@ def _scripts_printed_once(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.usefixtures("_scripts_printed_once")
 @pytest.mark.parametrize("path", DECLARED, ids=[path.stem for path in DECLARED])
-def test_cvc5_contradicts_no_proof_that_a_manifest_declares(path: Path, tmp_path: Path) -> None:
+def test_cvc5_contradicts_no_proof_that_a_manifest_declares(
+    path: Path, tmp_path: Path, certified: list[Certified]
+) -> None:
     expected = get_model(read_manifest(path), DEFAULT_MODEL).expected
     request = ProveRequest(str(path), for_all=expected.for_all, k=1, wants_certificate=True)
     (outcome,) = prove_all(request)
@@ -106,7 +118,23 @@ def test_cvc5_contradicts_no_proof_that_a_manifest_declares(path: Path, tmp_path
     assert not all(answer.startswith(UNKNOWN) for answer in answers)
     saved = tmp_path / "proof.json"
     saved.write_text(serialize_certificate(certificate), encoding="utf-8")
-    assert recheck_certificate(saved, str(path), None).answered == len(obligations)
+    rechecked = recheck_certificate(saved, str(path), None)
+    assert rechecked.answered == len(obligations)
+    certified.append(
+        Certified(
+            certificate.spec_hash,
+            outcome.module.name,
+            certificate.unknowns,
+            certificate.claims,
+            rechecked.unchecked_axioms,
+        )
+    )
+
+
+def test_the_library_passes_the_gate(certified: list[Certified], tmp_path: Path) -> None:
+    # It follows the test above, and proves whatever that has not certified.
+    done = run_certified_gate(SPECS, certified, tmp_path)
+    assert done.returncode == 0, done.stdout + done.stderr
 
 
 EVALUATION = [InductionProof(("evaluation",), 1)]
