@@ -399,6 +399,21 @@ def test_an_exhaustive_search_stands_in_for_the_proof_about_a_search(mc, shares)
     assert mc("prove", path)[0] == 0
 
 
+AS_LEMMA = "@invariant", "@invariant(lemma=True)"
+
+
+def test_a_small_spec_with_lemmas_needs_no_proof_about_a_search(mc, shares, monkeypatch):
+    monkeypatch.delattr(EncodingLimits, "_searches_hide_nothing")
+    path = shares("any", AS_LEMMA, ("1_000_000", "2"), ("self.ticks == N", "self.ticks == -9"))
+    assert mc("prove", path)[0] == 0
+
+
+@pytest.mark.thorough
+def test_a_hidden_error_is_not_overlooked_in_a_spec_with_lemmas(mc, shares):
+    assert mc("prove", shares("any", AS_LEMMA, ("1_000_000", "2"))) == (150, ["MC409"])
+    assert mc("prove", shares("any", AS_LEMMA))[1]["evaluation"] == "inconclusive"
+
+
 @pytest.mark.thorough
 def test_neither_the_gate_nor_a_recheck_overlooks_a_hidden_error(shares, tmp_path, monkeypatch):
     path, certificate = str(shares("any")), str(tmp_path / "proof.json")
