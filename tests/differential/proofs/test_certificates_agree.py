@@ -1,24 +1,30 @@
-"""z3 and cvc5 agree on every obligation in the certificates of real protocols."""
+"""z3 and cvc5 agree on every obligation in the certificates of real protocols.
+
+Each library spec is proved once. Its certificate goes to cvc5, to a recheck and then to the gate.
+"""
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from pathlib import Path
 
 import pytest
 from support.certificates import all_obligations, build_test_certificate
+from support.certified_gate import Certified, run_certified_gate
 from support.fuzzing import example_count
 from support.oracles.cvc5_solver import parse_with_cvc5, solve_with_cvc5
 
 from modelcheck.limits import Deadline
 from modelcheck.manifests.discovery import discover
 from modelcheck.manifests.parser import DEFAULT_MODEL, get_model, read_manifest
+from modelcheck.proofs.induction import certificate_obligations
 from modelcheck.proofs.prove.certificates import serialize_certificate
 from modelcheck.proofs.prove.command import prove_all
 from modelcheck.proofs.prove.recheck import recheck_certificate
 from modelcheck.proofs.prove.request import ProveRequest
-from modelcheck.proofs.smt.smtlib import check_script
+from modelcheck.proofs.smt.smtlib import check_script, to_smtlib
 from modelcheck.proofs.smt.solver import Sat, Unsat
-from modelcheck.proofs.smt.terms import z3
+from modelcheck.proofs.smt.terms import Formula, Term, as_term, z3
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.proof import InductionProof
 
@@ -64,8 +70,36 @@ DECLARED = [
 ]
 
 
+@pytest.fixture(scope="module")
+def certified() -> list[Certified]:
+    """Return the list of the library's proofs that have passed both solvers in this process."""
+    return []
+
+
+@pytest.fixture
+def _scripts_printed_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Reuse a script when the recheck has encoded the very same terms; z3 prints 1 MB a second.
+
+    z3 gives equal terms one id, for as long as they are alive.  Any other term is printed afresh.
+    """
+    scripts: dict[object, tuple[str, list[Term]]] = {}
+
+    def print_once(formulas: Iterable[Formula], comment: str) -> str:
+        formulas = [*formulas]
+        terms = [*map(as_term, formulas)]
+        key = (comment, *(term.get_id() for term in terms))
+        if key not in scripts:
+            scripts[key] = to_smtlib(formulas, comment), terms
+        return scripts[key][0]
+
+    monkeypatch.setattr(certificate_obligations, "to_smtlib", print_once)
+
+
+@pytest.mark.usefixtures("_scripts_printed_once")
 @pytest.mark.parametrize("path", DECLARED, ids=[path.stem for path in DECLARED])
-def test_cvc5_contradicts_no_proof_that_a_manifest_declares(path: Path, tmp_path: Path) -> None:
+def test_cvc5_contradicts_no_proof_that_a_manifest_declares(
+    path: Path, tmp_path: Path, certified: list[Certified]
+) -> None:
     expected = get_model(read_manifest(path), DEFAULT_MODEL).expected
     request = ProveRequest(str(path), for_all=expected.for_all, k=1, wants_certificate=True)
     (outcome,) = prove_all(request)
@@ -84,7 +118,23 @@ def test_cvc5_contradicts_no_proof_that_a_manifest_declares(path: Path, tmp_path
     assert not all(answer.startswith(UNKNOWN) for answer in answers)
     saved = tmp_path / "proof.json"
     saved.write_text(serialize_certificate(certificate), encoding="utf-8")
-    assert recheck_certificate(saved, str(path), None).answered == len(obligations)
+    rechecked = recheck_certificate(saved, str(path), None)
+    assert rechecked.answered == len(obligations)
+    certified.append(
+        Certified(
+            certificate.spec_hash,
+            outcome.module.name,
+            certificate.unknowns,
+            certificate.claims,
+            rechecked.unchecked_axioms,
+        )
+    )
+
+
+def test_the_library_passes_the_gate(certified: list[Certified], tmp_path: Path) -> None:
+    # It follows the test above, and proves whatever that has not certified.
+    done = run_certified_gate(SPECS, certified, tmp_path)
+    assert done.returncode == 0, done.stdout + done.stderr
 
 
 EVALUATION = [InductionProof(("evaluation",), 1)]
