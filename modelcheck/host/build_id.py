@@ -58,8 +58,15 @@ def store_for_build(target: Cache, key: str, entry: bytes) -> None:
 
     A module that was imported after the change is of another build, and the old files may return.
     """
-    if target.folder is not None and _stamps(PACKAGE_FOLDER) == _first_stamps(PACKAGE_FOLDER):
+    imported = frozenset(name for name in [*sys.modules] if name.startswith("modelcheck."))
+    if target.folder is not None and _are_of_first_build(imported):
         target.store(key, entry)
+
+
+@cache
+def _are_of_first_build(_modules: frozenset[str]) -> bool:
+    """Scan the package, which is slow, but is needed again only after another import."""
+    return _stamps(PACKAGE_FOLDER) == _first_stamps(PACKAGE_FOLDER)
 
 
 @cache

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shutil
+import sys
 from pathlib import Path
 from unittest.mock import patch
 
@@ -66,6 +67,7 @@ def test_a_package_that_changes_under_a_process_passes_for_no_build(
     with patch.object(build_id, "_first_stamps", lambda _: first):
         build_id.store_for_build(cache, "before", b"code")
         (package / "inner" / "a.py").write_text("A = 22")
+        monkeypatch.setitem(sys.modules, "modelcheck.inner.a", build_id)  # as its import would
         build_id.store_for_build(cache, "after", b"code")
         mixed = digest(package)
     assert (cache.load("before"), cache.load("after")) == (b"code", None)
