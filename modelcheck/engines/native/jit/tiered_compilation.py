@@ -7,6 +7,7 @@ import functools
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 from typing import Final, NamedTuple, TypeAlias
 
 from modelcheck.engines.native.abi.claim_bits import ClaimBits, assign_claim_bits
@@ -21,7 +22,7 @@ from modelcheck.engines.native.jit.compiler import Future, Kernel, Tier, compile
 from modelcheck.engines.native.llvm.binding import binding, compiler_version
 from modelcheck.engines.options import OptLevel
 from modelcheck.engines.symmetry_group import SymmetryGroup
-from modelcheck.host.build_id import build_id, store_for_build
+from modelcheck.host.build_id import build_id, package_digest, store_for_build
 from modelcheck.host.cache import Cache, cache_key
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.digest import module_digest
@@ -241,9 +242,9 @@ class IRModule(NamedTuple):
 class _CachingCompiler:
     """Compiles IR modules through the cache.
 
-    Object code is keyed by its IR text, which several specs may share; a second entry maps a
-    module's identity to that key. `toolchain` is part of every key. `opt_level`, if given,
-    is the level of the first tier.
+    Object code is keyed by its IR text, which several specs and builds may share; a second entry
+    maps a module's identity in this build to that key. `toolchain` is part of every key.
+    `opt_level`, if given, is the level of the first tier.
     """
 
     cache: Cache
@@ -294,12 +295,12 @@ class _CachingCompiler:
         code = self.cache.load(name)
         if code is None:
             code = compile_module(text, opt_level)
-            self.cache.store(name, code)  # Its key has the text, whichever build emitted that.
+            self.cache.store(name, code)
         store_for_build(self.cache, self._identity_key(ir_unit, opt_level), name.encode())
         return code
 
     def _identity_key(self, ir_unit: IRModule, opt_level: OptLevel) -> str:
-        return cache_key((opt_level.value, *ir_unit.name, *self.toolchain))
+        return cache_key((opt_level.value, *ir_unit.name, build_id(), *self.toolchain))
 
 
 def compile_cached(text: str, opt_level: OptLevel, cache: Cache) -> bytes:
@@ -323,14 +324,14 @@ def load_reencoding(text: str, states: int, cache: Cache) -> compiler.NativeFunc
 
 
 def toolchain_key(cache: Cache) -> tuple[str, ...]:
-    """Return the cache key parts that identify this compiler, LLVM and the CPU.
+    """Return the cache key parts that identify the pass pipeline, LLVM and the CPU.
 
     They are not computed if caching is off.
     """
     if cache.folder is None:
         return ()
     return (
-        build_id(),
+        package_digest(Path(compiler.__file__).parent),
         compiler_version,
         str(binding.llvm_version_info),
         binding.get_default_triple(),

@@ -10,7 +10,7 @@ import pytest
 from support.engines import load_program
 
 from modelcheck.engines.native.capacities.widening import Capacities
-from modelcheck.engines.native.jit import ir_modules
+from modelcheck.engines.native.jit import ir_modules, tiered_compilation
 from modelcheck.engines.native.jit.compiler import compile_module
 from modelcheck.engines.native.jit.tiered_compilation import compile_spec
 from modelcheck.engines.native.search.memory import max_budget_bytes
@@ -78,6 +78,19 @@ def test_a_variant_reuses_the_compiled_claims_of_its_base_spec(
         texts.clear()
         compile_spec(module, TRIVIAL_GROUP, Cache(tmp_path), max_budget_bytes(None), OptLevel.NONE)
         assert not texts
+
+
+def test_another_build_generates_the_code_again_but_reuses_its_compilation(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    module = load_program(ISIS.with_name("two_phase_commit.py"), "TwoPhaseCommit").module
+    arguments = module, TRIVIAL_GROUP, Cache(tmp_path), max_budget_bytes(None), OptLevel.NONE
+    compile_spec(*arguments)
+    monkeypatch.setattr(tiered_compilation, "build_id", lambda: "another")
+    monkeypatch.delattr(tiered_compilation, "compile_module")
+    monkeypatch.setattr(ir_modules, "actions_ir", spy := Mock(wraps=ir_modules.actions_ir))
+    compile_spec(*arguments)
+    assert spy.called
 
 
 COUNTER = """
