@@ -28,8 +28,8 @@ def _in_a_copy(tmp_path, monkeypatch):
     [
         ("mailroom-symmetric-stopped", 103, ["someone_stays", "emptied"]),
         ("mailroom-plain-finished", 176, ["someone_stays", "emptied"]),
-        ("best_effort-plain-stopped", 157, []),
-        ("best_effort-symmetric-finished", 34, []),
+        ("best_effort-plain-stopped", 157, ["history.agreement"]),
+        ("best_effort-symmetric-finished", 34, ["history.agreement"]),
         ("copies-symmetric-stopped", 6, ["history.linearizable"]),
     ],
 )
