@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
 from random import Random
@@ -19,6 +19,9 @@ Packed: TypeAlias = Any
 
 Key: TypeAlias = Any
 """A state as the visited set has it: the hashable representative of its orbit."""
+
+Branch: TypeAlias = Any
+"""An outcome of a condition in an action, in a step that is taken or else in a disabled one."""
 
 Hits: TypeAlias = Mapping[str, bool]
 """By name, whether a cover or `@final` is true, or another claim false; missing if unknown."""
@@ -70,6 +73,14 @@ class Engine(Protocol):
         ...
 
 
+class Witness(NamedTuple):
+    """A state that takes `branches`, at the end of the search tree's `path` of this `length`."""
+
+    length: int
+    branches: AbstractSet[Branch]
+    path: Callable[[], Sequence[Key]]
+
+
 class VisitedSet(Protocol):
     """The `size` states that an exhaustive search expanded, in levels from 0 to `depth`."""
 
@@ -85,8 +96,13 @@ class VisitedSet(Protocol):
         """Return the search tree's path to some state of this depth; none if no tree is kept."""
         ...
 
-    def path_to_action(self, action: str, max_depth: int, /) -> Sequence[Key]:
-        """Return the tree's path to a state in which an action is enabled, if one is found."""
+    @property
+    def witnesses(self) -> Sequence[Witness]:
+        """The first state in which the search took each branch, by depth; none without a tree."""
+        ...
+
+    def branches(self, state: State, step: EngineStep | None, /) -> AbstractSet[Branch]:
+        """Return the branches that a step takes; for `None`, those of the disabled steps."""
         ...
 
 
@@ -117,15 +133,13 @@ class Verdicts(NamedTuple):
     """The claims and covers that a search checked, and those that it found violated.
 
     Both may contain `deadlock` and `evaluation`.  An exhaustive search also says that those in
-    `unhit` are never violated or reached, whether each claim of `liveness` is violated, and which
-    actions have steps.
+    `unhit` are never violated or reached, and whether each claim of `liveness` is violated.
     """
 
     selected: Collection[str]
     violated: Collection[str]
     unhit: Sequence[str]
     liveness: Mapping[str, bool]
-    taken_actions: Sequence[str]
 
 
 @dataclass(frozen=True)

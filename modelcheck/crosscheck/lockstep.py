@@ -32,6 +32,7 @@ from modelcheck.crosscheck.interface import (
     EngineStep,
     Finding,
     Hits,
+    Packed,
     State,
     Verdicts,
     Violation,
@@ -141,11 +142,11 @@ class CrossChecker:
             clean = self.module.replay(found.finding.moves[: walk.length])
             return attempt(clean, move if move.picks else found.finding.moves[-1], is_clean=True)
 
-    def compare_stored_states(self) -> Difference | None:
-        """Compare compiled code with the class on a sample of the stored states."""
+    def compare_stored_states(self, others: Sequence[Packed] = ()) -> Difference | None:
+        """Compare compiled code with the class on a sample of the stored states, and `others`."""
         if self._code is None or self._checker is None:
             return None
-        for packed in self._code.stored:
+        for packed in (*self._code.stored, *others):
             if difference := self._checker.compare_stored(packed, self._random):
                 return replace(difference, state=self.engine.fields(self._code.unpack(packed)))
             self.stored_states += 1

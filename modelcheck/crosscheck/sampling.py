@@ -1,8 +1,12 @@
-"""Choose the steps to compare: a transition tour, paths of the search tree, and random walks.
+"""Choose the steps to compare: a transition tour, or tree paths, random walks and witnesses.
 
 A transition tour takes every transition of a graph.  This one is greedy, since a live instance can
 only go forward: it replays the path to a state with transitions left, and takes new ones from there
 until it is stuck.
+
+A model that is too large for a tour is sampled, and a sample misses what few states do.  So the
+search records a witness for each branch of each action: the first state that takes it.  Each
+compared step ticks off its branches, and the paths to the witnesses of the others come last.
 """
 
 from __future__ import annotations
@@ -17,6 +21,7 @@ from typing import Final, NamedTuple, NoReturn, TypeAlias
 from modelcheck.crosscheck import fair_cycles
 from modelcheck.crosscheck.instance import Move, Undecidable
 from modelcheck.crosscheck.interface import (
+    Branch,
     Difference,
     Engine,
     EngineStep,
@@ -39,6 +44,8 @@ _MAX_VISITS: Final = 3
 _LOOKUP_BATCH: Final = 5000
 _PATH_STEPS_PER_STEP: Final = 10
 """A path of the search tree may be this many times as long as the budget."""
+_STEPS_BEYOND: Final = 8
+"""A fault in a branch may show only later, so a walk goes on this far after a witness."""
 
 _Route: TypeAlias = tuple[State | None, tuple[EngineStep, ...]]
 """A state, and a shortest path to it."""
@@ -79,7 +86,7 @@ class Sampler:
         self._verdicts: Verdicts = checker.verdicts
         self._random = Random(0)  # noqa: S311  # for reproducible samples
         self._taken = Counter[object]()
-        self._actions: set[str | None] = set()
+        self._proposed: set[tuple[State | None, Move]] = set()
         self._inspected: set[State | None] = set()
         self._looked_up: set[Key] = set()
         self._unchecked: dict[Key, tuple[Sequence[Move], Move]] = {}
@@ -93,6 +100,10 @@ class Sampler:
         """Whether the tour took every transition; whether only from one state of each orbit."""
         self.liveness: list[str] = []
         """The temporal and recoverable claims that were decided again."""
+        self.branches = Counter[Branch]()
+        """Without a tour: how often each branch that the search took has been compared."""
+        self._wanted: set[Branch] = set()
+        """The branches that should be compared again."""
         self.is_confirming = False
         """Whether a finding is being confirmed, so that a limit must not end in a green result."""
 
@@ -108,11 +119,12 @@ class Sampler:
             if visited is not None and generated <= budget.transitions:
                 self._tour(visited, budget.transitions)
             if visited is not None and not self.is_complete:
+                self._wanted = {x for witness in visited.witnesses for x in witness.branches}
+                self.branches.update(dict.fromkeys(self._wanted, 0))
                 self._follow_tree(visited, budget)
             self._walk_randomly(max(budget.steps - checker.steps, budget.random_steps), budget)
-            if visited is not None and not self.is_complete:
-                self._reach_other_actions(visited, budget)
-            if difference := checker.compare_stored_states():
+            skipped = [] if visited is None else self._follow_witnesses(visited, budget)
+            if difference := checker.compare_stored_states(skipped):
                 return difference
             self.look_up()
         except _Confirmed as confirmed:
@@ -136,7 +148,7 @@ class Sampler:
         """Make a move, compare it in full, and note the states to look up."""
         moves, source = tuple(walk.live.moves), walk.state
         step = self._checker.take(walk, move)
-        self._actions.add(move.action)
+        self._count_branches(source, step)
         if (visited := self._visited) is not None and not walk.is_over:
             # Only a walk shows whether a constraint excludes a state.
             for other in [step] if visited.has_excluded_states else self._engine.steps(source)[0]:
@@ -172,7 +184,25 @@ class Sampler:
     def _inspect_once(self, walk: Walk, guesses: int) -> None:
         if (state := self._unshifted(walk.state)) not in self._inspected:
             self._inspected.add(state)
-            self._checker.inspect(walk, guesses)
+            self._inspect(walk, guesses)
+
+    def _inspect(self, walk: Walk, guesses: int) -> None:
+        self._checker.inspect(walk, guesses)
+        self._count_branches(walk.state, None)
+
+    def _count_branches(self, state: State | None, step: EngineStep | None) -> None:
+        # What a process does after a branch depends on its frame, so one step is weak evidence.
+        enough = 2 if self._checker.module.spec.layouts else 1
+        for branch in self._wanted_branches(state, step):
+            self.branches[branch] += 1
+            if self.branches[branch] == enough:
+                self._wanted.remove(branch)
+
+    def _wanted_branches(self, state: State | None, step: EngineStep | None) -> set[Branch]:
+        """Return the wanted branches of a step, or for `None` of a state's disabled steps."""
+        if self._visited is None or state is None or not self._wanted:
+            return set()
+        return self._wanted.intersection(self._visited.branches(state, step))
 
     def _unshifted(self, state: State | None) -> State | None:
         return None if state is None else self._engine.unshifted(state)
@@ -290,27 +320,15 @@ class Sampler:
         count = 1 + budget.steps // (deepest + 1)
         for depth in (deepest - n * deepest // count for n in range(count)):
             if depth == deepest or self._checker.steps < budget.steps // 2:
-                self._follow_path(visited, visited.path_to_depth(depth, self._random), None)
+                self._follow_path(visited, visited.path_to_depth(depth, self._random))
 
-    def _reach_other_actions(self, visited: VisitedSet, budget: Budget) -> None:
-        """Replay a path to each action, or label of a process, that no walk has taken."""
-        allowance = _PATH_STEPS_PER_STEP * budget.random_steps
-        for action in self._verdicts.taken_actions:
-            if action not in self._actions and allowance > 0:
-                path = visited.path_to_action(action, allowance)
-                allowance -= len(path)
-                self._follow_path(visited, path, action)
-
-    def _follow_path(self, visited: VisitedSet, path: Sequence[Key], action: str | None) -> None:
-        """Walk through the orbits of stored states, and then take a step of `action`, if any."""
+    def _follow_path(self, visited: VisitedSet, path: Sequence[Key]) -> None:
+        """Compare the steps through the orbits of stored states."""
         if not path:
             return
         with self._walk() as walk:
             for key in path:
-                steps = (s for s in self._engine.steps(walk.state)[0] if s.error is None)
-                step = next((step for step in steps if visited.key(step.target) == key), None)
-                if step is None:  # not all steps are listed
-                    return
+                step = self._step_to(visited, walk, key)
                 if self._unshifted(step.target) in self._inspected:
                     self._checker.repeat(walk, step)
                 else:
@@ -318,10 +336,83 @@ class Sampler:
                 if walk.is_over:
                     return
                 self._inspect_once(walk, _GUESSES)
-            for step in self._engine.steps(walk.state)[0]:
-                if step.move.action == action:
-                    self._take(walk, step.move)
-                    return
+
+    def _step_to(self, visited: VisitedSet, walk: Walk, key: Key) -> EngineStep:
+        """Return a step into an orbit.  Raises: `Undecidable` if the engine does not list one."""
+        for step in self._engine.steps(walk.state)[0]:
+            if step.error is None and visited.key(step.target) == key:
+                return step
+        raise Undecidable
+
+    # Witnesses
+
+    def _follow_witnesses(self, visited: VisitedSet, budget: Budget) -> list[Key]:
+        """Compare the branches that are left; return some witnesses that were out of reach."""
+        allowance, skipped = _PATH_STEPS_PER_STEP * budget.steps, list[Key]()
+        for witness in visited.witnesses if self._wanted else ():
+            # Each walk takes one more of the state's steps.
+            while witness.branches & self._wanted and witness.length <= allowance:
+                allowance -= witness.length + _STEPS_BEYOND
+                if not self._walk_to_witness(visited, witness.path()):
+                    break
+            is_missed = any(self.branches[branch] == 0 for branch in witness.branches)
+            if is_missed and len(skipped) < budget.steps:
+                skipped += witness.path()[-1:]
+        return skipped
+
+    def _walk_to_witness(self, visited: VisitedSet, path: Sequence[Key]) -> bool:
+        """Take a wanted step from the end of a path, and go on; return whether there are more."""
+        has_more = False
+        with self._walk() as walk:
+            for key in path:
+                self._checker.repeat(walk, self._step_to(visited, walk, key))
+                self._on_step()
+            witness = walk.state
+            self._inspect(walk, _GUESSES)
+            self._wanted -= self._wanted_branches(witness, None)
+            if (move := self._move_to_wanted_branch(witness)) is not None:
+                self._wanted -= self._wanted_branches(witness, self._take(walk, move))
+                steps = self._engine.steps(witness)[0]
+                has_more = any(self._wanted_branches(witness, step) for step in steps)
+                self._walk_beyond(walk)
+        return has_more
+
+    def _walk_beyond(self, walk: Walk) -> None:
+        for _ in range(_STEPS_BEYOND):
+            if walk.is_over:
+                return
+            self._inspect(walk, _GUESSES)
+            if not self._engine.steps(walk.state)[0]:
+                return
+            self._take(walk, self._next_move_of_process(walk) or self._select(walk.state))
+
+    def _move_to_wanted_branch(self, state: State | None) -> Move | None:
+        """Return a step with a wanted branch; only once, since it may not be replayable."""
+        for step in self._engine.steps(state)[0] if self._wanted else ():
+            if (state, step.move) not in self._proposed and self._wanted_branches(state, step):
+                self._proposed.add((state, step.move))
+                return step.move
+        return None
+
+    def _next_move_of_process(self, walk: Walk) -> Move | None:
+        """Return a step of the process that has just moved, or else of any, if there is one.
+
+        A frame keeps what a wrong translation has done to it until the process runs again.
+        """
+        layouts = self._checker.module.spec.layouts
+        owners = {spot.action: layout.name for layout in layouts for spot in layout.locations}
+        last = walk.live.moves[-1]
+        moves = [
+            step.move
+            for step in self._engine.steps(walk.state)[0]
+            if step.move.action in owners and step.target != walk.state
+        ]
+        own = [
+            move
+            for move in moves
+            if (owners[move.action], move.arguments) == (owners.get(last.action), last.arguments)
+        ]
+        return self._random.choice(own or moves) if moves else None
 
     # Random walks
 
@@ -332,7 +423,7 @@ class Sampler:
             start, visits = checker.steps, Counter[State]()
             with self._walk() as walk:
                 for _ in range(length):
-                    checker.inspect(walk, _GUESSES)
+                    self._inspect(walk, _GUESSES)
                     if not self._engine.steps(walk.state)[0]:
                         break
                     self._take(walk, self._select(walk.state))
@@ -342,7 +433,9 @@ class Sampler:
             tries += max(1, checker.steps - start)
 
     def _select(self, state: State | None) -> Move:
-        """Prefer the actions, and then the arguments, not yet taken: at all, or in this state."""
+        """Prefer wanted branches, then actions, then arguments: new at all, or in this state."""
+        if move := self._move_to_wanted_branch(state):
+            return move
         taken, (steps, partial) = self._taken, self._engine.steps(state)
         for size in (1, 2):
             keys = [*dict.fromkeys(step.move[:size] for step in steps)]

@@ -15,6 +15,7 @@ from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Iterator
+    from collections.abc import Set as AbstractSet
 
     from modelcheck.engines.claim_hits import ClaimInfo, Hit
     from modelcheck.ir.values import Value
@@ -43,6 +44,21 @@ class Transition(NamedTuple):
     """The options that the step's nondeterministic choices took, in order."""
     target: ModelState
     """The next state, or a `StepError`."""
+
+
+class Branch(NamedTuple):
+    """An outcome of a condition in an action: in a step that `is_taken`, or in a disabled one."""
+
+    probe: Hashable
+    is_taken: bool
+
+
+class BranchRun(NamedTuple):
+    """The branches of one step of an action, or else of disabled steps."""
+
+    action: int | None
+    target: ModelState | None
+    branches: AbstractSet[Branch]
 
 
 INIT_ACTION: Final = -1

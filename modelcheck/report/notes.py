@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from modelcheck.report.json_values import Json
     from modelcheck.report.results.outcome import Outcome
     from modelcheck.semantics.results.verdict import (
+        BranchCount,
         CrossCheck,
         Disagreement,
         Result,
@@ -309,6 +310,10 @@ def cross_check_rows(check: CrossCheck | None) -> Iterator[tuple[str, str]]:
         steps = count_text(check.steps, "step")
         compared = f"{steps}{states}" if check.tour is None else _tour_text(check.tour)
         yield "sampled", f"cross-check with plain CPython: {compared}"
+        if (branches := check.branches) is not None:
+            is_partial = branches.compared < branches.taken and check.tour is None
+            advice = " (use --cross-check all)" if is_partial else ""
+            yield "", f"branches compared: {branches.compared:,} of {branches.taken:,}{advice}"
         if check.liveness:
             yield "", f"liveness decided again: {', '.join(check.liveness)}"
         if (tour := check.tour) and tour.left_out:
@@ -362,6 +367,10 @@ def _summary(found: Disagreement) -> str:
     return f"the checker and plain CPython disagree on {found.subject} ({place})"
 
 
+def _branches_json(branches: BranchCount) -> dict[str, Json]:
+    return {"compared": branches.compared, "taken": branches.taken}
+
+
 def _tour_json(tour: Tour) -> dict[str, Json]:
     return {
         "taken": tour.taken,
@@ -394,6 +403,7 @@ def cross_check_json(check: CrossCheck | None) -> dict[str, Json]:
             "refuted": check.refuted,
             "disagreement": disagreement,
             **({"looked_up": check.looked_up} if check.looked_up else {}),
+            **({"branches": _branches_json(check.branches)} if check.branches else {}),
             **({"transitions": _tour_json(check.tour)} if check.tour else {}),
             **({"liveness": [*check.liveness]} if check.liveness else {}),
             **({"expanded": True} if check.is_expanded else {}),

@@ -242,7 +242,7 @@ def silenced() -> Generator[None]:
 def _verdicts(result: Result, selected: Collection[str], *, is_exhaustive: bool) -> Verdicts:
     violated = result.violated
     if not is_exhaustive:
-        return Verdicts(selected, violated, (), {}, ())
+        return Verdicts(selected, violated, (), {})
     decided = [
         claim
         for claim in result.properties
@@ -252,9 +252,13 @@ def _verdicts(result: Result, selected: Collection[str], *, is_exhaustive: bool)
     unhit = [claim.name for claim in decided if claim.name not in violated]
     unhit += (cover.name for cover in result.covers if cover.witness is None)
     liveness = {claim.name: claim.name in violated for claim in decided if claim.kind in _LIVENESS}
-    return Verdicts(
-        selected, violated, unhit, liveness, [a.name for a in result.actions if a.taken]
-    )
+    return Verdicts(selected, violated, unhit, liveness)
+
+
+def _count_branches(sampler: Sampler) -> verdicts.BranchCount | None:
+    """Count the branches of transitions; those of disabled steps are sampled, but not reported."""
+    counts = [count for branch, count in sampler.branches.items() if branch.is_taken]
+    return verdicts.BranchCount(len(counts) - counts.count(0), len(counts)) if counts else None
 
 
 class _CrossCheck:
@@ -360,10 +364,11 @@ class _CrossCheck:
             budget = Budget(total, 0 if steps else (total + 1) // 2, length, transitions)
             size, native = -(-total // _STEPS_PER_STORED_STATE), searched.native
             code = None if native is None else CodeView(engine, native, checked, size)
-            visited = None if stored is None else VisitedView(stored, code, result)
+            visited = None if stored is None else VisitedView(stored, engine, code, result)
             expected = _verdicts(result, selected, is_exhaustive=visited is not None)
             checker = lockstep.CrossChecker(self._live, engine, code, expected)
             sampler = Sampler(checker, visited, on_step)
+            has_probes = native is not None or searched.system.branch_witnesses() is not None
             try:
                 finding = sampler.run(budget, counts.generated)
             finally:
@@ -383,6 +388,7 @@ class _CrossCheck:
                     tour=tour if is_all or sampler.discovered else None,
                     looked_up=sampler.looked_up,
                     liveness=tuple(sampler.liveness),
+                    branches=_count_branches(sampler) if has_probes else None,
                 )
                 self.may_end_early = checker.steps >= _MIN_STEPS and not sampler.is_confirming
         if finding is not None:

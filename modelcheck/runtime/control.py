@@ -61,6 +61,12 @@ Unpacking: TypeAlias = tuple[tuple[int, "Unpacking"], ...]
 MAX_ITERATIONS: Final = 1_000_000
 """The number of loop iterations after which a step is taken not to end, on both tiers."""
 
+CONTROL_NAME: Final = "__control__"
+"""The global under which instrumented code finds its `StepControl`."""
+
+LOCATION_PROBE: Final = "@"
+"""The prefix of a probe that shows at which location a process is."""
+
 _MAX_ORDERS: Final = 256
 _MAP_CLASSES: Final = frozenset({Map, KeysView, ItemsView, ValuesView})
 
@@ -88,6 +94,9 @@ class StepControl:
         """Whether looking up a key may insert it."""
         self.view_of_field: Callable[[PyObject, str], PyObject] | None = None
         """Replaces `getattr` for a container that is consumed at once, while views are on."""
+        self.hits: set[str] = set()
+        """The probes on branches that have run; whoever reads them clears them first."""
+        self.probe = self.hits.add
         self.len = len
         """The built-in function, whose name the spec may have rebound."""
         self.keys: dict[int, Place] = {}

@@ -15,16 +15,16 @@ import ast
 from collections.abc import Collection, Mapping, Sequence
 from typing import Final, TypeVar
 
+from modelcheck.compiler.python_tier.branch_probes import add_probes, find_branching_nodes
 from modelcheck.compiler.python_tier.effects import EffectAnalysis, find_searches, last_name
 from modelcheck.lang.lazy_choices import defer_subsets
 from modelcheck.loader.syntax import canonical_iteration
 from modelcheck.runtime.caches import CACHE_NAMES, CacheMonitor
-from modelcheck.runtime.control import CONSUMER_NAMES, Unpacking
+from modelcheck.runtime.control import CONSUMER_NAMES, CONTROL_NAME, Unpacking
 from modelcheck.runtime.structure import PyObject
 
 _N = TypeVar("_N", bound=ast.AST)
 
-_CONTROL: Final = "__control__"
 _CACHES: Final = "__caches__"
 _ORDER_INDEPENDENT: Final = frozenset({"all", "any", "set", "frozenset", "oneof", "the"})
 _COMPARING: Final = frozenset({"sorted", "min", "max", "sum"})
@@ -41,13 +41,17 @@ _VIEW_METHODS: Final = {
 
 def instrumentation(caches: CacheMonitor) -> canonical_iteration.Instrumentation:
     """Return the rewrite and its globals.  Outside the spec's folder, it changes only caches."""
-    hooks = {**canonical_iteration.INJECTED_GLOBALS, _CONTROL: caches.control, _CACHES: caches}
+    hooks = {**canonical_iteration.INJECTED_GLOBALS, CONTROL_NAME: caches.control, _CACHES: caches}
     external = canonical_iteration.Instrumentation(_hook_caches, {_CACHES: caches})
     return canonical_iteration.Instrumentation(_instrument_all, hooks, external)
 
 
 def _instrument_all(tree: ast.Module) -> ast.Module:
-    return _hook_caches(instrument(tree))
+    # The other rewrites must not see the probes, and their own conditions need none.
+    branching = [*find_branching_nodes(tree)]
+    _hook_caches(instrument(tree))
+    add_probes(branching)
+    return tree
 
 
 def _with_aliases(names: Collection[str], nodes: Sequence[ast.AST]) -> set[str]:
@@ -135,9 +139,12 @@ def _offer_view(node: ast.AST) -> None:
         case ast.Compare(ops=[ast.In() | ast.NotIn()], comparators=[container]):
             node.comparators = [_viewed(container)]
         case ast.Call(func=ast.Name(id="len"), args=[container], keywords=[]):
-            node.args = [_viewed(container, f" and len is {_CONTROL}.len")]
+            node.args = [_viewed(container, f" and len is {CONTROL_NAME}.len")]
         case ast.Call(func=method, args=[_, *_] as args, keywords=[]):
-            if isinstance(method, ast.Call) and ast.unparse(method.func) == f"{_CONTROL}.callee":
+            if (
+                isinstance(method, ast.Call)
+                and ast.unparse(method.func) == f"{CONTROL_NAME}.callee"
+            ):
                 (method,) = method.args
             is_plain = not any(isinstance(argument, ast.Starred) for argument in args)
             if is_plain and isinstance(method, ast.Attribute):
@@ -156,7 +163,7 @@ def _viewed(node: ast.expr, condition: str = "") -> ast.expr:
         root = root.value
     if not (isinstance(root, ast.Name) and root.id == "self"):
         return node
-    hook, owner = f"{_CONTROL}.view_of_field", ast.unparse(node.value)
+    hook, owner = f"{CONTROL_NAME}.view_of_field", ast.unparse(node.value)
     choice = _template(f"{hook}({owner}, {node.attr!r}) if {hook}{condition} else 0", node)[0].value
     choice.orelse = node
     return choice
@@ -169,7 +176,7 @@ def _rewrite_searches(searches: Mapping[ast.AST, bool], nodes: Sequence[ast.AST]
     # `rewrite_search` needs inner searches first.
     for node in reversed(nodes):
         if node in looks_up and any(map(_may_be_unordered, canonical_iteration.own_loops(node))):
-            hook = f"{_CONTROL}.search(ITERABLE, {looks_up[node]})"
+            hook = f"{CONTROL_NAME}.search(ITERABLE, {looks_up[node]})"
             canonical_iteration.rewrite_search(node, lambda _, hook=hook: hook)
 
 
@@ -246,6 +253,6 @@ def _ordered(hook: str, iterable: ast.expr) -> ast.expr:
 
 
 def _hook(name: str, location: ast.expr, *arguments: ast.expr) -> ast.expr:
-    control = ast.copy_location(ast.Name(_CONTROL, ast.Load()), location)
+    control = ast.copy_location(ast.Name(CONTROL_NAME, ast.Load()), location)
     method = ast.copy_location(ast.Attribute(control, name, ast.Load()), location)
     return ast.copy_location(ast.Call(method, [*arguments], []), location)

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Set as AbstractSet
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from modelcheck.engines.model import INIT_ACTION, StepError, Transition
+from modelcheck.engines.model import INIT_ACTION, Branch, BranchRun, StepError, Transition
 from modelcheck.engines.python.choice_enumeration import (
     ChoiceEnumerator,
     InstanceFactory,
@@ -132,29 +133,33 @@ class TransitionSystem:
     ) -> tuple[list[Transition], set[int]]:
         """Like `successors`, but run each action at most `limit` times, or less with wide choices.
 
-        Also returns the indexes of the actions whose transitions are therefore incomplete.
+        The order is the same.  Also returns the indexes of the actions that are cut short.
         Requires: the spec is compiled.
         """
         context, view = self.context, self.instances.instance_over(state)
         disabled = self._timeouts if self._timeouts and self._has_ordinary_step(state) else ()
-        found, partial = list[Transition | None](), set[int]()
+        found, partial = list[Transition](), set[int]()
         for index, body, enumerate_bindings in self._actions:
             bindings = () if index in disabled else enumerate_bindings(view)
-            pending = random.sample(bindings, min(len(bindings), limit + 1))
+            pending = random.sample(range(len(bindings)), min(len(bindings), limit + 1))
+            by_binding: dict[int, list[Transition | None]] = {position: [] for position in pending}
             context.reset()
             runs = 0
             while pending and runs < limit:
-                if isinstance(arguments := pending[-1], DomainError):
+                arguments, outcomes = bindings[pending[-1]], by_binding[pending[-1]]
+                if isinstance(arguments, DomainError):
                     raised = StepError(describe_exception(arguments.error, arguments.domain), None)
-                    found.append(Transition(index, arguments.arguments, (), raised))
+                    outcomes.append(Transition(index, arguments.arguments, (), raised))
                 else:
-                    found.append(self._run_once(index, body, arguments, state))
+                    outcomes.append(self._run_once(index, body, arguments, state))
                 runs += 1 + context.option_count // _OPTIONS_PER_RUN
                 if not context.advance():
                     pending.pop()
             partial |= {index} if pending else set[int]()
+            for position in sorted(by_binding):
+                found += filter(None, by_binding[position])
         context.reset()
-        return [*filter(None, found)], partial
+        return found, partial
 
     def action_successors(self, index: int, state: InternedState) -> Iterator[Transition]:
         """Yield the transitions of the action with this index."""
@@ -164,6 +169,20 @@ class TransitionSystem:
         yield from self._run_all_bindings(
             self._actions[index], self.instances.instance_over(state), state
         )
+
+    def branch_witnesses(self) -> Mapping[InternedState, AbstractSet[Branch]] | None:
+        """Return the branches that each state was the first to take; `None` without probes.
+
+        Only the Python tier has probes.  Without them, each action counts as one branch.
+        """
+        return None
+
+    def branch_runs(self, state: InternedState) -> list[BranchRun]:
+        """Return the branches of the steps of a state, in order, and of its disabled steps."""
+        return [
+            BranchRun(action, target, {Branch(action, is_taken=True)})
+            for action, _, _, target in self.successors(state)
+        ]
 
     @cached_property
     def binder(self) -> ArgumentBinder:

@@ -7,7 +7,7 @@ import ctypes
 from ast import literal_eval
 from bisect import bisect_right
 from enum import Enum
-from functools import cache, cached_property, lru_cache
+from functools import cache, cached_property, lru_cache, partial
 from itertools import islice
 from math import prod
 from random import Random
@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
 from modelcheck.crosscheck import values as plain
 from modelcheck.crosscheck.instance import Move, Pick, Undecidable
-from modelcheck.crosscheck.interface import EngineStep
+from modelcheck.crosscheck.interface import EngineStep, Witness
 from modelcheck.engines.model import INIT_ACTION, StepError
 from modelcheck.engines.native.abi.packing import CapacityOverflow
 from modelcheck.engines.native.capacities.widening import LayoutOverflow
@@ -34,9 +34,10 @@ from modelcheck.semantics.shifts import shift_value
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
+    from collections.abc import Set as AbstractSet
 
     from modelcheck.crosscheck.interface import Hits, Key, Packed, Renaming
-    from modelcheck.engines.model import Transition
+    from modelcheck.engines.model import Branch, BranchRun, Transition
     from modelcheck.engines.native.abi.claim_bits import CheckedItem
     from modelcheck.engines.python.choice_enumeration import InternedState
     from modelcheck.ir.types import Type
@@ -156,7 +157,7 @@ class EngineView:
         self, state: _State | None
     ) -> tuple[Sequence[EngineStep], Collection[str | None]]:
         system, native, limit = self.system, self._native, self._max_steps
-        partial: list[str | None] = []
+        incomplete: list[str | None] = []
         if state is None:
             initial = (
                 system.initial_transitions()
@@ -164,14 +165,14 @@ class EngineView:
                 else native.initial_states.transitions_at(range(native.initial_count(limit)))
             )
             transitions = [*islice(initial, limit)]
-            partial += [None] if len(transitions) == limit else []
+            incomplete += [None] if len(transitions) == limit else []
         elif native is None:  # the search has listed them all in Python too
             transitions = [*system.successors(state.interned)]
         else:
             random = Random(0)  # noqa: S311  # for a reproducible sample
             transitions, indexes = system.sample_successors(state.interned, limit, random)
-            partial += (self._module.actions[index].name for index in indexes)
-        return [self._to_step(state, transition) for transition in transitions], partial
+            incomplete += (self._module.actions[index].name for index in indexes)
+        return [self._to_step(state, transition) for transition in transitions], incomplete
 
     def _to_step(self, before: _State | None, transition: Transition) -> EngineStep:
         index, arguments, choices, outcome = transition
@@ -391,8 +392,11 @@ class CodeView:
 class VisitedView:
     """The `VisitedSet` of the exhaustive search with this result."""
 
-    def __init__(self, visited: Visited, code: CodeView | None, result: Result) -> None:
-        self._visited, self._code, self._tree = visited, code, visited.tree
+    def __init__(
+        self, visited: Visited, engine: EngineView, code: CodeView | None, result: Result
+    ) -> None:
+        self._visited, self._engine, self._code, self._tree = visited, engine, code, visited.tree
+        self._runs = lru_cache(_CACHED_STATES)(self._trace)
         self._actions = [action.name for action in result.actions]
         self.size = visited.size
         self.depth = 0 if self._tree is None else len(self._tree.level_starts) - 2
@@ -416,8 +420,40 @@ class VisitedView:
         tries = random.sample(level, min(len(level), _PATH_TRIES))
         return next(filter(None, map(self._tree.path_to, tries)), [])
 
-    def path_to_action(self, action: str, max_depth: int, /) -> Sequence[Key]:
-        tree = self._tree
-        if tree is None or (source := tree.find_source(self._actions.index(action))) is None:
+    @cached_property
+    def witnesses(self) -> Sequence[Witness]:
+        if (tree := self._tree) is None:
             return []
-        return tree.path_to(source) if bisect_right(tree.level_starts, source) <= max_depth else []
+        return [
+            Witness(bisect_right(tree.level_starts, end), branches, partial(tree.path_to, end))
+            for end, branches in sorted(tree.witnesses().items())
+        ]
+
+    def branches(self, state: _State, step: EngineStep | None, /) -> AbstractSet[Branch]:
+        runs = self._runs(state)
+        if step is None:
+            return {branch for run in runs if run.action is None for branch in run.branches}
+        if step.error is not None or step.target is None:
+            return set()
+        target = self._as_searched(state, step.target)
+        action = self._actions.index(step.move.action or "")
+        matches = [run.branches for run in runs if (run.action, run.target) == (action, target)]
+        if len(matches) <= 1:
+            return matches[0] if matches else set()
+        # Several steps of an action may have one target.  Both lists have them in the same order.
+        parallel = [
+            other
+            for other in self._engine.steps(state)[0]
+            if other.move.action == step.move.action and other.target == step.target
+        ]
+        if len(parallel) == len(matches):
+            return matches[parallel.index(step)]
+        return set(matches[0]).intersection(*matches)
+
+    def _as_searched(self, before: _State | None, state: _State) -> Hashable:
+        """Return the target of a step in the form of the search, but not as a representative."""
+        return state.interned if self._code is None else self._code.pack(before, state, {})
+
+    def _trace(self, state: _State) -> Sequence[BranchRun]:
+        source = self._as_searched(None, state)
+        return [] if self._tree is None or source is None else self._tree.branch_runs(source)

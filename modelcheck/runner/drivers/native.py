@@ -11,13 +11,14 @@ from collections.abc import Sequence
 from contextlib import suppress
 from copy import copy
 from dataclasses import replace
-from functools import cache, partial
+from functools import partial
 from typing import Final
 
 from modelcheck.engines import symmetry_group as symmetry
+from modelcheck.engines.model import Branch
 from modelcheck.engines.native.abi.claim_bits import assign_claim_bits, spec_to_compile, with_claims
 from modelcheck.engines.native.capacities.widening import Capacities
-from modelcheck.engines.native.search.hidden_deadlock import SingleStepper
+from modelcheck.engines.native.search.branches import BranchTracer
 from modelcheck.engines.native.search.interface import NONDETERMINISTIC_STOPS, SearchResult
 from modelcheck.engines.native.search.python_fallback import SymmetryUnsound
 from modelcheck.engines.native.search.state_store import evenly_spaced
@@ -52,9 +53,6 @@ _MIN_QUOTIENT_ORDER: Final = 2000
 _QUOTIENT_PREFIX_DIVISOR: Final = 32
 _MIN_QUOTIENT_PREFIX: Final = 100
 """The quotient is searched in CPython, so an early check sees only a part of a prefix's orbits."""
-
-_SCANNED_STATES: Final = 1000
-"""A rare action is sought in this many first states, last states and evenly spaced states."""
 
 _SHARED_CLAIMS_FOLDER: Final = "shared-claims"
 """The subfolder of a store for the second search, of the claims that share a bit."""
@@ -370,28 +368,20 @@ def _sample_states(search: SearchResult, size: int) -> list[int]:
 def _visited(safety: SafetySearch) -> Visited:
     search, store = safety.result, safety.result.store
 
-    @cache
-    def first_sources() -> dict[int, int]:
-        stepper, ids = SingleStepper(safety.code), range(search.expanded)
-        spread = evenly_spaced(len(ids), _SCANNED_STATES)
-        scanned = sorted({*ids[:_SCANNED_STATES], *spread, *ids[-_SCANNED_STATES:]}, reverse=True)
-        return {
-            action: state_id
-            for state_id in scanned
-            if not store.is_excluded(state_id)
-            for action in stepper.actions(search.state(state_id))
-        }
+    tracer = BranchTracer(search.kernels[-1])
+
+    def witnesses() -> dict[int, set[Branch]]:
+        # A wider layout may number the branches differently, so the last kernel names them all.
+        runs = {state_id: tracer.runs(search.state(state_id)) for state_id in search.witnesses}
+        return {key: {branch for run in runs[key] for branch in run.branches} for key in runs}
 
     def path_to(end: int) -> Sequence[int]:
         return () if store.is_excluded(end) else search.path(end)
 
-    def find_source(action: int) -> int | None:
-        return first_sources().get(action)
-
     def find_missing(states: Sequence[int]) -> set[int]:
         return {state for state in states if not search.has_expanded(state)}
 
-    tree = SearchTree(store.level_starts, path_to, find_source)
+    tree = SearchTree(store.level_starts, path_to, witnesses, tracer.runs)
     return Visited(search.distinct, find_missing, tree)
 
 

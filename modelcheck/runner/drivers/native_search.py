@@ -163,12 +163,13 @@ class NativeSearch:
             if monitor is not None:
                 observer = _StuckStateCheck(observer, monitor, with_context)
         config = interface.search_config(module, self.options, self.native, code, masking)
+        is_cross_checked = self.options.on_searched is not None
         result = parallel_bfs(
             code.kernel,
             code.bits.masks(names),
             _record_initial_states(initial, code.layout, refinement, batches),
             fallback,
-            replace(config, monitor=monitor),
+            replace(config, monitor=monitor, records_witnesses=is_cross_checked),
             deadline=deadline,
             optimised_kernel=code.compile_optimised,
             has_initial_violation=lambda: refinement is not None and refinement.has_violation,

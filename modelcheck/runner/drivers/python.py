@@ -10,7 +10,7 @@ from typing import Final
 
 from modelcheck import limits
 from modelcheck.engines.claim_hits import Hit, HitLog, LocatedHit
-from modelcheck.engines.model import INIT_ACTION, StepError
+from modelcheck.engines.model import INIT_ACTION, Branch, StepError
 from modelcheck.engines.options import Options
 from modelcheck.engines.python import hidden_deadlock
 from modelcheck.engines.python.choice_enumeration import InternedState
@@ -122,8 +122,17 @@ class _SpecSearch(SequentialBFS):
         """The first state in which each action is enabled."""
 
     def visited(self) -> Visited:
-        tree = SearchTree(self._level_starts, self._states_to, self._first_sources.get)
+        runs = self.system.branch_runs
+        tree = SearchTree(self._level_starts, self._states_to, self._witnesses, runs)
         return Visited(len(self._states), self._find_missing, tree)
+
+    def _witnesses(self) -> dict[int, set[Branch]]:
+        if (probed := self.system.branch_witnesses()) is not None:
+            return {self._ids[state]: {*probed[state]} for state in probed if state in self._ids}
+        witnesses: dict[int, set[Branch]] = {}
+        for action, state_id in self._first_sources.items():
+            witnesses.setdefault(state_id, set()).add(Branch(action, is_taken=True))
+        return witnesses
 
     def _find_missing(self, states: Sequence[InternedState]) -> set[InternedState]:
         return {state for state in states if state not in self._ids}

@@ -7,8 +7,10 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Sequence
+    from collections.abc import Callable, Collection, Mapping, Sequence
+    from collections.abc import Set as AbstractSet
 
+    from modelcheck.engines.model import Branch, BranchRun
     from modelcheck.engines.native.jit.compiler import Kernel
     from modelcheck.engines.native.search.initial_states import InitialStates
     from modelcheck.engines.native.search.python_fallback import PythonFallback
@@ -40,12 +42,14 @@ class SearchTree(NamedTuple):
     """The BFS tree over the ids of `level_starts`, whose last entry ends the deepest level.
 
     `path_to` returns the states from an initial one, or none if a constraint excludes the last.
-    `find_source` returns a state in which the action with this index is enabled, if it finds one.
+    `witnesses` has branches by the id of a state that takes them, and for each branch that the
+    search took, the first such state.  `branch_runs` shows which steps of any state take which.
     """
 
     level_starts: Sequence[int]
     path_to: Callable[[int], Sequence[Any]]
-    find_source: Callable[[int], int | None]
+    witnesses: Callable[[], Mapping[int, AbstractSet[Branch]]]
+    branch_runs: Callable[[Any], Sequence[BranchRun]]
 
 
 class Visited(NamedTuple):

@@ -559,6 +559,14 @@ class Tour:
 
 
 @frozen(slots=True)
+class BranchCount:
+    """The branches of the actions that a search has `taken`, and how many were `compared`."""
+
+    compared: int
+    taken: int
+
+
+@frozen(slots=True)
 class CrossCheck:
     """How many steps, stored states and traces were compared, and the first difference.
 
@@ -579,6 +587,7 @@ class CrossCheck:
     tour: Tour | None = None
     looked_up: int = 0
     liveness: tuple[str, ...] = ()
+    branches: BranchCount | None = None
 
 
 @frozen(slots=True)

@@ -42,6 +42,8 @@ _INLINE_THRESHOLD: Final = 260
 """Actions with fewer instructions are inlined into `expand`, their only caller, so that work common
 to all successors is done once. Longer ones gain little and take longer to optimise.
 """
+_INSTRUCTIONS_PER_PROBE: Final = 2
+"""These do not count towards that threshold."""
 
 
 @frozen(eq=False)
@@ -73,6 +75,8 @@ class ActionEmitter:
         full = emitter.new_block("full")
         fields = StateFields(emitter, unit.layout, state)
         scope = EmitScope(fields)
+        # A state that fails these guards is not passed to the action, so they have probes here too.
+        emitter.branch_count = None if unit.branches is None else 0
         for action_id, action in enumerate(unit.spec.actions):
 
             def emit_step(arguments: list[Value], action_id: int = action_id) -> None:
@@ -95,6 +99,8 @@ class ActionEmitter:
                 for test in binding_invariant_guards(action.function):
                     guards.enter_context(emitter.if_then(context.emit_condition(test, scope)))
                 self.for_each_instance(context, scope, action, choices, emit_step)
+        if unit.branches is not None:
+            unit.branches.report_guards(emitter, state)
         builder.ret(builder.load(count))
         builder.position_at_end(full)
         builder.ret(emitter.constant(kernel_structs.BUFFER_FULL))
@@ -244,14 +250,19 @@ def _emit_action_function(unit: CompilationUnit, name: str, body: Function) -> _
         parameter.name: binding_loops.from_argument(emitter, word, parameter.type)
         for parameter, word in zip(parameters, words, strict=False)
     }
-    done = emitter.new_block("done")
+    done, disabled = emitter.new_block("done"), emitter.disabled
+    if unit.branches is not None:
+        emitter.branch_count, emitter.disabled = 0, emitter.new_block("abandoned")
     scope = EmitScope(fields, locals=allocate_locals(emitter, body, arguments), return_block=done)
     emit_body(replace(context, choices=choices), body.body, scope)
     emitter.continue_in(done)
     fields.store_successor(out)
+    size = emitter.builder.function.size - _INSTRUCTIONS_PER_PROBE * (emitter.branch_count or 0)
+    if unit.branches is not None:
+        unit.branches.report_step(emitter, state, out, disabled)
     emitter.builder.ret(llvm.Constant(llvm.I32, TAKEN))
     function = emitter.finalise()
-    if function.size < _INLINE_THRESHOLD and emitter.arena is None:
+    if size < _INLINE_THRESHOLD and emitter.arena is None:
         function.attributes.append("alwaysinline")
     return _ActionFunction(function, fields.decoded)
 

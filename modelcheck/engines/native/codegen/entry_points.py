@@ -15,6 +15,7 @@ With `sites`, a module is instrumented to record where it bails out; see `jit.ba
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 from modelcheck.engines.native import llvm
@@ -38,11 +39,14 @@ _MAX_STATE_BITS: Final = 8 << 20
 def compile_actions(
     spec: Module, *, is_thorough: bool = False, sites: list[Cause] | None = None
 ) -> LLVMObject:
-    """Return a module with `expand`; see `LoweringContext` for `is_thorough`.
+    """Return a module with `expand` and its table of branches (`abi.branches`).
 
+    See `LoweringContext` for `is_thorough`.
     Raises: `Unsupported` if an action cannot be compiled.
     """
     action_emitter = _new_action_emitter(spec, sites, is_thorough=is_thorough)
+    branches = coverage_probes.BranchProbes(action_emitter.unit.module)
+    action_emitter = actions.ActionEmitter(replace(action_emitter.unit, branches=branches))
     if action_emitter.unit.layout.has_excluded_bit:
         step_constraints = [
             claim for claim in spec.claims_of_kind(ClaimKind.CONSTRAINT) if claim.over_steps
@@ -51,6 +55,7 @@ def compile_actions(
             actions.STEP_CONSTRAINT_FUNCTION, step_constraints, over_steps=True
         )
     action_emitter.emit_successor_function()
+    branches.define_table()
     return action_emitter.unit.module
 
 

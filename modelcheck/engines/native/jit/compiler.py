@@ -12,6 +12,7 @@ from threading import Lock
 from typing import Final, Generic, NamedTuple, TypeAlias, TypeVar, assert_never, cast
 from weakref import WeakValueDictionary
 
+from modelcheck.engines.native.abi.branches import BRANCH_TABLE_SYMBOL
 from modelcheck.engines.native.abi.claim_bits import COVERAGE_SYMBOL, SKIPPED_CLAIMS_SYMBOL
 from modelcheck.engines.native.abi.kernel_structs import YIELD_SYMBOL, StateIdFormat
 from modelcheck.engines.native.llvm.binding import LLVMObject, binding
@@ -63,6 +64,8 @@ class Kernel:
     """The address of the mask of claims that `judge` skips; 0 if it has none."""
     coverage_address: int = 0
     """The address of the coverage bitmap, which is read even while a compilation holds LLVM."""
+    branch_table_address: int = 0
+    """The address of the table of branches; 0 if `expand` has none."""
     next_tier: Tier | None = None
 
     def skip_claims(self, mask: int) -> None:
@@ -137,6 +140,7 @@ def load_kernel(objects: Iterable[bytes], words: int, id_format: StateIdFormat) 
         recanonicalise=load("recanonicalise", 3) if canonical else None,
         skipped_claims_address=engine.get_global_value_address(SKIPPED_CLAIMS_SYMBOL),
         coverage_address=engine.get_global_value_address(COVERAGE_SYMBOL),
+        branch_table_address=engine.get_global_value_address(BRANCH_TABLE_SYMBOL),
     )
 
 

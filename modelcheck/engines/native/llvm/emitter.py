@@ -50,6 +50,8 @@ class FunctionEmitter:
     bailout: Block
     disabled: Block
     probe_hits: dict[int, Value] = field(default_factory=dict[int, Any])
+    branch_count: int | None = None
+    """The number of probes on branches, if the function has those."""
     arena: Value = None
     """The address of the memory for boxed collections; see `values.array_runtime`."""
     allocations: int = 0
@@ -135,11 +137,32 @@ class FunctionEmitter:
     def hit_probe(self, probe: int) -> None:
         """Emit code that records a hit of a coverage probe."""
         word, bit = divmod(probe, I64.width)
+        self._accumulate(word, self.constant(1 << bit))
+
+    def probe_outcome(self, condition: Value) -> None:
+        """Emit code that records whether a condition is true, if the function probes branches."""
+        if self.branch_count is not None and not isinstance(condition, llvm.Constant):
+            word, bit = divmod(self._new_branches(), I64.width)
+            if_true, if_false = self.constant(1 << bit), self.constant(2 << bit)
+            self._accumulate(word, self.builder.select(condition, if_true, if_false))
+
+    def probe_branch(self) -> None:
+        """Emit code that records that it is reached, if the function probes branches."""
+        if self.branch_count is not None:
+            self.hit_probe(self._new_branches())
+
+    def _new_branches(self) -> int:
+        """Return the first of two new probes, which are in one word."""
+        first = self.branch_count or 0
+        self.branch_count = first + 2
+        return first
+
+    def _accumulate(self, word: int, bits: Value) -> None:
         if word not in self.probe_hits:
             self.probe_hits[word] = self.alloca(I64)
             llvm.IRBuilder(self.entry).store(self.constant(0), self.probe_hits[word])
         hits = self.builder.load(self.probe_hits[word])
-        self.builder.store(self.builder.or_(hits, self.constant(1 << bit)), self.probe_hits[word])
+        self.builder.store(self.builder.or_(hits, bits), self.probe_hits[word])
 
     def locate(self, span: Span) -> Span:
         """Attribute the next code to `span`, unless that is synthetic; return the previous span."""

@@ -21,6 +21,7 @@ from modelcheck.engines.native.capacities.widening import LayoutOverflow
 from modelcheck.engines.native.jit.compiler import Future, Kernel, Tier
 from modelcheck.engines.native.search import interface
 from modelcheck.engines.native.search.array_store import ArrayStateStore
+from modelcheck.engines.native.search.branches import WitnessRecorder
 from modelcheck.engines.native.search.memory import MemoryBudget
 from modelcheck.engines.native.search.resumption import Resumption
 from modelcheck.engines.native.search.state_store import (
@@ -170,6 +171,7 @@ class _ParallelBFS:
         self._overflow: LayoutOverflow | None = None
         self._checkpoint: interface.Checkpoint | None = None
         self._is_table_complete = True
+        self._witnesses = WitnessRecorder(kernel, is_on=config.records_witnesses)
 
     def run(
         self,
@@ -245,6 +247,7 @@ class _ParallelBFS:
         self._kernels[:0] = search.kernels  # they hold the coverage so far
         self._cpu_seconds, self._depth = checkpoint.cpu_seconds, checkpoint.depth
         self._max_depth, self._expanded = search.depth, search.expanded
+        self._witnesses.states += search.witnesses
         self._first_step_error = search.first_step_error
         self._first_final_error = search.first_final_error
 
@@ -412,10 +415,14 @@ class _ParallelBFS:
         self._watch_for_back_edges(count)
         calls = (partial(self._run_worker, buffers) for buffers in self._buffers[:count])
         try:
-            self._cpu_seconds += self._call_on_pool(*calls)[0]
+            with self._witnesses.recording(self._kernel):
+                self._cpu_seconds += self._call_on_pool(*calls)[0]
         finally:
             self._record_narrow_levels()
         elapsed = time.perf_counter() - start
+        status = KernelStatus(context[SearchField.STATUS])
+        end = SearchField.RANGE_STOP if status is KernelStatus.DONE else SearchField.CURRENT_STATE
+        self._witnesses.collect(context[SearchField.STORE], context[end])
         # No worker is running, and the state of the search is in the contexts, so the kernel can be
         # replaced between any two slices.
         if self._next_tier is not None and self._cpu_seconds > self._next_tier.after_s:
@@ -424,7 +431,6 @@ class _ParallelBFS:
             self._next_tier = self._kernel.next_tier
             # Each tier has its own coverage bitmap, so the earlier ones are kept.
             self._kernels.append(self._kernel)
-        status = KernelStatus(context[SearchField.STATUS])
         if status is not KernelStatus.DONE:
             # A discarded batch has left states in the caches that were never stored.
             for buffers in self._buffers[:count]:
@@ -644,6 +650,7 @@ class _ParallelBFS:
             bytes=arrays.used_bytes,
             arrays=arrays,
             kernels=tuple(self._kernels),
+            witnesses=tuple(self._witnesses.states),
             overflow=self._overflow,
             checkpoint=self._checkpoint,
             is_table_complete=self._is_table_complete,

@@ -101,12 +101,6 @@ class SingleStepper:
         count = self._kernel.expand(self._bytes(state), out, self._actions, _MAX_SUCCESSORS)
         return [(self._actions[n], read_state(out, n, self._words)) for n in range(count)]
 
-    def actions(self, state: int) -> list[int]:
-        """Return the action id of each of `successors`."""
-        out = self._out.address
-        count = self._kernel.expand(self._bytes(state), out, self._actions, _MAX_SUCCESSORS)
-        return self._actions[: max(0, count)]
-
     def _bytes(self, state: int) -> bytes:
         return state.to_bytes(self._words * WORD_BYTES, "little")
 

@@ -128,6 +128,7 @@ class SearchConfig:
     """The state bits and step bits that end the search, even with `keep_going`."""
     monitor: Monitor | None = None
     """Receives the facts of the kernel's liveness monitor."""
+    records_witnesses: bool = False
 
 
 def search_config(
@@ -221,6 +222,8 @@ class SearchResult(_SearchSummary):
     bytes: int
     arrays: ArrayStateStore
     kernels: tuple[Kernel, ...]
+    witnesses: tuple[int, ...] = ()
+    """For each branch of the actions, the first state in which it was taken, if that was asked."""
     overflow: LayoutOverflow | None = None
     """The values that ended the search, as a limit on states would, because they did not fit."""
     checkpoint: Checkpoint | None = None

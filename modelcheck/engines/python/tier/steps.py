@@ -19,10 +19,11 @@ from functools import partial
 from operator import attrgetter
 from typing import Final, NoReturn, TypeAlias
 
-from modelcheck.engines.model import INIT_ACTION, StepError, Transition
+from modelcheck.engines.model import INIT_ACTION, BranchRun, StepError, Transition, target_states
 from modelcheck.engines.python.choice_enumeration import InternedState, OutOfBounds
 from modelcheck.engines.python.tier import choices, errors
 from modelcheck.engines.python.tier.bindings import Binding, Callee, Effect
+from modelcheck.engines.python.tier.branches import BranchLog
 from modelcheck.engines.python.tier.entries import memoised
 from modelcheck.engines.python.tier.heap import ABSENT
 from modelcheck.engines.python.tier.instances import PythonTierInstances
@@ -61,6 +62,7 @@ class StepRunner:
         self.output = choices.OutputLimiter()
         self.control = description.control
         self.control.has_default_dicts = description.observations.has_default_dicts
+        self.branches = BranchLog(self.control.hits)
         self._keeps_mirrors = not description.is_abstract
         self._needs_mirrors = False
         """Whether reverse set order gives a successor of this state other orders of dicts."""
@@ -108,8 +110,26 @@ class StepRunner:
         """Return the transitions from a state, or into the initial states for `None`."""
         if self._last is not None and self._last[0] == state and not is_replay:
             return self._last[1]
-        self._last = state, self._isolated_transitions(state, is_replay=is_replay)
+        expand = partial(self._mirrored_transitions, state, is_replay=is_replay)
+        self._last = state, self._run_isolated(state, expand)
         return self._last[1]
+
+    def branch_runs(self, state: InternedState) -> list[BranchRun]:
+        """Run the actions in a state, without the cache, and return the branches of each run."""
+        split = self.instances.split_mirror
+        # A plain run yields a target without its mirror.
+        targets = {split(after)[0]: after for after in target_states(self.transitions(state))}
+
+        def expand() -> list[Transition]:
+            self.output.is_muted = True
+            return self._expand(split(state)[0])
+
+        runs = self.branches.runs = list[BranchRun]()
+        try:
+            self._run_isolated(state, expand)
+        finally:
+            self.branches.runs = None
+        return [run._replace(target=targets.get(run.target)) for run in runs]
 
     def selected_transitions(
         self, state: InternedState, action: int, select: _Selector
@@ -120,13 +140,15 @@ class StepRunner:
         """
         self._selection = self._actions[action], select
         try:
-            return self._isolated_transitions(state, is_replay=False)
+            expand = partial(self._mirrored_transitions, state, is_replay=False)
+            return self._run_isolated(state, expand)
         finally:
             self._selection = None
 
-    def _isolated_transitions(
-        self, state: InternedState | None, *, is_replay: bool
+    def _run_isolated(
+        self, state: InternedState | None, expand: Callable[[], list[Transition]]
     ) -> list[Transition]:
+        self.branches.state = state
         self._effects, self._has_views = None, False  # A rejected step may have left them set.
         # A claim may be running, which asks through `possible` or `happened`.
         control, output = self.control, self.output
@@ -136,7 +158,7 @@ class StepRunner:
         token, control.is_reversed = current_run.set(self._chooser), False
         try:
             with self.output:
-                return self._mirrored_transitions(state, is_replay=is_replay)
+                return expand()
         finally:
             current_run.reset(token)
             control.is_reversed, control.saw_set_order, control.fuel, output.is_muted = saved
@@ -435,7 +457,10 @@ class StepRunner:
             return
         chooser.script.clear()
         while True:
+            self.control.hits.clear()
             outcome = self._run(callee, binding, state)
+            if not (self.control.is_reversed or self.instances.heap.reverses_dicts):
+                self.branches.end_run(callee.index, outcome)
             self._note_ties(callee)
             if what := self.instances.globals.end_run():  # The next run may undo the change.
                 self.reject_global_mutation(

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Set as AbstractSet
 from functools import cached_property, partial
 from math import prod
 from operator import attrgetter
 from typing import NoReturn
 
-from modelcheck.engines.model import INIT_ACTION, Transition
+from modelcheck.engines.model import INIT_ACTION, Branch, BranchRun, Transition
 from modelcheck.engines.python import transition_system
 from modelcheck.engines.python.choice_enumeration import (
     ChoiceEnumerator,
@@ -189,6 +190,12 @@ class PythonTierSystem(transition_system.TransitionSystem):
 
     def action_successors(self, index: int, state: InternedState) -> Iterator[Transition]:
         return (step for step in self._runner.transitions(state) if step.action == index)
+
+    def branch_witnesses(self) -> Mapping[InternedState, AbstractSet[Branch]]:
+        return self._runner.branches.witnesses
+
+    def branch_runs(self, state: InternedState) -> list[BranchRun]:
+        return self._runner.branch_runs(state)
 
     def is_same_state(self, first: InternedState, second: InternedState) -> bool:
         split = self._runner.instances.split_mirror

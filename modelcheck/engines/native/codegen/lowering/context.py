@@ -13,7 +13,16 @@ from modelcheck.engines.native.codegen.values.ssa_values import TypedValue
 from modelcheck.engines.native.llvm.emitter import Block, FunctionEmitter, Value
 from modelcheck.ir import stmt as st
 from modelcheck.ir.bit_width import is_bounded
-from modelcheck.ir.expr import Expr, Happened, ListLiteral, MapLiteral, Possible, SetLiteral
+from modelcheck.ir.expr import (
+    And,
+    Expr,
+    Happened,
+    ListLiteral,
+    MapLiteral,
+    Or,
+    Possible,
+    SetLiteral,
+)
 from modelcheck.ir.traversal import transitive_callees, walk
 from modelcheck.ir.type_relations import nested_types, string_types
 from modelcheck.ir.types import BoolType, IntType, Type
@@ -111,6 +120,13 @@ class LoweringContext:
     def emit_condition(self, expr: Expr, scope: EmitScope) -> Value:
         """Emit a condition as an `i1`."""
         return self.emit_value(expr, scope).only
+
+    def emit_test(self, expr: Expr, scope: EmitScope) -> Value:
+        """Emit a condition that decides which of the user's code runs, and probe its outcome."""
+        condition = self.emit_condition(expr, scope)
+        if not isinstance(expr, And | Or):  # whose operands have probes
+            self.emitter.probe_outcome(condition)
+        return condition
 
 
 def assigned_fields(function: st.Function) -> set[str]:

@@ -223,7 +223,7 @@ def _emit_short_circuit(
     result = emitter.alloca(I1)
     done = emitter.new_block("decided")
     for operand in operands:
-        value = context.emit_condition(operand, scope)
+        value = context.emit_test(operand, scope)
         builder.store(value, result)
         next_block = emitter.new_block("next")
         yes, no = (done, next_block) if stop else (next_block, done)
@@ -244,7 +244,7 @@ def _emit_conditional(
         assign(emitter, result, context.emit_value(part, scope))
 
     emitter.if_else(
-        context.emit_condition(expr.test, scope),
+        context.emit_test(expr.test, scope),
         lambda: branch(expr.then),
         lambda: branch(expr.otherwise),
     )
@@ -258,6 +258,7 @@ def _emit_get_or_default(context: LoweringContext, expr: ex.GetOr, scope: EmitSc
     default = convert(emitter, context.emit_value(expr.default, scope), type_)
     result = alloca_value(emitter, type_)
     is_present, position = scalar_ops.find_key(emitter, table, key)
+    emitter.probe_outcome(is_present)
     emitter.if_else(
         is_present,
         lambda: assign(emitter, result, item_at(emitter, table, position)),

@@ -167,6 +167,7 @@ def emit_generators(
 ) -> None:
     """Emit the nested loops and filters of a comprehension around `inner`."""
     if not generators:
+        context.emitter.probe_branch()
         inner(scope)
         return
     first, *rest = generators
@@ -188,7 +189,7 @@ def _emit_filters(
     if not conditions:
         emit_generators(context, rest, scope, inner)
         return
-    with context.emitter.if_then(context.emit_condition(conditions[0], scope)):
+    with context.emitter.if_then(context.emit_test(conditions[0], scope)):
         _emit_filters(context, conditions[1:], scope, rest, inner)
 
 

@@ -59,7 +59,7 @@ def _emit_statement(context: LoweringContext, statement: Stmt, scope: EmitScope)
             emitter.jump(emitter.bailout_block(Bailout.ITERATIONS if is_limit else Bailout.ERROR))
         case st.If(test=test, then=then, otherwise=otherwise):
             emitter.if_else(
-                context.emit_condition(test, scope),
+                context.emit_test(test, scope),
                 lambda: emit_body(context, then, scope),
                 lambda: emit_body(context, otherwise, scope),
             )
@@ -151,6 +151,7 @@ def _emit_iterations(
     done = emitter.new_block("done")
 
     def iteration(element: TypedValue) -> None:
+        emitter.probe_branch()
         next_iteration = emitter.new_block("continue")
         names = destructure(loop.targets, element, unpack=loop.unpack)
         for name, part in names.items():

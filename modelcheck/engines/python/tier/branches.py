@@ -1,0 +1,53 @@
+"""Record which branches the actions of a spec take on the Python tier.
+
+The probes of `compiler/python_tier/branch_probes.py` add their names to a set, which is read after
+each run of an action.  A memoised step runs no probe, but it reads the same values as an earlier
+run, and so takes the same branches.  The first state that takes a branch is thus always seen.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from modelcheck.engines.model import Branch, BranchRun, StepError
+from modelcheck.engines.python.choice_enumeration import InternedState
+from modelcheck.runtime.control import LOCATION_PROBE
+
+_MAX_PATHS: Final = 1 << 12
+
+
+class BranchLog:
+    """Turns the hits of probes into branches: of an action, at the locations that it resumes."""
+
+    def __init__(self, hits: set[str]) -> None:
+        self._hits = hits
+        self._paths: dict[tuple[int, bool, frozenset[str]], set[Branch]] = {}
+        """The branches of each combination of hits so far."""
+        self._known: set[Branch] = set()
+        self.state: InternedState | None = None
+        """The state that is being expanded."""
+        self.witnesses: dict[InternedState, set[Branch]] = {}
+        """The branches that each state was the first to take."""
+        self.runs: list[BranchRun] | None = None
+        """If it is a list, it receives every run."""
+
+    def end_run(self, action: int, target: object) -> None:
+        """Record the hits of a run of an action, which has no `target` if it is disabled."""
+        path = action, target is not None, frozenset(self._hits)
+        branches = self._paths.get(path)
+        if branches is None:
+            if len(self._paths) == _MAX_PATHS:
+                self._paths.clear()
+            branches = self._paths[path] = _branches(*path)
+            if self.state is not None and (new := branches - self._known):
+                self._known |= new
+                self.witnesses.setdefault(self.state, set()).update(new)
+        if self.runs is not None and not isinstance(target, StepError):
+            self.runs.append(BranchRun(None if target is None else action, target, branches))
+
+
+def _branches(action: int, is_taken: bool, hits: frozenset[str]) -> set[Branch]:
+    locations = frozenset(probe for probe in hits if probe.startswith(LOCATION_PROBE))
+    # An action without conditions has one branch too.
+    probes = {*hits, ""} if is_taken else hits
+    return {Branch((action, locations, probe), is_taken) for probe in probes}
