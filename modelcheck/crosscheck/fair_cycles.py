@@ -72,8 +72,11 @@ class _FairnessSet(NamedTuple):
 class LivenessChecker:
     """Decides temporal and recoverable claims.  Its methods raise `Undecidable` if they cannot."""
 
-    def __init__(self, module: LiveModule, engine: Engine, graph: Graph) -> None:
-        self._module, self._engine, self._graph = module, engine, graph
+    def __init__(
+        self, module: LiveModule, engine: Engine, graph: Graph, poll: Callable[[], None]
+    ) -> None:
+        """Take the graph of a tour.  `poll` is called often, and may end the check by raising."""
+        self._module, self._engine, self._graph, self._poll = module, engine, graph, poll
         self._instances: dict[State, LiveInstance] = {}
         self._steps = [
             *dict.fromkeys(
@@ -181,6 +184,7 @@ class LivenessChecker:
         """
         positions, core, size = self._positions, within, -1
         while len(core) != size:
+            self._poll()
             size, sources = len(core), {positions[number].source for number in core}
             core = frozenset(
                 n for n in core if positions[n].state in sources and not positions[n].is_excluded
@@ -267,6 +271,7 @@ class LivenessChecker:
             if position.state in by_state:
                 results[position] = by_state[position.state]
                 continue
+            self._poll()
             live = self._instance(position.state)
             step = _Step(position, self._graph, self._instance)
             try:

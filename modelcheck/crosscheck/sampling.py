@@ -300,7 +300,9 @@ class Sampler:
                 return
 
     def _decide_liveness(self) -> None:
-        checker = fair_cycles.LivenessChecker(self._checker.module, self._engine, self._graph)
+        checker = fair_cycles.LivenessChecker(
+            self._checker.module, self._engine, self._graph, self._on_step
+        )
         for name, is_violated in self._verdicts.liveness.items():
             try:
                 witness = checker.find_violation(name)

@@ -66,6 +66,8 @@ CONTROL_NAME: Final = "__control__"
 
 LOCATION_PROBE: Final = "@"
 """The prefix of a probe that shows at which location a process is."""
+GUARD_PROBE: Final = "?"
+"""The prefix of a probe before a guard, which shows how far a disabled step has come."""
 
 _MAX_ORDERS: Final = 256
 _MAP_CLASSES: Final = frozenset({Map, KeysView, ItemsView, ValuesView})

@@ -282,9 +282,17 @@ def test_fairness_is_read_from_the_decorators(mc):
 
 @pytest.mark.parametrize("claim", LIVENESS)
 def test_the_opposite_liveness_verdict_is_contradicted(mc, monkeypatch, claim):
-    def flipped(selected, violated, unhit, liveness, actions):
-        return Verdicts(selected, violated, unhit, {claim: not liveness[claim]}, actions)
+    def flipped(selected, violated, unhit, liveness):
+        return Verdicts(selected, violated, unhit, {claim: not liveness[claim]})
 
     monkeypatch.setattr(cross_check, "Verdicts", flipped)
     _, summary = mc(TOGGLE.replace("FAIRNESS", '"strong"'), "--keep-going --engine python")
     assert summary["disagreement"]["subject"] == claim
+
+
+@pytest.mark.parametrize(("option", "code"), [("", 0), ("--cross-check all", 20)])
+def test_liveness_of_a_large_model_is_decided_again_on_request(mc, option, code):
+    source = GRID.replace('fair="weak"', 'fair=None if DIFFERS else "weak"', 1) + (
+        "\n    @temporal\n    def arrives(self):\n        return eventually(lambda: self.x == N)\n"
+    )
+    assert mc(source, f"-p N=12 --engine python {option}")[0] == code

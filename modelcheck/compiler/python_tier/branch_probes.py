@@ -5,6 +5,7 @@
                                     x = 1
                                 else:
                                     __control__.probe("else")
+    require(c)                  require(__control__.probe("guard") or c)
 
 A probe returns `None`.  Comprehensions and lambdas get none: they are the inner loops of claims,
 and the expansion of a process leaves them as they are.
@@ -17,7 +18,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from modelcheck.loader.syntax.traversal import child_nodes
-from modelcheck.runtime.control import CONTROL_NAME, LOCATION_PROBE
+from modelcheck.runtime.control import CONTROL_NAME, GUARD_PROBE, LOCATION_PROBE
 from modelcheck.source.span import is_generated
 
 _INNER_LOOPS: Final = (ast.Lambda, ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
@@ -34,7 +35,7 @@ def find_branching_nodes(tree: ast.Module) -> Iterator[tuple[str, ast.AST]]:
         function, node = pending.pop()
         if isinstance(node, ast.FunctionDef):
             function = f"{node.name}:{node.lineno}"
-        if function and isinstance(node, _BRANCHING):
+        if function and (isinstance(node, _BRANCHING) or _is_guard(node)):
             yield function, node
         if not isinstance(node, _INNER_LOOPS):
             pending += ((function, child) for child in child_nodes(node))
@@ -60,8 +61,18 @@ def add_probes(nodes: list[tuple[str, ast.AST]]) -> None:
             case ast.BoolOp():
                 operands = enumerate(node.values[1:])
                 node.values[1:] = [_probed(f"{name}:{n}", operand) for n, operand in operands]
+            case ast.Call(args=[test, *_]):
+                node.args[0] = _probed(f"{GUARD_PROBE}{name}", test)
             case _:
                 pass
+
+
+def _is_guard(node: ast.AST) -> bool:
+    match node:
+        case ast.Call(ast.Name("require"), [test]):
+            return not isinstance(test, ast.Starred)
+        case _:
+            return False
 
 
 def _is_test_of_location(test: ast.expr) -> bool:

@@ -97,7 +97,7 @@ class ActionEmitter:
 
             with ExitStack() as guards:
                 for test in binding_invariant_guards(action.function):
-                    guards.enter_context(emitter.if_then(context.emit_condition(test, scope)))
+                    guards.enter_context(emitter.if_then(context.emit_guard(test, scope)))
                 self.for_each_instance(context, scope, action, choices, emit_step)
         if unit.branches is not None:
             unit.branches.report_guards(emitter, state)

@@ -146,6 +146,13 @@ class FunctionEmitter:
             if_true, if_false = self.constant(1 << bit), self.constant(2 << bit)
             self._accumulate(word, self.builder.select(condition, if_true, if_false))
 
+    def probe_failure(self, guard: Value) -> None:
+        """Emit code that records that a guard is false, if the function probes branches."""
+        if self.branch_count is not None and not self.builder.is_assumed(guard):
+            word, bit = divmod(self._new_branches(), I64.width)
+            none, if_false = self.constant(0), self.constant(1 << bit)
+            self._accumulate(word, self.builder.select(guard, none, if_false))
+
     def probe_branch(self) -> None:
         """Emit code that records that it is reached, if the function probes branches."""
         if self.branch_count is not None:

@@ -11,7 +11,7 @@ from typing import Final
 
 from modelcheck.engines.model import Branch, BranchRun, StepError
 from modelcheck.engines.python.choice_enumeration import InternedState
-from modelcheck.runtime.control import LOCATION_PROBE
+from modelcheck.runtime.control import GUARD_PROBE, LOCATION_PROBE
 
 _MAX_PATHS: Final = 1 << 12
 
@@ -48,6 +48,8 @@ class BranchLog:
 
 def _branches(action: int, is_taken: bool, hits: frozenset[str]) -> set[Branch]:
     locations = frozenset(probe for probe in hits if probe.startswith(LOCATION_PROBE))
-    # An action without conditions has one branch too.
-    probes = {*hits, ""} if is_taken else hits
+    probes = {*hits}
+    if is_taken:
+        probes = {probe for probe in hits if not probe.startswith(GUARD_PROBE)}
+        probes.add("")  # An action without conditions has one branch too.
     return {Branch((action, locations, probe), is_taken) for probe in probes}

@@ -121,6 +121,12 @@ class LoweringContext:
         """Emit a condition as an `i1`."""
         return self.emit_value(expr, scope).only
 
+    def emit_guard(self, expr: Expr, scope: EmitScope) -> Value:
+        """Emit a condition without which a step is disabled, and probe its failure."""
+        condition = self.emit_condition(expr, scope)
+        self.emitter.probe_failure(condition)
+        return condition
+
     def emit_test(self, expr: Expr, scope: EmitScope) -> Value:
         """Emit a condition that decides which of the user's code runs, and probe its outcome."""
         condition = self.emit_condition(expr, scope)

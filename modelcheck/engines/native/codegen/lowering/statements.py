@@ -52,7 +52,7 @@ def _emit_statement(context: LoweringContext, statement: Stmt, scope: EmitScope)
         case st.Assign(place=place, value=value):
             _emit_assignment(context, place, context.emit_value(value, scope), scope)
         case st.Require(test=test):
-            emitter.disable_unless(context.emit_condition(test, scope))
+            emitter.disable_unless(context.emit_guard(test, scope))
         case st.Fail(is_recursion=True):
             emitter.jump(emitter.bailout_block(Bailout.RECURSION))
         case st.Fail(is_limit=is_limit):
