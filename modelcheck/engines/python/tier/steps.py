@@ -118,7 +118,9 @@ class StepRunner:
         """Run the actions in a state, without the cache, and return the branches of each run."""
         split = self.instances.split_mirror
         # A plain run yields a target without its mirror.
-        targets = {split(after)[0]: after for after in target_states(self.transitions(state))}
+        targets: dict[object, InternedState] = {
+            split(after)[0]: after for after in target_states(self.transitions(state))
+        }
 
         def expand() -> list[Transition]:
             self.output.is_muted = True
