@@ -223,6 +223,16 @@ class ProcessLayout:
     """The keys of `FAULTS` that its `@process` names."""
     inlined: tuple[Site, ...] = ()
     """The `def` of each inlined function that is no method of the spec, by its qualified name."""
+    exceptions: tuple[tuple[str, str, str], ...] = ()
+    """The file, the name and the `ancestry` of each global that was taken for exception classes."""
+
+
+def ancestry(classes: object) -> str:
+    """Return a text that names a class, or those in nested tuples, with all of their bases."""
+    if isinstance(classes, tuple):
+        return "".join(map(ancestry, classes))
+    bases = classes.__mro__ if isinstance(classes, type) else ()
+    return " ".join(base.__name__ for base in bases) + ";"
 
 
 def expect_method(receiver: object, cls: type, name: str) -> None:

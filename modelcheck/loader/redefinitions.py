@@ -7,6 +7,7 @@ first.
 from __future__ import annotations
 
 import ast
+import builtins
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import takewhile
 from pathlib import Path
@@ -14,7 +15,13 @@ from types import FunctionType
 
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.marks import MARK
-from modelcheck.lang.processes import ProcessDefinition, own_layouts, processes_of, unseen_processes
+from modelcheck.lang.processes import (
+    ProcessDefinition,
+    ancestry,
+    own_layouts,
+    processes_of,
+    unseen_processes,
+)
 from modelcheck.loader.errors.classes import DecoratorOutsideClass, DuplicateName, NestedSpec
 from modelcheck.loader.errors.processes import UnsupportedInProcess
 from modelcheck.loader.execution import UserModule
@@ -208,6 +215,21 @@ def check_replaced_helpers(
     for name in sorted(replaced):
         problem = f"`{name}` is replaced after its definition, but a process has inlined it"
         yield UnsupportedInProcess(problem, "override it with a `def` in a subclass", span=span)
+
+
+def check_assumed_exceptions(
+    cls: type, namespaces: Sequence[Mapping[str, object]], span: Span
+) -> Iterator[Diagnostic]:
+    """Diagnose each global that is not the exception that its source shows (MC380)."""
+    assumptions = sorted({x for layout in processes_of(cls) for x in layout.exceptions})
+    for scope in namespaces if assumptions else ():
+        path = str(Path(str(scope.get("__file__"))).resolve())
+        for file, name, expected in assumptions:
+            value = scope.get(name, getattr(builtins, name, None))
+            if file == path and value is not None and ancestry(value) != expected:
+                problem = f"a process uses the exception `{name}`, which has been replaced"
+                hint = f"give `{name}` its value in one assignment, in `{Path(file).name}`"
+                yield UnsupportedInProcess(problem, hint, span=span)
 
 
 def _without_contextmanager(member: object) -> object:

@@ -19,7 +19,11 @@ from modelcheck.loader.errors.loading import NoSpec, SeveralSpecs, UnknownClass
 from modelcheck.loader.execution import ExecutedModule, ModuleRunner, UserModule
 from modelcheck.loader.import_hooks import ParameterOverrides
 from modelcheck.loader.parameter_overrides import evaluate_overrides, split_history_settings
-from modelcheck.loader.redefinitions import check_replaced_helpers, check_unreachable_definitions
+from modelcheck.loader.redefinitions import (
+    check_assumed_exceptions,
+    check_replaced_helpers,
+    check_unreachable_definitions,
+)
 from modelcheck.loader.syntax.parameters import (
     Declarations,
     EnumLiteral,
@@ -266,7 +270,10 @@ def load_spec_file(
     specs = find_spec_classes(tree, source, namespace, runner.name)
     namespaces = [namespace, *(x.namespace for x in imported.values()), *executed.external.values()]
     if diagnostics := [
-        x for it in specs for x in check_replaced_helpers(it.cls, namespaces, it.span)
+        error
+        for spec in specs
+        for check in (check_replaced_helpers, check_assumed_exceptions)
+        for error in check(spec.cls, namespaces, spec.span)
     ]:
         raise SpecError(*diagnostics)
     if requires_spec and not specs:

@@ -181,7 +181,9 @@ class CallResolver:
         if names := attribute_chain(default):
             hidden: Collection[str] = function.owner.members if function.owner else ()
             bindings = function.editor.symbols.names.get(names[0], ())
-            return len(bindings) == 1 and names[0] not in {*hidden, *self.sources}
+            last_change = self.objects.program.rebound(function.editor).get(names[0], 0)
+            is_settled = len(bindings) == 1 and last_change < function.node.lineno
+            return is_settled and names[0] not in {*hidden, *self.sources}
         value = default.operand if isinstance(default, ast.UnaryOp) else default
         return isinstance(value, ast.Constant)
 

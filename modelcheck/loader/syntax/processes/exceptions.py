@@ -100,6 +100,8 @@ class Exceptions:
         self._stand_ins: dict[Class, Error | None] = {}
         self._definitions: dict[Error, Class] = {}
         self._by_name: dict[str, _Effects] = {}
+        self.assumed: dict[tuple[str, str], tuple[Error, ...]] = {}
+        """The classes that a global was taken for, by its file and name. The loader checks them."""
 
     # --- Classes.
 
@@ -112,6 +114,21 @@ class Exceptions:
             owners = self._definitions[error].mro if error in self._definitions else ()
             is_factory = any("__new__" in owner.members for owner in owners)
             return None if is_factory or (error is OSError and has_errno) else error
+        if error := self._named_class(node, editor):
+            self._assume(node, editor, (error,))
+        return error
+
+    def _assume(
+        self, node: ast.AST | None, editor: ModuleEditor, classes: tuple[Error, ...]
+    ) -> None:
+        if isinstance(node, ast.Name):
+            self.assumed[str(editor.path), node.id] = classes
+        elif isinstance(node, ast.Attribute):
+            module = self.program.resolve(node.value, editor)
+            if file := getattr(module, "file", None):
+                self.assumed[str(file), node.attr] = classes
+
+    def _named_class(self, node: ast.expr, editor: ModuleEditor) -> Error | None:
         if isinstance(name := self.program.resolve(node, editor), str):
             with suppress(ImportError, AttributeError, ValueError):
                 cls = resolve_name(":".join(name.rsplit(".", 1)))
@@ -135,7 +152,9 @@ class Exceptions:
             case None, _:
                 return (BaseException,)
             case _, Definition(home, ast.Tuple() as classes):
-                return self.caught_by(classes, home)
+                if (members := self.caught_by(classes, home)) is not None:
+                    self._assume(node, editor, members)
+                return members
             case ast.Tuple(items), _:
                 found = [self.caught_by(item, editor) for item in items]
                 return None if None in found else tuple(x for it in found for x in it or ())

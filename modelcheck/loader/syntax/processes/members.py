@@ -17,7 +17,7 @@ from zlib import crc32
 
 from modelcheck.ir.processes import frame_name, label_identifier
 from modelcheck.ir.values import local_query
-from modelcheck.lang.processes import DONE, FAULTS, START, STOPPED, Site, Slot
+from modelcheck.lang.processes import DONE, FAULTS, START, STOPPED, Site, Slot, ancestry
 from modelcheck.loader.errors.loading import InvalidDecoratorArguments
 from modelcheck.loader.errors.processes import InvalidLabel
 from modelcheck.loader.syntax.processes import control_flow as flow
@@ -223,6 +223,9 @@ class ProcessEmitter:
         helpers = tuple(dict.fromkeys(x.node.name for x in own))
         members = tuple(bound_names(getattr(x, "target", x) for x in self.members))
         details = _template((helpers, members, self.graph.is_server, (*self.faults,), others))[1:-1]
+        assumed = process.exceptions.assumed
+        if exceptions := tuple((*place, ancestry(assumed[place])) for place in sorted(assumed)):
+            details += f"exceptions={_template(exceptions)}"
         module = "__name__, __file__"
         if home is not self.editor:
             module = f"{process.program.module_name(home)!r}, {literal(str(home.path))}"

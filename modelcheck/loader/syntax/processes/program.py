@@ -9,7 +9,8 @@ from __future__ import annotations
 import ast
 import builtins
 import os
-from collections.abc import Collection, Iterable
+import sys
+from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
 from functools import cached_property
 from pathlib import Path
@@ -21,9 +22,9 @@ from modelcheck.host.installation import PACKAGE_FOLDER
 from modelcheck.loader.syntax import base_classes
 from modelcheck.loader.syntax.base_classes import Binding, ImportRef, ModuleLocation, OpaqueModule
 from modelcheck.loader.syntax.parser import parse, read_source
-from modelcheck.loader.syntax.processes.generators import Class, free_names
+from modelcheck.loader.syntax.processes.generators import CAPTURES, Class, free_names
 from modelcheck.loader.syntax.processes.templates import ModuleEditor, clone, substitute
-from modelcheck.loader.syntax.traversal import bound_names, walk
+from modelcheck.loader.syntax.traversal import all_names, bound_names, child_nodes, walk
 from modelcheck.loader.user_modules import (
     component_path,
     is_component_file,
@@ -55,6 +56,7 @@ class Program:
         self.classes: dict[ast.ClassDef, Class] = {}
         self._stand_ins: dict[Class, type] = {}
         self._resolving: set[tuple[ModuleEditor, str]] = set()
+        self._rebound: dict[ModuleEditor, dict[str, int]] = {}
         self.aliases: dict[str, tuple[str, Meaning]] = {}
         """The name and the meaning of each module that generated code imports, by its alias."""
 
@@ -99,15 +101,22 @@ class Program:
                 return self.aliases[name][1]
             case ast.Name(name):
                 meaning = editor.generated_import(name) or self._global(name, editor)
-                is_builtin = name not in editor.symbols.names and hasattr(builtins, name)
+                is_bound = name in editor.symbols.names or name in self.rebound(editor)
+                is_builtin = not is_bound and hasattr(builtins, name)
                 return meaning or (f"builtins.{name}" if is_builtin else None)
             case ast.Attribute(value, name):
                 return self._member(self.resolve(value, editor), name)
             case _:
                 return None
 
+    def rebound(self, editor: ModuleEditor) -> dict[str, int]:
+        """Return the globals whose values the source does not show, each with its last line."""
+        if editor not in self._rebound:
+            self._rebound[editor] = dict(sorted(_opaque_bindings(editor.tree)))
+        return self._rebound[editor]
+
     def _global(self, name: str, editor: ModuleEditor) -> Meaning:
-        if (editor, name) in self._resolving:
+        if (editor, name) in self._resolving or name in self.rebound(editor):
             return None
         self._resolving.add((editor, name))
         meanings = {self._binding(x, editor) for x in editor.symbols.names.get(name, ())}
@@ -259,6 +268,33 @@ class Program:
             vars(references[name])["origin"] = vars(name).get("origin")
         substitute(root, references)
         return root.body[0]  # pyrefly: ignore[bad-return]  # a name may have become an attribute
+
+
+def _opaque_bindings(tree: ast.Module) -> Iterator[tuple[str, int]]:
+    """Yield the name and line of each binding but `name = value`, definitions and imports."""
+    pending: list[ast.AST] = [*tree.body]
+    for node in pending:  # grows during iteration
+        match node:
+            case ast.FunctionDef() | ast.AsyncFunctionDef() | ast.ClassDef():
+                for inner in walk(node):
+                    if isinstance(inner, ast.Global):  # the function may run at any time
+                        yield from ((name, sys.maxsize) for name in inner.names)
+            case ast.Import() | ast.ImportFrom():
+                pass
+            case ast.AnnAssign(ast.Name(), _, value):
+                pending += filter(None, [value])
+            case ast.Assign(targets, value):
+                # The symbol table gives the whole value to each name in `a, b = ` and `a[b] = `.
+                compound = (target for target in targets if not isinstance(target, ast.Name))
+                yield from ((name, node.lineno) for name in all_names(*compound))
+                pending.append(value)
+            case ast.expr():
+                stores = (name for name in free_names(node) if not isinstance(name.ctx, ast.Load))
+                yield from ((name.id, name.lineno) for name in stores)
+            case _:
+                if isinstance(node, CAPTURES):
+                    yield from ((name, node.lineno) for name in bound_names([node]))
+                pending += child_nodes(node)
 
 
 def _imports(editor: ModuleEditor) -> list[ImportRef]:
