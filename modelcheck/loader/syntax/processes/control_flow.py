@@ -303,18 +303,28 @@ class ProcessGraph:
             copy: jump if isinstance(jump, flat.Throw) else type(jump)
             for jump, copy in zip(_jumps(block), _jumps(kept), strict=True)
         }
+        # An `__exit__` runs after a jump has begun, and cancels it by raising. So the value of a
+        # `return` is pending until the kept statements have been left.
+        managers = (x for node in kept for x in walk(node) if isinstance(x, ast.With))
+        is_cancellable = any(any(escapes(manager)) for manager in managers)
+        result, commit = context.result, list[ast.stmt]()
+        if is_cancellable and result is not None:
+            pending = editor.fresh("_pending")
+            commit = editor.statements(line, f"$0 = {pending}", result)
+            result = editor.statement(line, f"{pending} = 0").targets[0]
         # Each way out gets a node of its own, which is unreachable if the code never takes it.
         entry = after = self._run((), follow)
         exits = {
             kind: self._run(
-                (),
+                commit if kind is ast.Return else (),
                 context.jumps[kind]()
                 if isinstance(kind, type)
                 else self._statement(kind, follow, context),
             )
             for kind in dict.fromkeys(kinds.values())
         }
-        inner = replace(context, jumps={kind: partial(exits.__getitem__, kind) for kind in exits})
+        jumps = {kind: partial(exits.__getitem__, kind) for kind in exits}
+        inner = replace(context, result=result, jumps=jumps)
         for node in reversed(block):
             is_compound = isinstance(node, ast.Match) or hasattr(node, "body")
             entry = (self._compound if is_compound else self._statement)(node, entry, inner)
@@ -322,6 +332,7 @@ class ProcessGraph:
             return Run([entry], kept, after)
         words = {kind: getattr(kind, "__name__", "raise").lower() for kind in exits}
         flags = {kind: editor.fresh(f"_{word}") for kind, word in words.items()}
+        reset = "\n".join(f"{flag} = False" for flag in flags.values())
         outer = kept[0]
         if kept[1:] or not isinstance(outer, ast.For) or outer.orelse:
             once = editor.statement(line, f"for {editor.fresh('_once')} in $range(1): 0")
@@ -329,7 +340,7 @@ class ProcessGraph:
         replacements: dict[ast.AST, list[ast.stmt]] = {}
         for jump, kind in kinds.items():
             leave = editor.statements(jump.lineno, f"{flags[kind]} = True; break")
-            replacements[jump] = [*self._before_jump(jump, context), *leave]
+            replacements[jump] = [*self._before_jump(jump, inner), *leave]
         for node in walk(outer)[1:]:
             if getattr(node, "finalbody", None):  # it can cancel a jump whose flag is already set
                 for jump in (x for x in escapes(node) if x in kinds):
@@ -338,8 +349,13 @@ class ProcessGraph:
             if isinstance(node, ast.For | ast.While) and not kinds.keys().isdisjoint(walk(node)):
                 test = " or ".join(flags.values())
                 replacements[node] = [node, editor.statement(line, f"if {test}: break")]
+            # Where a `try` or a `with` has swallowed the exception, no jump is under way.
+            if is_cancellable and isinstance(node, ast.With):
+                replacements[node] = [node, *editor.statements(line, reset)]
+            elif is_cancellable and isinstance(node, ast.ExceptHandler):
+                node.body[:0] = editor.statements(line, reset)
         substitute(outer, replacements)
-        code = [*(editor.statement(line, f"{x} = False") for x in flags.values()), outer]
+        code = [*editor.statements(line, reset), outer]
         return Run([entry], code, after, {flag: exits[kind] for kind, flag in flags.items()})
 
     def _compound(self, node: ast.stmt, follow: Node, context: _Context) -> Node:
