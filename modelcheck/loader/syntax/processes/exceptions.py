@@ -20,7 +20,7 @@ from modelcheck.loader.syntax.processes.generators import Class
 from modelcheck.loader.syntax.processes.objects import COLLECTION_METHODS, CONSTRUCTORS, Objects
 from modelcheck.loader.syntax.processes.program import Definition
 from modelcheck.loader.syntax.processes.templates import ModuleEditor
-from modelcheck.loader.syntax.traversal import is_name, unqualified_name, walk
+from modelcheck.loader.syntax.traversal import attribute_chain, is_name, unqualified_name, walk
 
 Error: TypeAlias = type[BaseException]
 
@@ -75,6 +75,24 @@ def is_caught(error: Error, blocks: Sequence[TryBlock]) -> bool:
         next((x.handles for x in block.clauses if issubclass(error, x.classes)), False)
         for block in blocks
     )
+
+
+def _matching_clauses(error: Error, blocks: Sequence[TryBlock]) -> list[int]:
+    """Return the index of the first matching clause of each block, innermost first.
+
+    A class never sorts after one of its bases, since it matches whatever they do.
+    """
+    indexes: list[int] = []
+    for block in reversed(blocks):
+        matches = (n for n, clause in enumerate(block.clauses) if issubclass(error, clause.classes))
+        indexes.append(next(matches, len(block.clauses)))
+    return indexes
+
+
+def _joins_unrelated(error: Error, classes: Sequence[Error]) -> bool:
+    """Return whether `error` has ancestors among `classes` for which no single one can stand."""
+    bases = [base for base in error.__mro__ if base in classes]
+    return any(not issubclass(bases[0], base) for base in bases)
 
 
 def only_cleans_up(handler: ast.ExceptHandler) -> bool:
@@ -235,6 +253,8 @@ class Exceptions:
             raised.discard(_OperandError)
         named = [x for block in blocks[::-1] for clause in block.clauses for x in clause.classes]
         named += (x for block in blocks for x in block.nested)
+        if _UnknownError in raised:
+            raised.update(x for x in self._mentioned_classes if _joins_unrelated(x, named))
         # No named class may stand for one with two bases. `BaseException` would catch Ctrl-C.
         for error in sorted(raised, key=lambda x: x.__name__):
             if not issubclass(error, Exception) or any(x.__bases__[1:] for x in error.__mro__):
@@ -248,9 +268,23 @@ class Exceptions:
             )
         caught = [x for x in raised if is_caught(x, blocks) and issubclass(x, tuple(classes))]
         classes.sort(key=lambda x: -len(x.__mro__))
+        if not raised.isdisjoint((_UnknownError, _LibraryError)):
+            # An unseen class may derive from any two, and takes the first clause that matches.
+            classes.sort(key=lambda x: _matching_clauses(x, blocks))
         needed = tuple(next(x for x in classes if issubclass(error, x)) for error in caught)
         # A subclass is listed even if it is not expected, lest it take its base's handler.
         return tuple(x for x in classes if issubclass(x, needed))
+
+    @cached_property
+    def _mentioned_classes(self) -> set[Error]:
+        """The exception classes that any code names."""
+        names = {(editor, attribute_chain(node)): node for editor, node in self.objects.code}
+        found = (
+            self.resolve(node, editor)
+            for (editor, chain), node in names.items()
+            if chain and isinstance(node, ast.expr)
+        )
+        return {error for error in found if error}
 
     def _closure(self, effects: _Effects) -> _Effects:
         names = [*effects.callees, *self._operators]
