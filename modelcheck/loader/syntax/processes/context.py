@@ -154,6 +154,20 @@ class Flattener(ABC):
             lambda value: not scope.kept and bool(self._to_catch(value, scope)),
         )
 
+    def evaluate(self, message: ast.expr, hoister: Hoister) -> ast.expr:
+        """Return `hoister.evaluate(message)`, after a read of each name that may have no value."""
+        rest = hoister.evaluate(message)
+        for name in free_names(rest):
+            if name.id in self.slots:
+                slot = self.slots[name.id]
+                is_bound = slot.kind != "local" or slot.name not in self.unassigned
+            else:
+                is_local = name.id == "self" or name.id in self.sources
+                is_bound = is_local or self.program.resolve(name, self.editor) is not None
+            if not is_bound:
+                hoister.save(name)
+        return rest
+
     def raising_callee(self, call: ast.Call, scope: Scope) -> Callee | None:
         """Return the callee of a plain call that is inlined since a handler may catch a `raise`."""
         if scope.kept or not scope.blocks:

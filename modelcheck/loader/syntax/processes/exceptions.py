@@ -12,7 +12,7 @@ from contextlib import suppress
 from functools import cached_property
 from pkgutil import resolve_name
 from types import new_class
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple, NoReturn, TypeAlias
 
 from modelcheck.lang.intrinsics import Failure
 from modelcheck.loader.syntax.processes import generators
@@ -40,6 +40,19 @@ _TRACEBACK_WORDS: Final = frozenset(
 )
 _CALLBACKS: Final = "<callbacks>"
 """In the call graph, all functions that are passed as values."""
+
+
+_MAX_STARRED: Final = 6
+"""No exception of the standard library treats a longer list of arguments specially."""
+
+
+class _Opaque:
+    """An argument that a constructor can only store."""
+
+    def _refuse(self, *_arguments: object) -> NoReturn:
+        raise TypeError
+
+    __bool__ = __eq__ = __getattribute__ = __hash__ = __repr__ = _refuse
 
 
 class _LibraryError(Exception):
@@ -189,7 +202,24 @@ class Exceptions:
     def has_constructor(self, error: Error) -> bool:
         """Return whether creating an instance runs the user's code, which must not be skipped."""
         owners = self._definitions[error].mro if error in self._definitions else ()
-        return any(x.node.decorator_list or x.members.keys() & CONSTRUCTORS for x in owners)
+        return any(
+            x.node.decorator_list or x.node.keywords or x.members.keys() & CONSTRUCTORS
+            for x in owners
+        )
+
+    def accepts(self, error: Error, arguments: Sequence[ast.expr]) -> bool:
+        """Return whether the library's constructor of a class takes these positional arguments.
+
+        It is tried, with a value that allows no operation in place of each that is not a literal.
+        """
+        values = [x.value if isinstance(x, ast.Constant) else _Opaque() for x in arguments]
+        trials = [values]
+        if any(isinstance(argument, ast.Starred) for argument in arguments):
+            trials = [[_Opaque()] * count for count in range(_MAX_STARRED)]
+        try:
+            return all(isinstance(error(*trial), error) for trial in trials)
+        except Exception:  # noqa: BLE001  # a constructor may raise anything
+            return False
 
     # --- What code may raise.
 

@@ -139,7 +139,7 @@ class FlatProcess(Flattener):
         label = vars(node)["text"]
         chain = (*scope.chain, vars(node)["site"])
         self.scopes[chain] = scope
-        suspension = flat.Suspend(node.lineno, label, chain, hoister.evaluate(value))
+        suspension = flat.Suspend(node.lineno, label, chain, self.evaluate(value, hoister))
         return [*self.block(hoister.code, scope), suspension]
 
 

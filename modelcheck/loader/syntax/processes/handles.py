@@ -12,6 +12,7 @@ from modelcheck.loader.errors.processes import InvalidLabel, InvalidLocal, Inval
 from modelcheck.loader.syntax.processes import control_flow as flow
 from modelcheck.loader.syntax.processes import generators
 from modelcheck.loader.syntax.processes.control_flow import ProcessGraph, Thrown
+from modelcheck.loader.syntax.processes.exceptions import Error
 from modelcheck.loader.syntax.processes.flattening import FlatProcess
 from modelcheck.loader.syntax.processes.generators import Class, HandleCall, handle_call
 from modelcheck.loader.syntax.processes.members import label_hint, query_name
@@ -62,11 +63,25 @@ def _thrown(node: ast.Call, editor: ModuleEditor, process: FlatProcess) -> tuple
     if error is None or any(isinstance(x, ast.Name) for it in arguments for x in walk(it)):
         problem = "`throw` takes an exception class, or a call of one with literal arguments"
         editor.reject(node, problem, "write `throw(TimeoutError)`", InvalidProcessUse)
+    if _has_wrong_arguments(value, error, process):
+        problem = f"`{error.__name__}` cannot be created with these arguments"
+        editor.reject(value, problem, "pass those of its constructor", InvalidProcessUse)
     text = ", ".join(map(ast.unparse, arguments))
     template = process.exceptions.reference(error) + f"({text})".replace("$", r"\x24")
     return f"{error.__name__} {text}".strip(), Thrown(
         error, process.editor.expression(process.line, template)
     )
+
+
+def _has_wrong_arguments(value: ast.expr, error: Error, process: FlatProcess) -> bool:
+    """Return whether a library's constructor refuses the literals of a thrown exception."""
+    if process.exceptions.has_constructor(error) or getattr(value, "keywords", ()):
+        return False
+    try:
+        literals = [ast.Constant(ast.literal_eval(x)) for x in getattr(value, "args", ())]
+    except ValueError:
+        return False
+    return not process.exceptions.accepts(error, literals)
 
 
 def check_indirect_ends(graph: ProcessGraph, graph_of: Callable[[str], ProcessGraph]) -> None:

@@ -86,10 +86,13 @@ def flatten_raise(
         return process.protect(node, [node], scope)
     if not isinstance(value, ast.Call):
         value = cast("ast.Call", process.editor.expression(line, "$0()", value))
+    # The exception is built only where it is read, unless building it could have an effect.
     if value.keywords or process.exceptions.has_constructor(error):
         value = hoister.save(value)
+    elif not process.exceptions.accepts(error, value.args):
+        return process.protect(node, [edited(node, exc=value)], scope)
     else:
-        value = edited(value, args=[*map(hoister.evaluate, value.args)])
+        value = edited(value, args=[process.evaluate(x, hoister) for x in value.args])
     if node.cause:
         hoister.evaluate(node.cause)
     return [*process.block(hoister.code, scope), flat.Throw(line, error, value)]
