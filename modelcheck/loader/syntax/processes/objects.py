@@ -32,6 +32,13 @@ _Seen: TypeAlias = dict[tuple[ast.AST, Class], list[Class]]
 COLLECTION_METHODS: Final = frozenset(x for it in (list, set, Counter, deque) for x in dir(it))
 CONSTRUCTORS: Final = ("__new__", "__init__", "__post_init__")
 _REFLECTION: Final = frozenset({"setattr", "delattr", "getattr", "vars", "__dict__", "__setattr__"})
+_LIBRARY_REFLECTION: Final = ("eval", "exec", "methodcaller", "patch")
+_HARMLESS_SPECIALS: Final = frozenset(
+    {"__class__", "__doc__", "__members__", "__module__", "__name__", "__qualname__"}
+    | {"__enter__", "__exit__", "__eq__", "__hash__", "__lt__", "__repr__", "__str__"}
+    | {"__contains__", "__getitem__", "__iter__", "__len__", *CONSTRUCTORS}
+)
+"""The special attributes that cannot replace a field; constructors have a rule of their own."""
 _GETTERS: Final = ("__get__", "__getattr__", "__getattribute__")
 _READERS: Final = ("len", "sorted", "list", "tuple", "set", "enumerate", "oneof")
 
@@ -175,6 +182,8 @@ class Objects:
             if path.attr in self.cls.processes:
                 return True
             is_property = self.cls.method(path.attr) is not None
+        elif self._repeats_constructor:  # that of a dataclass has no source
+            return False
         if is_property or self._has_reflection or (depth and self._has_hidden_items(path)):
             return False
         return self.is_fixed(path.value) and all(self._keeps(x, depth) for x in uses)
@@ -190,10 +199,39 @@ class Objects:
 
     @cached_property
     def _has_reflection(self) -> bool:
-        uses = (editor for editor, node in self.code if unqualified_name(node) in _REFLECTION)
+        uses = (editor for editor, node in self.code if self._is_reflection(node, editor))
         callees = {unqualified_name(x.func) for _, x in self.code if isinstance(x, ast.Call)}
         has_descriptors = "property" in callees or not self.functions.keys().isdisjoint(_GETTERS)
         return has_descriptors or not all(is_component_file(editor.path) for editor in uses)
+
+    def _is_reflection(self, node: ast.AST, editor: ModuleEditor) -> bool:
+        """Return whether `node` names a way to reach an attribute without naming that."""
+        name = node.name if isinstance(node, ast.alias) else unqualified_name(node)
+        if isinstance(node, ast.Attribute) and name.startswith("__") and name.endswith("__"):
+            has_source = name in self.functions and name not in _REFLECTION
+            return not (has_source or name in _HARMLESS_SPECIALS)
+        if name in _LIBRARY_REFLECTION:  # a spec may have a `patch` or an `exec` of its own
+            return isinstance(node, ast.alias) or isinstance(
+                self.program.resolve(node, editor), str
+            )
+        return name in _REFLECTION
+
+    @cached_property
+    def _repeats_constructor(self) -> bool:
+        """Whether some code may call `__init__` on an object that exists already."""
+        for use in self._uses["__init__"]:
+            scopes = (x for x in self.ancestors(use) if isinstance(x, ast.FunctionDef | ast.Lambda))
+            is_in_constructor = getattr(next(scopes, None), "name", "") in CONSTRUCTORS
+            match self.parents[use]:
+                case ast.Call(ast.Attribute(ast.Call(ast.Name("super")))) if is_in_constructor:
+                    pass
+                case ast.Call(ast.Attribute(ast.Name(base)), [ast.Name("self"), *_]) if (
+                    is_in_constructor and base[0].isupper()
+                ):
+                    pass
+                case _:
+                    return True
+        return False
 
     def _has_hidden_items(self, container: ast.Attribute) -> bool:
         """Return whether code may reach the items of a container without naming the attribute."""
