@@ -48,7 +48,7 @@ from modelcheck.ir.type_relations import (
     union_members,
 )
 from modelcheck.ir.types import Type
-from modelcheck.lang.processes import iteration_keys
+from modelcheck.lang.processes import iteration_keys, iteration_length
 from modelcheck.loader.errors.typing import NotACondition, TypeMismatch
 from modelcheck.loader.syntax.traversal import located
 from modelcheck.passes.expr_properties import may_choose
@@ -148,7 +148,11 @@ def _lower_len(node: ast.Call, scope: Scope, _expected: Type | None) -> Expr:
         and method_rewrites.defines(dispatch.lower_expr(operand, scope).type, "__len__")
     ):
         return dispatch.lower_length(operand, scope)
-    iterable, span = comprehensions.lower_iterable(operand, scope), scope.span(node)
+    return _count_items(operand, scope, scope.span(node))
+
+
+def _count_items(operand: ast.expr, scope: Scope, span: Span) -> Expr:
+    iterable = comprehensions.lower_iterable(operand, scope)
     if isinstance(iterable, ex.Conditional) and coercions.is_tuple_union(
         value := dispatch.lower_expr(operand, scope)
     ):
@@ -470,9 +474,15 @@ def _lower_iteration_keys(node: ast.Call, scope: Scope, _expected: Type | None) 
     return ex.MakeRecord((keys,), ty.tuple_type((keys.type,)), span=keys.span)
 
 
+def _lower_iteration_length(node: ast.Call, scope: Scope, _expected: Type | None) -> Expr:
+    """Lower `iteration_length(x, ...)`; an iterable that compiles has no effect."""
+    return _count_items(node.args[0], scope, scope.span(node))
+
+
 BUILTINS: Final[tuple[tuple[object, CallLowering], ...]] = (
     (len, _lower_len),
     (iteration_keys, _lower_iteration_keys),
+    (iteration_length, _lower_iteration_length),
     (all, _all_any_lowering(ex.Quantifier.ALL)),
     (any, _all_any_lowering(ex.Quantifier.ANY)),
     (sum, _lower_sum),

@@ -13,7 +13,7 @@ from modelcheck.loader.syntax.processes.calls import has_star
 from modelcheck.loader.syntax.processes.context import Flattener, Scope
 from modelcheck.loader.syntax.processes.generators import free_names, has_yield
 from modelcheck.loader.syntax.processes.hoisting import Hoister, eager_nodes
-from modelcheck.loader.syntax.processes.objects import Objects
+from modelcheck.loader.syntax.processes.objects import COLLECTION_METHODS, Objects
 from modelcheck.loader.syntax.processes.templates import clone, edited, substitute
 from modelcheck.loader.syntax.traversal import (
     bound_names,
@@ -28,6 +28,10 @@ _SNAPSHOTS: Final = ("range", "tuple", "list", "sorted")
 _ADAPTERS: Final = ("zip", "enumerate", "reversed")
 _VIEWS: Final = ("items", "keys", "values")
 _PURE: Final = (*_SNAPSHOTS, *_ADAPTERS, "len", "min", "max")
+_READERS: Final = frozenset(
+    {*_PURE, *_VIEWS, "all", "any", "chain", "copy", "elements", "filter", "frozenset", "get"}
+    | {"isinstance", "iter", "__iter__", "set", "sum", "super"}
+)
 _DISPLAYS: Final = (ast.List, ast.Set, ast.Dict, ast.ListComp, ast.SetComp, ast.DictComp)
 
 
@@ -58,7 +62,9 @@ def flatten_for(process: Flattener, node: ast.For, scope: Scope) -> list[ast.stm
             view, collection = _live_items(process, node, hoister, scope)
             checks = _change_checks(process, collection, hoister, scope)
             kind, parts, values = "index", (view, collection), None
-            templates = "# = 0", "# < $len($1)", "$2 = $list($0)[#]; # = # + 1", ""
+            # The test is outside every handler, so none can hide what `iteration_length` raises.
+            test = f"# < $iteration_length($1, {_effectful_iterables(process.objects)!r})"
+            templates = "# = 0", test, "$2 = $list($0)[#]; # = # + 1", ""
         case ast.Call(ast.Name("range"), [*start, stop]) if (
             len(start) <= 1 and iterables.is_constant(stop) and not has_star(items)
         ):
@@ -131,6 +137,43 @@ def _live_items(
     collection = hoister.pin(hoister.value(inner), is_owner=True)
     substitute(root, {inner: collection})
     return root.value, collection
+
+
+def _effectful_iterables(objects: Objects) -> str:
+    """Return the names of the user's classes over which a loop cannot iterate anew at each step."""
+    names: list[str] = []
+    for editor, node in objects.code:
+        if isinstance(node, ast.ClassDef):
+            members = objects.program.class_of(node, editor).members
+            method = members.get("__iter__") or members.get("__getitem__")
+            if method and not _only_reads(method, objects):
+                names.append(node.name)
+    return " ".join(names)
+
+
+def _only_reads(method: ast.stmt, objects: Objects) -> bool:
+    """Return whether a method, and each function that it may call, certainly changes nothing."""
+    functions = [method]
+    for function in functions:  # grows during iteration
+        if not isinstance(function, ast.FunctionDef):
+            return False
+        for node in walk(function):
+            match node:
+                case ast.Call(callee) if (name := unqualified_name(callee)) in objects.functions:
+                    functions += (
+                        x.node for x in objects.functions[name] if x.node not in functions
+                    )
+                    if name in COLLECTION_METHODS and name not in _READERS:
+                        return False
+                case ast.Call(callee) if unqualified_name(callee) not in _READERS:
+                    return False
+                case ast.Attribute(ctx=ctx) | ast.Subscript(ctx=ctx) if type(ctx) is not ast.Load:
+                    return False
+                case ast.AugAssign(value=value) if not isinstance(value, ast.Constant):
+                    return False  # it may extend a list in place
+                case _:
+                    pass
+    return True
 
 
 def _change_checks(

@@ -35,6 +35,7 @@ _HOMES: Final = {
             "expect_method",
             "identifier_type",
             "iteration_keys",
+            "iteration_length",
         ),
         "modelcheck.lang.processes",
     ),
