@@ -10,7 +10,7 @@ from modelcheck.ir.values import local_query
 from modelcheck.lang.processes import DONE, STOPPED, Cancelled
 from modelcheck.loader.errors.processes import InvalidLabel, InvalidLocal, InvalidProcessUse
 from modelcheck.loader.syntax.processes import control_flow as flow
-from modelcheck.loader.syntax.processes import generators
+from modelcheck.loader.syntax.processes import exceptions, generators
 from modelcheck.loader.syntax.processes.control_flow import ProcessGraph, Thrown
 from modelcheck.loader.syntax.processes.exceptions import Error
 from modelcheck.loader.syntax.processes.flattening import FlatProcess
@@ -45,6 +45,10 @@ def thrown_exceptions(process: FlatProcess) -> dict[str, Thrown]:
         node = cast("ast.Call", node)
         with host.recovering():
             word, exception = _thrown(node, editor, process)
+            if not _passes_through_helpers(exception.error, process):
+                problem = f"`yield from` does not pass on a thrown `{exception.error.__name__}`"
+                hint = "use `Cancelled` in its place, and let each helper raise that again"
+                editor.reject(node, problem, hint, InvalidProcessUse)
             if thrown.setdefault(word, exception).error is not exception.error:
                 editor.reject(node, f"two classes called `{word}` are thrown", "rename one of them")
             for parent in (x for x in objects.ancestors(node) if isinstance(x, ast.Try)):
@@ -109,6 +113,32 @@ def check_indirect_ends(graph: ProcessGraph, graph_of: Callable[[str], ProcessGr
                 if member := cls.lookup(name, after=owner if is_super else None):
                     callees.append((member.node, member.owner.editor, member.owner))
             scopes += [x for x in callees if x not in scopes]
+
+
+def _passes_through_helpers(error: type[BaseException], process: FlatProcess) -> bool:
+    """Return whether a thrown class reaches the callers of a helper as any other exception does.
+
+    For `GeneratorExit`, `yield from` closes the helper, which differs unless that only cleans up.
+    A `StopIteration` that leaves a helper becomes a `RuntimeError`.
+    """
+    if not issubclass(error, GeneratorExit | StopIteration):
+        return True
+    if error is not GeneratorExit:
+        return not process.generators
+    for function, home, _ in (x for x in process.helpers if x.node in process.generators):
+        for node in walk(function):
+            cleanup: Sequence[ast.AST] = getattr(node, "finalbody", ())
+            if isinstance(node, ast.With) and generators.has_yield(node):
+                return False
+            if isinstance(node, ast.ExceptHandler):
+                classes = process.exceptions.caught_by(node.type, home)
+                if classes is None or issubclass(error, classes):
+                    if not exceptions.only_cleans_up(node):
+                        return False
+                    cleanup = node.body
+            if any(generators.has_yield(x) or any(generators.escapes(x)) for x in cleanup):
+                return False
+    return True
 
 
 def _handler_code(graph: ProcessGraph) -> Iterator[ast.AST]:
