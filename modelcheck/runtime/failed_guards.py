@@ -1,6 +1,7 @@
 """Let the `Disabled` of a failed guard pass every handler that does not name it.
 
 Cleanup still runs, since it may restore a global, but cannot end or replace the exception.
+An error that is marked as `fatal` passes every handler in the same way.
 `loader/syntax/exception_handlers.py` inserts the calls.
 """
 
@@ -8,7 +9,7 @@ from __future__ import annotations
 
 import sys
 from contextlib import suppress
-from typing import Any, Final, TypeAlias
+from typing import Any, Final, TypeAlias, TypeGuard
 
 from modelcheck.lang.intrinsics import Disabled, current_run
 from modelcheck.lang.processes import Cancelled
@@ -18,7 +19,19 @@ _Any: TypeAlias = Any  # an object of the user's program, known only at run time
 _NAMED: Final = "is_named"
 """The attribute of a `Disabled` that has reached a handler which names it."""
 
+_FATAL: Final = "__modelcheck_fatal__"
+
 current_exception: Final = sys.exception
+
+
+def fatal(error: BaseException) -> BaseException:
+    """Return `error`, marked so that no handler of the spec can keep it from being reported."""
+    vars(error)[_FATAL] = True
+    return error
+
+
+def _passes_handlers(error: object) -> TypeGuard[BaseException]:
+    return isinstance(error, Disabled) or hasattr(error, _FATAL)
 
 
 def caught(classes: _Any = BaseException, *, is_named: bool = False) -> object:
@@ -27,6 +40,8 @@ def caught(classes: _Any = BaseException, *, is_named: bool = False) -> object:
         if not (is_named or _lists_disabled(classes)):
             return ()
         setattr(error, _NAMED, True)
+    elif hasattr(error, _FATAL):
+        return ()
     return classes
 
 
@@ -52,7 +67,7 @@ class Cleanup:
         pass
 
     def __exit__(self, _cls: object, error: object, _traceback: object) -> None:
-        if isinstance(self._pending, Disabled) and isinstance(error, Exception | Cancelled | None):
+        if _passes_handlers(self._pending) and isinstance(error, Exception | Cancelled | None):
             raise self._pending
 
 
@@ -74,9 +89,9 @@ class _Manager:
         return self._manager.__enter__()
 
     def __exit__(self, cls: object, error: object, traceback: object) -> object:
-        if not isinstance(error, Disabled):
+        if not _passes_handlers(error):
             return self._manager.__exit__(cls, error, traceback)
-        setattr(error, _NAMED, False)  # The handler of a `@contextmanager` may name it.
+        vars(error)[_NAMED] = False  # The handler of a `@contextmanager` may name it.
         try:
             return self._manager.__exit__(cls, error, traceback) and getattr(error, _NAMED)
         except (Exception, Cancelled):
