@@ -71,6 +71,17 @@ class Cleanup:
             raise self._pending
 
 
+class Throw:
+    """Surrounds a `throw`.  What leaves the process has skipped its cleanup, so it is fatal."""
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, _cls: object, error: BaseException | None, _traceback: object) -> None:
+        if error is not None and not isinstance(error, Disabled):
+            fatal(error)
+
+
 def managed(manager: object) -> object:
     """Wrap a context manager, unless it names `Disabled`; `with` rejects any other object."""
     cls: _Any = type(manager)

@@ -42,7 +42,8 @@ def _rewrite_blocks(parent: ast.AST, *, is_in_function: bool) -> bool:
         block: list[ast.AST] = getattr(parent, name, [])
         for node in [*block]:
             has_changed |= _rewrite_blocks(node, is_in_function=is_in_function)
-            has_changed |= is_in_function and _rewrite(node, block)
+            if is_in_function or isinstance(node, ast.FunctionDef):
+                has_changed |= _rewrite(node, block)
     return has_changed
 
 
@@ -61,6 +62,8 @@ def _rewrite(node: ast.AST, block: list[ast.AST]) -> bool:
                 position = map(ast.Constant, (node.lineno, node.col_offset))
                 hook = _hook("enter_handler", ast.Name("__name__", ast.Load()), *position)
                 handler.body = [_at(ast.Expr(hook), handler), *handler.body]
+        case ast.FunctionDef() if hasattr(node, "is_throw"):
+            node.body = [_at(ast.With([ast.withitem(_hook("Throw"))], node.body), node)]
         case ast.With():
             for item in node.items:
                 item.context_expr = _at(_hook("managed", item.context_expr), item.context_expr)

@@ -12,7 +12,13 @@ from modelcheck.lang.processes import Cancelled, Site, Slot
 from modelcheck.loader.syntax.processes import generators
 from modelcheck.loader.syntax.processes import statements as flat
 from modelcheck.loader.syntax.processes.calls import Callee, CallResolver
-from modelcheck.loader.syntax.processes.exceptions import Clause, Error, Exceptions, TryBlock
+from modelcheck.loader.syntax.processes.exceptions import (
+    Clause,
+    Error,
+    Exceptions,
+    TryBlock,
+    is_caught,
+)
 from modelcheck.loader.syntax.processes.generators import Function, free_names, has_yield
 from modelcheck.loader.syntax.processes.hoisting import Hoister
 from modelcheck.loader.syntax.traversal import bound_names, walk
@@ -177,6 +183,10 @@ class Flattener(ABC):
             return None
         node, home, _ = callee.function
         return callee if self.exceptions.raises_caught([node], home, scope.blocks) else None
+
+    def catches(self, error: Error) -> bool:
+        """Return whether a handler around some `yield` catches `error`."""
+        return any(is_caught(error, scope.blocks) for scope in self.scopes.values())
 
     def _to_catch(self, code: ast.AST, scope: Scope) -> tuple[Error, ...]:
         slots = map(self.slots.get, generators.read_names(code)) if self.unassigned else ()

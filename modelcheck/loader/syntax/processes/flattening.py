@@ -63,7 +63,7 @@ class FlatProcess(Flattener):
         line, is_compound = node.lineno, isinstance(node, ast.Match) or hasattr(node, "body")
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
             return []  # it has been reported
-        if hasattr(node, "is_guard"):  # against stopping itself, which no handler may hide
+        if hasattr(node, "is_guard"):  # a check of the expansion, which no handler may hide
             return [node]
         if isinstance(node, ast.For) and loops.needs_while(self, node, scope):
             return loops.flatten_for(self, node, scope)

@@ -51,13 +51,35 @@ def thrown_exceptions(process: FlatProcess) -> dict[str, Thrown]:
                 editor.reject(node, problem, hint, InvalidProcessUse)
             if thrown.setdefault(word, exception).error is not exception.error:
                 editor.reject(node, f"two classes called `{word}` are thrown", "rename one of them")
-            for parent in (x for x in objects.ancestors(node) if isinstance(x, ast.Try)):
-                is_inside = any(node in walk(statement) for statement in parent.body)
-                if parent.handlers and is_inside and not generators.has_yield(parent):
+            # Any other attempt to catch it ends in an evaluation error; see `failed_guards.Throw`.
+            for parent in objects.ancestors(node):
+                if isinstance(parent, ast.Try) and not generators.has_yield(parent):
+                    is_inside = any(node in walk(statement) for statement in parent.body)
+                    keyword = "try" if parent.handlers and is_inside else None
+                else:
+                    keyword = "with" if _suppresses(parent, editor, exception, process) else None
+                if keyword:
                     problem = "an exception that leaves a process cannot be caught by the thrower"
-                    hint = f"move the `throw` out of the `try`, and catch it in `{process.name}`"
+                    hint = (
+                        f"move the `throw` out of the `{keyword}`, and catch it in `{process.name}`"
+                    )
                     editor.reject(node, problem, hint, InvalidProcessUse)
     return thrown
+
+
+def _suppresses(node: ast.AST, editor: ModuleEditor, thrown: Thrown, process: FlatProcess) -> bool:
+    """Return whether `node` is a `with suppress(...)` for a class that `process` never catches."""
+    for item in node.items if isinstance(node, ast.With) else ():
+        match item.context_expr:
+            case ast.Call(callee, classes) if process.program.resolve(
+                callee, editor
+            ) == "contextlib.suppress" and issubclass(
+                thrown.error, process.exceptions.caught_by(ast.Tuple(classes), editor) or ()
+            ):
+                return not process.catches(thrown.error)
+            case _:
+                pass
+    return False
 
 
 def _thrown(node: ast.Call, editor: ModuleEditor, process: FlatProcess) -> tuple[str, Thrown]:

@@ -336,7 +336,9 @@ def expect_method(process: Flattener, callee: Callee, line: int) -> list[ast.stm
     if owner is None or receiver is None:
         return []
     cls = process.program.reference(owner.node.name, home)
-    return process.editor.statements(line, f"$expect_method($0, {cls}, {node.name!r})", receiver)
+    check = process.editor.statement(line, f"$expect_method($0, {cls}, {node.name!r})", receiver)
+    vars(check)["is_guard"] = True
+    return [check]
 
 
 def _template(label: ast.expr) -> str:

@@ -315,6 +315,7 @@ class ProcessEmitter:
         method = self._query(["throw", exception], " -> None", f"{self._frame} = {self._place}")
         targets = [(x, x.throws[exception]) for x in self._frames.values() if x.resume]
         method.body += self._resume(targets, self.editor.statements(self.line, "return"))
+        vars(method)["is_throw"] = True  # for `protect_guards`
         return method
 
     def _fault(self, option: str) -> Iterator[ast.AnnAssign | ast.FunctionDef]:
