@@ -9,12 +9,17 @@ from __future__ import annotations
 
 import sys
 from contextlib import suppress
-from typing import Any, Final, TypeAlias, TypeGuard
+from types import AsyncGeneratorType, CoroutineType, GeneratorType
+from typing import Any, Final, NoReturn, TypeAlias, TypeGuard
 
 from modelcheck.lang.intrinsics import Disabled, current_run
 from modelcheck.lang.processes import Cancelled
 
 _Any: TypeAlias = Any  # an object of the user's program, known only at run time
+
+UNSTARTED: Final = frozenset({GeneratorType, CoroutineType, AsyncGeneratorType})
+"""The results of the calls that run none of their function's body."""
+type_of: Final = type
 
 _NAMED: Final = "is_named"
 """The attribute of a `Disabled` that has reached a handler which names it."""
@@ -49,6 +54,14 @@ def enter_handler(module: str, line: int, column: int) -> None:
     """Notify the engine that the generated `try` at this position has caught an exception."""
     if observer := getattr(current_run.get(), "enter_handler", None):
         observer((module, line, column), sys.exception())
+
+
+def report_dropped(name: str) -> NoReturn:
+    """Raise a fatal `TypeError` for a call whose result is one of `UNSTARTED`, and is not used."""
+    message = (
+        f"calling `{name}` does nothing: it returns a generator or a coroutine, which is dropped"
+    )
+    raise fatal(TypeError(message))
 
 
 def _lists_disabled(classes: _Any) -> bool:

@@ -11,9 +11,23 @@ from modelcheck.ir.claims import ROLES
 from modelcheck.lang.marks import Role
 from modelcheck.loader.errors import checks, expressions
 from modelcheck.loader.errors.classes import ReservedMethod, UncalledMethod, WrongSignature
-from modelcheck.loader.lints.source_index import Function, SpecSource, access_path, mutated_places
+from modelcheck.loader.errors.processes import UnsupportedInProcess
+from modelcheck.loader.lints.source_index import (
+    Function,
+    FunctionNode,
+    SpecSource,
+    access_path,
+    mutated_places,
+)
 from modelcheck.loader.syntax.parser import as_written
-from modelcheck.loader.syntax.traversal import scope_blocks, scope_statements, walk
+from modelcheck.loader.syntax.traversal import (
+    bound_names,
+    child_nodes,
+    named_assignments,
+    scope_blocks,
+    scope_statements,
+    walk,
+)
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import is_generated
 
@@ -27,6 +41,7 @@ def check_methods(spec: SpecSource) -> Iterator[Diagnostic]:
     """Report impure claims, coroutines as steps, unset fields and code without effect."""
     for function in spec.functions:
         yield from _dead_statements(function)
+        yield from _dropped_generators(spec, function)
     for method in spec.methods:
         name, span = method.node.name, method.file.source.name_span(method.node)
         is_allowed = name in _HARMLESS_SPECIAL_METHODS or method in spec.initialisers
@@ -64,6 +79,59 @@ def _dead_statements(function: Function) -> Iterator[Diagnostic]:
             )
 
 
+def _dropped_generators(spec: SpecSource, function: Function) -> Iterator[Diagnostic]:
+    """Report each call that certainly creates a generator or a coroutine, and never runs it.
+
+    A statement whose callee is not certain is tested when it runs; see `exception_handlers`.
+    """
+    unused = {test for node in function.nodes for test in _conditions(function, node)}
+    unused.update(node.value for node in function.nodes if isinstance(node, ast.Expr))
+    reads = (x for x in function.nodes if isinstance(x, ast.Name) and type(x.ctx) is ast.Load)
+    # `a or b` passes on an operand, which may be iterated later.
+    for node in function.nodes:  # parents come first
+        if isinstance(node, ast.BoolOp) and node not in unused:
+            unused.difference_update(node.values)
+    used_names = {name.id for name in reads if name not in unused}
+    for _, target, value in named_assignments(x for x in function.nodes if isinstance(x, ast.stmt)):
+        if value is not None and target.id not in used_names:
+            unused.add(value)
+    for call in (x for x in function.nodes if isinstance(x, ast.Call) and x in unused):
+        callee = _certain_callee(spec, function, call.func)
+        if callee is None or callee.decorator_list:
+            continue
+        if isinstance(callee, ast.AsyncFunctionDef):
+            kind, hint = "an `async def`", "make it a plain `def`"
+        elif _is_generator(callee):
+            kind = "a generator"
+            hint = f"write `yield from {ast.unparse(call.func)}(...)`, in a `@process`"
+        else:
+            continue
+        problem = f"`{callee.name}` is {kind}, so calling it does nothing"
+        yield UnsupportedInProcess(problem, hint, span=function.file.source.span(call.func))
+
+
+def _certain_callee(spec: SpecSource, caller: Function, callee: ast.expr) -> FunctionNode | None:
+    """Return the method of the spec, the nested function or the global one that `callee` names."""
+    if name := caller.member(callee):
+        found = [method.node for method in spec.methods if method.node.name == name]
+        return found[0] if found and name not in spec.initialised_attributes else None
+    root = getattr(access_path(callee)[0], "id", "")
+    if root not in caller.locals:
+        _, definition = spec.resolve(caller.file, callee) or (None, None)
+        return definition if isinstance(definition, FunctionNode) else None
+    bindings = [node for node in walk(caller.node)[1:] if root in bound_names([node])]
+    is_certain = isinstance(callee, ast.Name) and len(bindings) == 1
+    return bindings[0] if is_certain and isinstance(bindings[0], FunctionNode) else None
+
+
+def _is_generator(function: ast.FunctionDef) -> bool:
+    pending: list[ast.AST] = [*function.body]
+    for node in pending:  # grows during iteration
+        if not isinstance(node, FunctionNode | ast.Lambda):
+            pending += child_nodes(node)
+    return any(isinstance(node, ast.Yield | ast.YieldFrom) for node in pending)
+
+
 def _plain_methods(spec: SpecSource) -> set[str]:
     """Return the methods that no decorator, such as `@property`, turns into something else."""
     return {x.node.name for x in spec.methods if x.role or not x.node.decorator_list}
@@ -87,29 +155,30 @@ def _conditions_in_used_classes(spec: SpecSource) -> Iterator[Diagnostic]:
 def _methods_as_conditions(method: Function, plain: set[str]) -> Iterator[Diagnostic]:
     """Report `if self.helper:`, which is always true, for a helper in `plain`."""
     for node in method.nodes:
-        match node:
-            case (
-                ast.If(test=test)
-                | ast.While(test=test)
-                | ast.IfExp(test=test)
-                | ast.Assert(test=test)
-            ):
-                tests = [test]
-            case ast.UnaryOp(op=ast.Not(), operand=test):
-                tests = [test]
-            case ast.BoolOp(values=tests) | ast.comprehension(ifs=tests):
-                pass
-            case ast.Call(args=tests) if method.intrinsic(node) == "require":
-                pass
-            case ast.Return(value=ast.expr() as test) if method.role is not None:
-                tests = [test]
-            case _:
-                continue
-        for child in (x for x in tests if method.member(x) in plain):
+        for child in (x for x in _conditions(method, node) if method.member(x) in plain):
             text, span = ast.unparse(child), method.file.source.span(child)
             yield expressions.NotAValue(
                 text, "a method", f"call it: `{text}(...)`", span=span, is_mistake=True
             )
+
+
+def _conditions(function: Function, node: ast.AST) -> list[ast.expr]:
+    """Return the operands of `node` that are tested for their truth."""
+    match node:
+        case (
+            ast.If(test=test) | ast.While(test=test) | ast.IfExp(test=test) | ast.Assert(test=test)
+        ):
+            return [test]
+        case ast.UnaryOp(op=ast.Not(), operand=test):
+            return [test]
+        case ast.BoolOp(values=tests) | ast.comprehension(ifs=tests):
+            return tests
+        case ast.Call(args=tests) if function.intrinsic(node) == "require":
+            return tests
+        case ast.Return(value=ast.expr() as test) if function.role is not None:
+            return [test]
+        case _:
+            return []
 
 
 def _check_decorated(method: Function) -> Iterator[Diagnostic]:

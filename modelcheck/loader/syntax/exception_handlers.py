@@ -7,7 +7,8 @@
     finally: ...              finally:
                                   with __guards__.Cleanup(outer): ...
 
-The hooks are in `runtime/failed_guards.py`.
+It also makes it an error to drop the generator or coroutine that a call returns. The hooks are in
+`runtime/failed_guards.py`.
 """
 
 from __future__ import annotations
@@ -15,11 +16,13 @@ from __future__ import annotations
 import ast
 from typing import Final, TypeVar
 
-from modelcheck.source.span import is_generated
+from modelcheck.loader.syntax.traversal import unqualified_name
+from modelcheck.source.span import is_generated, origin_of
 
 _N = TypeVar("_N", bound=ast.AST)
 
 _HOOKS: Final = "__guards__"
+_CREATE_NO_GENERATOR: Final = ("require", "print", "next", "setdefault")
 _BLOCKS: Final = ("body", "orelse", "finalbody", "handlers", "cases")
 
 
@@ -49,6 +52,12 @@ def _rewrite_blocks(parent: ast.AST, *, is_in_function: bool) -> bool:
 
 def _rewrite(node: ast.AST, block: list[ast.AST]) -> bool:
     match node:
+        case ast.Expr(ast.Call(callee) as call) if _may_drop_generator(callee):
+            # Inline, since a call of a Python function would slow every such statement.
+            classes = ast.Attribute(ast.Name(_HOOKS, ast.Load()), "UNSTARTED", ast.Load())
+            test = ast.Compare(_hook("type_of", call), [ast.In()], [classes])
+            report = _hook("report_dropped", ast.Constant(unqualified_name(callee) or "this"))
+            node.value = _at(ast.BoolOp(ast.And(), [test, report]), call)
         case ast.ExceptHandler(ast.Attribute(ast.Name(name))) if not name.isidentifier():
             return False  # It belongs to a search, which raises the exception again.
         case ast.ExceptHandler():
@@ -76,6 +85,11 @@ def _rewrite(node: ast.AST, block: list[ast.AST]) -> bool:
         case _:
             return False
     return True
+
+
+def _may_drop_generator(callee: ast.expr) -> bool:
+    is_written = not is_generated(callee) or origin_of(callee) is not None
+    return is_written and unqualified_name(callee) not in _CREATE_NO_GENERATOR
 
 
 def _hook(name: str, *arguments: ast.expr) -> ast.Call:
