@@ -7,7 +7,8 @@
     finally: ...              finally:
                                   with __guards__.Cleanup(outer): ...
 
-The hooks are in `runtime/failed_guards.py`.
+It also makes it an error to drop the generator or coroutine that a call returns. The hooks are in
+`runtime/failed_guards.py`.
 """
 
 from __future__ import annotations
@@ -15,11 +16,13 @@ from __future__ import annotations
 import ast
 from typing import Final, TypeVar
 
-from modelcheck.source.span import is_generated
+from modelcheck.loader.syntax.traversal import unqualified_name
+from modelcheck.source.span import is_generated, origin_of
 
 _N = TypeVar("_N", bound=ast.AST)
 
 _HOOKS: Final = "__guards__"
+_CREATE_NO_GENERATOR: Final = ("require", "print", "next", "setdefault")
 _BLOCKS: Final = ("body", "orelse", "finalbody", "handlers", "cases")
 
 
@@ -42,12 +45,19 @@ def _rewrite_blocks(parent: ast.AST, *, is_in_function: bool) -> bool:
         block: list[ast.AST] = getattr(parent, name, [])
         for node in [*block]:
             has_changed |= _rewrite_blocks(node, is_in_function=is_in_function)
-            has_changed |= is_in_function and _rewrite(node, block)
+            if is_in_function or isinstance(node, ast.FunctionDef):
+                has_changed |= _rewrite(node, block)
     return has_changed
 
 
 def _rewrite(node: ast.AST, block: list[ast.AST]) -> bool:
     match node:
+        case ast.Expr(ast.Call(callee) as call) if _may_drop_generator(callee):
+            # Inline, since a call of a Python function would slow every such statement.
+            classes = ast.Attribute(ast.Name(_HOOKS, ast.Load()), "UNSTARTED", ast.Load())
+            test = ast.Compare(_hook("type_of", call), [ast.In()], [classes])
+            report = _hook("report_dropped", ast.Constant(unqualified_name(callee) or "this"))
+            node.value = _at(ast.BoolOp(ast.And(), [test, report]), call)
         case ast.ExceptHandler(ast.Attribute(ast.Name(name))) if not name.isidentifier():
             return False  # It belongs to a search, which raises the exception again.
         case ast.ExceptHandler():
@@ -61,6 +71,8 @@ def _rewrite(node: ast.AST, block: list[ast.AST]) -> bool:
                 position = map(ast.Constant, (node.lineno, node.col_offset))
                 hook = _hook("enter_handler", ast.Name("__name__", ast.Load()), *position)
                 handler.body = [_at(ast.Expr(hook), handler), *handler.body]
+        case ast.FunctionDef() if hasattr(node, "is_throw"):
+            node.body = [_at(ast.With([ast.withitem(_hook("Throw"))], node.body), node)]
         case ast.With():
             for item in node.items:
                 item.context_expr = _at(_hook("managed", item.context_expr), item.context_expr)
@@ -73,6 +85,11 @@ def _rewrite(node: ast.AST, block: list[ast.AST]) -> bool:
         case _:
             return False
     return True
+
+
+def _may_drop_generator(callee: ast.expr) -> bool:
+    is_written = not is_generated(callee) or origin_of(callee) is not None
+    return is_written and unqualified_name(callee) not in _CREATE_NO_GENERATOR
 
 
 def _hook(name: str, *arguments: ast.expr) -> ast.Call:

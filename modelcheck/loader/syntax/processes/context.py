@@ -12,7 +12,13 @@ from modelcheck.lang.processes import Cancelled, Site, Slot
 from modelcheck.loader.syntax.processes import generators
 from modelcheck.loader.syntax.processes import statements as flat
 from modelcheck.loader.syntax.processes.calls import Callee, CallResolver
-from modelcheck.loader.syntax.processes.exceptions import Clause, Error, Exceptions, TryBlock
+from modelcheck.loader.syntax.processes.exceptions import (
+    Clause,
+    Error,
+    Exceptions,
+    TryBlock,
+    is_caught,
+)
 from modelcheck.loader.syntax.processes.generators import Function, free_names, has_yield
 from modelcheck.loader.syntax.processes.hoisting import Hoister
 from modelcheck.loader.syntax.traversal import bound_names, walk
@@ -154,6 +160,20 @@ class Flattener(ABC):
             lambda value: not scope.kept and bool(self._to_catch(value, scope)),
         )
 
+    def evaluate(self, message: ast.expr, hoister: Hoister) -> ast.expr:
+        """Return `hoister.evaluate(message)`, after a read of each name that may have no value."""
+        rest = hoister.evaluate(message)
+        for name in free_names(rest):
+            if name.id in self.slots:
+                slot = self.slots[name.id]
+                is_bound = slot.kind != "local" or slot.name not in self.unassigned
+            else:
+                is_local = name.id == "self" or name.id in self.sources
+                is_bound = is_local or self.program.resolve(name, self.editor) is not None
+            if not is_bound:
+                hoister.save(name)
+        return rest
+
     def raising_callee(self, call: ast.Call, scope: Scope) -> Callee | None:
         """Return the callee of a plain call that is inlined since a handler may catch a `raise`."""
         if scope.kept or not scope.blocks:
@@ -163,6 +183,10 @@ class Flattener(ABC):
             return None
         node, home, _ = callee.function
         return callee if self.exceptions.raises_caught([node], home, scope.blocks) else None
+
+    def catches(self, error: Error) -> bool:
+        """Return whether a handler around some `yield` catches `error`."""
+        return any(is_caught(error, scope.blocks) for scope in self.scopes.values())
 
     def _to_catch(self, code: ast.AST, scope: Scope) -> tuple[Error, ...]:
         slots = map(self.slots.get, generators.read_names(code)) if self.unassigned else ()

@@ -12,7 +12,7 @@ from contextlib import suppress
 from functools import cached_property
 from pkgutil import resolve_name
 from types import new_class
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple, NoReturn, TypeAlias
 
 from modelcheck.lang.intrinsics import Failure
 from modelcheck.loader.syntax.processes import generators
@@ -20,7 +20,7 @@ from modelcheck.loader.syntax.processes.generators import Class
 from modelcheck.loader.syntax.processes.objects import COLLECTION_METHODS, CONSTRUCTORS, Objects
 from modelcheck.loader.syntax.processes.program import Definition
 from modelcheck.loader.syntax.processes.templates import ModuleEditor
-from modelcheck.loader.syntax.traversal import is_name, unqualified_name, walk
+from modelcheck.loader.syntax.traversal import attribute_chain, is_name, unqualified_name, walk
 
 Error: TypeAlias = type[BaseException]
 
@@ -40,6 +40,19 @@ _TRACEBACK_WORDS: Final = frozenset(
 )
 _CALLBACKS: Final = "<callbacks>"
 """In the call graph, all functions that are passed as values."""
+
+
+_MAX_STARRED: Final = 6
+"""No exception of the standard library treats a longer list of arguments specially."""
+
+
+class _Opaque:
+    """An argument that a constructor can only store."""
+
+    def _refuse(self, *_arguments: object) -> NoReturn:
+        raise TypeError
+
+    __bool__ = __eq__ = __getattribute__ = __hash__ = __repr__ = _refuse
 
 
 class _LibraryError(Exception):
@@ -77,6 +90,24 @@ def is_caught(error: Error, blocks: Sequence[TryBlock]) -> bool:
     )
 
 
+def _matching_clauses(error: Error, blocks: Sequence[TryBlock]) -> list[int]:
+    """Return the index of the first matching clause of each block, innermost first.
+
+    A class never sorts after one of its bases, since it matches whatever they do.
+    """
+    indexes: list[int] = []
+    for block in reversed(blocks):
+        matches = (n for n, clause in enumerate(block.clauses) if issubclass(error, clause.classes))
+        indexes.append(next(matches, len(block.clauses)))
+    return indexes
+
+
+def _joins_unrelated(error: Error, classes: Sequence[Error]) -> bool:
+    """Return whether `error` has ancestors among `classes` for which no single one can stand."""
+    bases = [base for base in error.__mro__ if base in classes]
+    return any(not issubclass(bases[0], base) for base in bases)
+
+
 def only_cleans_up(handler: ast.ExceptHandler) -> bool:
     """Return whether a bare `raise` at its end is the only way out of a handler."""
     raises = [x for x in walk(handler) if isinstance(x, ast.Raise)]
@@ -100,6 +131,8 @@ class Exceptions:
         self._stand_ins: dict[Class, Error | None] = {}
         self._definitions: dict[Error, Class] = {}
         self._by_name: dict[str, _Effects] = {}
+        self.assumed: dict[tuple[str, str], tuple[Error, ...]] = {}
+        """The classes that a global was taken for, by its file and name. The loader checks them."""
 
     # --- Classes.
 
@@ -112,6 +145,21 @@ class Exceptions:
             owners = self._definitions[error].mro if error in self._definitions else ()
             is_factory = any("__new__" in owner.members for owner in owners)
             return None if is_factory or (error is OSError and has_errno) else error
+        if error := self._named_class(node, editor):
+            self._assume(node, editor, (error,))
+        return error
+
+    def _assume(
+        self, node: ast.AST | None, editor: ModuleEditor, classes: tuple[Error, ...]
+    ) -> None:
+        if isinstance(node, ast.Name):
+            self.assumed[str(editor.path), node.id] = classes
+        elif isinstance(node, ast.Attribute):
+            module = self.program.resolve(node.value, editor)
+            if file := getattr(module, "file", None):
+                self.assumed[str(file), node.attr] = classes
+
+    def _named_class(self, node: ast.expr, editor: ModuleEditor) -> Error | None:
         if isinstance(name := self.program.resolve(node, editor), str):
             with suppress(ImportError, AttributeError, ValueError):
                 cls = resolve_name(":".join(name.rsplit(".", 1)))
@@ -135,7 +183,9 @@ class Exceptions:
             case None, _:
                 return (BaseException,)
             case _, Definition(home, ast.Tuple() as classes):
-                return self.caught_by(classes, home)
+                if (members := self.caught_by(classes, home)) is not None:
+                    self._assume(node, editor, members)
+                return members
             case ast.Tuple(items), _:
                 found = [self.caught_by(item, editor) for item in items]
                 return None if None in found else tuple(x for it in found for x in it or ())
@@ -152,7 +202,24 @@ class Exceptions:
     def has_constructor(self, error: Error) -> bool:
         """Return whether creating an instance runs the user's code, which must not be skipped."""
         owners = self._definitions[error].mro if error in self._definitions else ()
-        return any(x.node.decorator_list or x.members.keys() & CONSTRUCTORS for x in owners)
+        return any(
+            x.node.decorator_list or x.node.keywords or x.members.keys() & CONSTRUCTORS
+            for x in owners
+        )
+
+    def accepts(self, error: Error, arguments: Sequence[ast.expr]) -> bool:
+        """Return whether the library's constructor of a class takes these positional arguments.
+
+        It is tried, with a value that allows no operation in place of each that is not a literal.
+        """
+        values = [x.value if isinstance(x, ast.Constant) else _Opaque() for x in arguments]
+        trials = [values]
+        if any(isinstance(argument, ast.Starred) for argument in arguments):
+            trials = [[_Opaque()] * count for count in range(_MAX_STARRED)]
+        try:
+            return all(isinstance(error(*trial), error) for trial in trials)
+        except Exception:  # noqa: BLE001  # a constructor may raise anything
+            return False
 
     # --- What code may raise.
 
@@ -216,6 +283,8 @@ class Exceptions:
             raised.discard(_OperandError)
         named = [x for block in blocks[::-1] for clause in block.clauses for x in clause.classes]
         named += (x for block in blocks for x in block.nested)
+        if _UnknownError in raised:
+            raised.update(x for x in self._mentioned_classes if _joins_unrelated(x, named))
         # No named class may stand for one with two bases. `BaseException` would catch Ctrl-C.
         for error in sorted(raised, key=lambda x: x.__name__):
             if not issubclass(error, Exception) or any(x.__bases__[1:] for x in error.__mro__):
@@ -229,9 +298,23 @@ class Exceptions:
             )
         caught = [x for x in raised if is_caught(x, blocks) and issubclass(x, tuple(classes))]
         classes.sort(key=lambda x: -len(x.__mro__))
+        if not raised.isdisjoint((_UnknownError, _LibraryError)):
+            # An unseen class may derive from any two, and takes the first clause that matches.
+            classes.sort(key=lambda x: _matching_clauses(x, blocks))
         needed = tuple(next(x for x in classes if issubclass(error, x)) for error in caught)
         # A subclass is listed even if it is not expected, lest it take its base's handler.
         return tuple(x for x in classes if issubclass(x, needed))
+
+    @cached_property
+    def _mentioned_classes(self) -> set[Error]:
+        """The exception classes that any code names."""
+        names = {(editor, attribute_chain(node)): node for editor, node in self.objects.code}
+        found = (
+            self.resolve(node, editor)
+            for (editor, chain), node in names.items()
+            if chain and isinstance(node, ast.expr)
+        )
+        return {error for error in found if error}
 
     def _closure(self, effects: _Effects) -> _Effects:
         names = [*effects.callees, *self._operators]
