@@ -104,6 +104,7 @@ PROCESS_ANSWERS = {
     "stop_iteration_in_helper": "evaluation violated",
     "stop_iteration_in_manager": "MC380",
     "strict_zip": "ok violated",
+    "timed_out_waiter": "no_lost_wakeup violated",
     "try_finally": "no_leak violated",
     "yield_inside_try": "",
 }
@@ -140,7 +141,7 @@ def test_every_case_has_an_answer():
 @pytest.mark.parametrize(
     ("name", "engine", "states", "depths"),
     [
-        ("cancelled_waiter", "native", 116, {"deadlock": 9}),
+        ("cancelled_waiter", "native", 116, {"deadlock": 8}),
         ("expressions", "native", 98, {"nothing_is_lost": 10}),
         ("implicit_exception", "python", 101, {"none_expires": 6, "none_fails": 6}),
         ("local_across_many_labels", "native", 18, {}),

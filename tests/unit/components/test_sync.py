@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import queue
+import sys
 import threading
 from contextlib import suppress
 from itertools import product
@@ -76,7 +78,7 @@ def as_generator(obj, task, script):
         needs_caller = name == "wait" and isinstance(obj, sync.Condition)
         result = getattr(obj, name)(*([task] if needs_caller else arguments))
         result = (yield from result) if name in BLOCKING else result
-        results.append(None if name in {"acquire", "wait"} else result)
+        results.append(None if name == "acquire" else result)
     return results
 
 
@@ -86,7 +88,7 @@ async def as_coroutine(obj, script):
         for name, *arguments in script:
             result = getattr(obj, name)(*arguments)
             result = (await result) if name in BLOCKING else result
-            results.append(None if name in {"acquire", "wait"} else result)
+            results.append(None if name == "acquire" else result)
     except asyncio.CancelledError:
         return "Cancelled"
     except (RuntimeError, asyncio.QueueEmpty, asyncio.QueueFull) as error:
@@ -181,8 +183,16 @@ def test_with_alone_says_how_to_acquire(name):
         pass
 
 
+@pytest.mark.parametrize("library", [threading, sync])
+def test_a_semaphore_releases_at_least_one_permit(library):
+    with pytest.raises(ValueError, match="one or more"):
+        library.Semaphore().release(0)
+
+
+@pytest.mark.parametrize("passes_on", [False, True])
 @pytest.mark.parametrize("errors", [*product([Cancelled, TimeoutError], repeat=2)])
-def test_a_sleeper_that_is_interrupted_twice_regains_the_lock_and_notifies_another(errors):
+def test_a_sleeper_that_is_interrupted_twice_regains_the_lock(errors, passes_on, monkeypatch):
+    monkeypatch.setattr(sync, "oneof", lambda _: passes_on)
     condition = sync.Condition()
     list(condition.acquire())
     task = condition.wait("first")
@@ -191,7 +201,146 @@ def test_a_sleeper_that_is_interrupted_twice_regains_the_lock_and_notifies_anoth
     assert [task.throw(error) for error in errors] == ["acquire", "acquire"]
     with pytest.raises(Cancelled if Cancelled in errors else TimeoutError):
         next(task)
-    assert (condition.locked(), condition.sleepers) == (True, ["third"])
+    asleep = ["third"] if passes_on and Cancelled in errors else ["second", "third"]
+    assert (condition.locked(), condition.sleepers) == (True, asleep)
+
+
+# In the scenarios below, two waiters sleep.  While a third party holds the lock, it interrupts the
+# first and calls `notify()`, in either order.  The outcome is whether the second one wakes.
+ORDERS = [("interrupt", "notify"), ("notify", "interrupt")]
+
+
+def model_outcomes(order, error):
+    outcomes = set()
+    for passes_on in (False, True):
+        condition = sync.Condition()
+        first, second = condition.wait("first"), condition.wait("second")
+        for waiter in (first, second):
+            list(condition.acquire())
+            next(waiter)
+        list(condition.acquire())
+        for event in order:
+            if event == "notify":
+                condition.notify()
+            else:
+                first.throw(error)
+        condition.release()
+        with patch.object(sync, "oneof", return_value=passes_on), pytest.raises(error):
+            next(first)
+        outcomes.add("second" not in condition.sleepers)
+        condition.notify_all()
+        condition.release()
+        list(second)
+    return outcomes
+
+
+class TimedLock:
+    """The lock on which a thread sleeps in `Condition.wait`.  The test decides when time is up."""
+
+    def __init__(self):
+        self._lock = threading.Lock()
+        self.release = self._lock.release
+        self._deadline, self._expired = queue.SimpleQueue(), queue.SimpleQueue()
+
+    def time_out(self):
+        self._deadline.put(True)
+        self._expired.get(timeout=60)
+
+    def acquire(self, blocking=True, timeout=-1):  # noqa: FBT002
+        if timeout < 0:
+            return self._lock.acquire(blocking)
+        self._deadline.get(timeout=60)
+        is_notified = self._lock.acquire(blocking=False)
+        self._expired.put(True)
+        return is_notified
+
+
+def sleeping_thread(condition, call, lock):
+    """Start a thread, and return it once `call` has made it sleep on `lock`, in `condition`."""
+    is_asleep, allocate = queue.SimpleQueue(), threading._allocate_lock  # noqa: SLF001
+
+    def allocate_lock():
+        if threading.current_thread() is not thread:
+            return allocate()
+        is_asleep.put(True)
+        return lock
+
+    thread = threading.Thread(target=call, daemon=True)
+    with patch.object(threading, "_allocate_lock", allocate_lock):
+        thread.start()
+        is_asleep.get(timeout=60)
+    with condition:  # `wait` releases it when the thread is in the queue
+        return thread
+
+
+@pytest.mark.parametrize("order", ORDERS, ids="-".join)
+def test_a_waiter_that_times_out_absorbs_a_notification_as_in_threading(order):
+    condition, timed, untimed, results = threading.Condition(), TimedLock(), threading.Lock(), []
+
+    def wait(timeout):
+        with condition:
+            results.append(condition.wait(timeout))
+
+    first = sleeping_thread(condition, lambda: wait(1), timed)
+    second = sleeping_thread(condition, lambda: wait(None), untimed)
+    with condition:
+        for event in order:
+            if event == "notify":
+                condition.notify()
+            else:
+                timed.time_out()
+    first.join(60)
+    with condition:
+        is_second_awake = untimed not in condition._waiters  # noqa: SLF001
+        condition.notify_all()
+    second.join(60)
+    assert results == [order[0] == "notify", True]
+    assert model_outcomes(order, TimeoutError) == {is_second_awake} == {False}
+
+
+@pytest.mark.parametrize("order", ORDERS, ids="-".join)
+def test_the_model_has_the_outcome_of_a_cancelled_waiter_in_asyncio(order):
+    async def wakes_second():
+        condition = asyncio.Condition()
+
+        async def wait():
+            async with condition:
+                await condition.wait()
+
+        first, second = asyncio.create_task(wait()), asyncio.create_task(wait())
+        await asyncio.sleep(0)
+        async with condition:
+            for event in order:
+                if event == "notify":
+                    condition.notify()
+                else:
+                    first.cancel()
+        for _ in range(10):  # turns of the event loop
+            await asyncio.sleep(0)
+        assert first.cancelled()
+        return second.done()
+
+    is_second_awake = asyncio.run(wakes_second())
+    assert is_second_awake == (order[0] == "interrupt" or sys.version_info >= (3, 13))
+    assert is_second_awake in model_outcomes(order, Cancelled)
+    assert model_outcomes(order, Cancelled) == (
+        {True} if order[0] == "interrupt" else {False, True}
+    )
+
+
+def test_an_event_that_is_set_and_cleared_wakes_its_sleeper_as_in_threading():
+    real, results = threading.Event(), []
+    condition = real._cond  # noqa: SLF001
+    thread = sleeping_thread(condition, lambda: results.append(real.wait()), threading.Lock())
+    model = Model("Event", ())
+    model.take(0, "start", [("wait",)])
+    model.settle()
+    for event in (real, model.object):
+        event.set()
+        event.clear()
+    thread.join(60)
+    assert model.take(0, "next")
+    assert model.results[0] == results == [True]
 
 
 EVERY_METHOD = """
