@@ -116,9 +116,12 @@ def _translate(request: ImportRequest) -> tuple[Model, Translation]:
 
 
 def _format_code(code: str) -> str:
-    """Prune and sort the imports, and format.  Invalid code is left for the loader to report."""
-    options = ("--isolated", "--no-cache", f"--line-length={_COLUMNS}", "--target-version=py311")
-    for task in (("check", "--fix-only", "--select=F401,I001,FURB136,PLR1716"), ("format",)):
+    """Sort the imports, and format.  Invalid code is left for the loader to report.
+
+    No other fix is safe: ruff takes `<=` for a total order, for example, but it also compares sets.
+    """
+    options = ("--isolated", "--no-cache", "--target-version=py311")
+    for task in (("check", "--fix-only", "--select=I001"), ("format", f"--line-length={_COLUMNS}")):
         command = (sys.executable, "-P", "-m", "ruff", *task, *options, "-")
         done = run_program(command, code.encode())
         code = code if done.returncode else done.stdout.decode()

@@ -22,8 +22,7 @@ Init == hour = 0
 Next == hour' = (hour + 1) % 12
 ====
 """
-SOURCE = """from modelcheck.lang import action, Spec, require
-import itertools
+SOURCE = """from modelcheck.lang import action, Spec
 class Clock(Spec):
     hour: int = 0
     @action

@@ -171,6 +171,37 @@ def signature(node: Node) -> Hashable:
     return node.op, repr(node.value), node.fields, tuple(map(signature, node.args))
 
 
+@memoised
+def _may_fail(node: Node) -> bool:
+    """Check for a `fail`, as in an Assert, or a call of an enclosing operator that may have one."""
+    if node.op == "fail" or any(name.kind == "operator" for name in free_names(node)):
+        return True
+    return any(map(_may_fail, children(node)))
+
+
+@memoised
+def may_fail_in_branch(node: Node) -> bool:
+    r"""Check for a `fail` under a `\/` or `\E` at which TLC branches, if the node is an action.
+
+    TLC evaluates any other operand as a value, and a constant definition before the search.
+    """
+    if not _may_fail(node) or (node.target and is_global(node.target) and is_constant(node)):
+        return False
+    match node.op:
+        case "or" | "exists":
+            return True
+        case "and" | "call":
+            operands = node.args
+        case "if" | "implies":
+            operands = node.args[1:]
+        case "forall":
+            operands = node.args[-1:]
+        case _:
+            body = definition(node)
+            operands = (body,) if body else ()
+    return any(map(may_fail_in_branch, operands))
+
+
 def strict_operands(node: Node) -> tuple[Node, ...]:
     """Return the children that every evaluation evaluates, in the same state and scope."""
     if node.op in {"prime", "ENABLED", "UNCHANGED", *_TEMPORAL}:

@@ -9,7 +9,13 @@ from typing import Final
 
 from modelcheck.tla_import.errors import refuse
 from modelcheck.tla_import.translation import syntax as py
-from modelcheck.tla_import.translation.analyses import definition, is_constant, literal, unfolded
+from modelcheck.tla_import.translation.analyses import (
+    definition,
+    is_constant,
+    literal,
+    may_fail_in_branch,
+    unfolded,
+)
 from modelcheck.tla_import.translation.declarations import Declarations
 from modelcheck.tla_import.translation.functions import Functions
 from modelcheck.tla_import.translation.helpers import Helpers
@@ -30,6 +36,22 @@ _ARITHMETIC: Final = {
     "bit_xor": "_0 ^ _1",
 }
 _LEAST_RIGHT_OPERAND: Final = {"%": 1, "^": 0}
+
+
+def _conditional(op: str, test: ast.expr, yes: ast.expr, no: ast.expr) -> ast.expr:
+    """Return `yes if test else no`, where `op` is the TLA+ operator of the test."""
+    if isinstance(test, ast.Compare) and len(test.ops) == 1:
+        left, right = test.left, test.comparators[0]
+        takes_left = py.is_same(yes, left) and py.is_same(no, right)
+        takes_right = py.is_same(yes, right) and py.is_same(no, left)
+        if takes_left or takes_right:
+            if op in {"<", "<=", ">", ">="}:
+                is_minimum = takes_left == (op in {"<", "<="})
+                return py.call("min" if is_minimum else "max", left, right)
+            if op == "subseteq" and isinstance(test.ops[0], ast.LtE):
+                # With `<=`, the user's linter would offer `min`, which is wrong for sets.
+                test = py.expr("_0.issubset(_1)", left, right)
+    return py.expr("_1 if _0 else _2", test, yes, no)
 
 
 class Translator:
@@ -70,6 +92,39 @@ class Translator:
 
     def condition(self, node: Node, scope: Scope) -> ast.expr:
         return self.operand(node, scope, "bool")
+
+    def eager_condition(self, node: Node, scope: Scope) -> ast.expr:
+        r"""Translate a guard so that no true branch of `\/` or `\E` hides the Assert of another.
+
+        `a \/ b` becomes `True in {a, b}`.  Definitions are inlined: claims share their helpers.
+        """
+        if not may_fail_in_branch(node):
+            return self.condition(node, scope)
+        if body := definition(node):
+            return self.eager_condition(body, scope)
+        tests = (self.eager_condition(arg, scope) for arg in node.args)
+        match node.op, node.args:
+            case "and", _:
+                return py.junction("and", tests)
+            case "or", _:
+                return py.expr("True in _0", ast.Set([*tests]))
+            case "implies", (premise, conclusion):
+                is_vacuous = py.negation(self.condition(premise, scope))
+                return py.junction("or", [is_vacuous, self.eager_condition(conclusion, scope)])
+            case "if", (test, *branches):
+                yes, no = (self.eager_condition(branch, scope) for branch in branches)
+                return py.expr("_1 if _0 else _2", self.condition(test, scope), yes, no)
+            case "forall" | "exists", (*_, body) if all(map(self.type_of, node.binders)):
+                inner = scope.nested()
+                loops = self.loops(node, inner)
+                test = self.eager_condition(body, inner)
+                if node.op == "forall":
+                    return py.quantified("forall", test, loops)
+                return py.expr("True in _0", ast.SetComp(test, loops))
+            case "call", _:
+                return self.helpers.eager_recursion(node, scope)
+            case _:  # a quantifier over a set that is always empty
+                return self.condition(node, scope)
 
     def field(self, variable: str, owner: str = "self") -> ast.expr:
         return py.attribute(py.expr(owner), self.fields[variable].symbol)
@@ -125,7 +180,7 @@ class Translator:
                 return py.expr("_0 == _1", *tests)
             case "if":
                 branches = (self.value(arg, scope) for arg in node.args[1:])
-                return py.expr("_1 if _0 else _2", next(tests), *branches)
+                return _conditional(unfolded(node.args[0]).op, next(tests), *branches)
             case "=":
                 return self._equality(node, scope)
             case "forall" | "exists":

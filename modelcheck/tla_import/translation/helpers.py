@@ -74,6 +74,18 @@ class Helpers:
         arguments = self.arguments(node, scope, strict_names(body))
         return self.lift(target, node, scope, partial(self.returns, body), arguments)
 
+    def eager_recursion(self, node: Node, scope: Scope) -> ast.expr:
+        """Call a recursive operator whose body is an `eager_condition`."""
+        (body,) = node.args
+        if not node.target or not self.can_lift(body, scope):
+            return self._translator.condition(node, scope)  # which refuses it
+
+        def build(inner: Scope) -> list[ast.stmt]:
+            return [ast.Return(self._translator.eager_condition(body, inner))]
+
+        arguments = self.arguments(node, scope, strict_names(body))
+        return self.lift(node.target, node, scope, build, arguments, "bool")
+
     def _deserves_helper(self, target: Binding, body: Node) -> bool:
         if target.kind in {"let", "parameter"}:
             return target.uses > 1 and not _is_trivial(body) and body.op not in {"apply", "call"}
@@ -166,7 +178,8 @@ class Helpers:
         is_step = bool(primes(node)) or any(x.kind == "operator" for x in free_names(node))
         states = (scope.current, scope.next) if is_step else (SELF, None)
         scope = replace(scope, locals={}) if is_global(name) else scope
-        key = name, states[0].owner, bool(states[1]), frozenset(scope.locals), tuple(arguments)
+        context = states[0].owner, bool(states[1]), frozenset(scope.locals)
+        key = name, returns, context, tuple(arguments)
         if (
             key not in self._lifted
             or returns

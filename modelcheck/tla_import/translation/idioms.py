@@ -25,10 +25,15 @@ _OPPOSITES: Final[dict[type[ast.cmpop], type[ast.cmpop]]] = {
 """Without `<=`, which also compares sets."""
 
 
+def simplified(module: ast.Module) -> ast.Module:
+    """Return the module, rewritten in place."""
+    _Idioms().visit(module)
+    return module
+
+
 def unparse(module: ast.Module) -> str:
-    """Return the text of the rewritten module, which is changed in place."""
-    rewritten = _Idioms().visit(module)
-    return ast.unparse(ast.fix_missing_locations(_Parentheses().visit(rewritten)))
+    """Return the text of the module, which is no valid syntax tree afterwards."""
+    return ast.unparse(ast.fix_missing_locations(_Parentheses().visit(module)))
 
 
 class _Idioms(ast.NodeTransformer):

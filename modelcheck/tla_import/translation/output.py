@@ -14,7 +14,7 @@ from typing import Final, Literal, get_args
 
 from modelcheck.source.span import NO_SPAN, Span
 from modelcheck.tla_import.translation import syntax as py
-from modelcheck.tla_import.translation.idioms import unparse
+from modelcheck.tla_import.translation.idioms import simplified, unparse
 from modelcheck.tla_import.translation.inference import Type
 
 Section = Literal["parameter", "sort", "type", "prelude", "global", "field", "method"]
@@ -130,7 +130,18 @@ class Output:
         body.append(class_def(spec, "Spec", [line for x in members for line in x.body]))
         for node, slot in _identifiers(body):
             setattr(node, slot, names.get(getattr(node, slot), getattr(node, slot)))
-        return unparse(ast.Module([*self._imports.body, *body], [])), names
+        module = simplified(ast.Module(body, []))
+        module.body[:0] = self._used_imports(module)
+        return unparse(module), names
+
+    def _used_imports(self, module: ast.Module) -> Iterator[ast.ImportFrom]:
+        mentioned = {node.id for node in ast.walk(module) if isinstance(node, ast.Name)}
+        for line in (node for node in self._imports.body if isinstance(node, ast.ImportFrom)):
+            aliases = [alias for alias in line.names if alias.name in mentioned]
+            if line.module == "__future__":
+                yield line
+            elif aliases:
+                yield ast.ImportFrom(line.module, aliases, 0)
 
 
 def class_def(definition: Definition, base: str, body: list[ast.stmt]) -> ast.ClassDef:

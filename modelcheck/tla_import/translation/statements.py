@@ -10,6 +10,7 @@ from modelcheck.tla_import.translation import syntax as py
 from modelcheck.tla_import.translation.analyses import (
     is_symbolic,
     literal,
+    may_fail_in_branch,
     primes,
     reads,
     strict_names,
@@ -90,6 +91,8 @@ class Statements:
             return []
         body = self._helpers.bind_locals(node, scope)
         if step.kind == "guard":
+            if step.takes_every_branch and may_fail_in_branch(node):
+                return [*body, py.stmt("require(_0)", translator.eager_condition(node, scope))]
             return body + self._guard(node, scope)
         if step.kind == "if":
             yes, no = (self.block(branch, scope) for branch in step.branches)

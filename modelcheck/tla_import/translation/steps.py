@@ -36,6 +36,8 @@ class Step:
     binder: Binding | None = None
     branches: tuple[tuple[Step, ...], ...] = ()
     comment: str = ""
+    takes_every_branch: bool = False
+    r"""Whether TLC tries every branch of `\/` and `\E` here: until all variables are assigned."""
 
     def walk(self) -> Iterator[Step]:
         yield self
@@ -104,7 +106,8 @@ class _Reader:
                 pending[:0] = step
                 continue
             step, branches = step if isinstance(step, tuple) else (step, ())
-            step, comment = replace(step, comment=comment), ""
+            is_incomplete = not assigned.issuperset(self._variables)
+            step, comment = replace(step, comment=comment, takes_every_branch=is_incomplete), ""
             if early := union(map(self._targets, step.expressions)) - assigned:
                 name = min(early) + ("" if self._is_initial else "'")
                 fix = f"put a conjunct `{name} = ...` or `{name} \\in ...` before this one"

@@ -67,3 +67,39 @@ def test_claims_over_records_and_dependent_sets_are_compiled(is_windows, tmp_pat
     (tmp_path / "Desk.cfg").write_text(CONFIG, **options)
     result = check(imported(tmp_path / "Desk.tla"), engine="native")
     assert (result.verdict, result.figures.distinct) == ("holds", 1 + 2 * 4)
+
+
+def test_a_choice_between_two_sets_is_not_rewritten_as_their_minimum(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "Smaller.tla").write_text(r"""---- MODULE Smaller ----
+VARIABLES a, b, kept
+Init == a = {1} /\ b = {2} /\ kept = {}
+Next == kept' = (IF a \subseteq b THEN a ELSE b) /\ UNCHANGED <<a, b>>
+NeverB == kept # b
+====""")
+    (tmp_path / "Smaller.cfg").write_text("INIT Init NEXT Next INVARIANT NeverB")
+    (tmp_path / "ruff.toml").write_text('fix = true\nlint.extend-select = ["FURB136"]')
+    assert check(imported(tmp_path / "Smaller.tla"), engine="native").verdict == "violated"
+
+
+@pytest.mark.parametrize(
+    "audit",
+    [
+        r'\E p \in Shop : Assert(level[p] >= 0, "negative")',
+        r'\A p \in Shop : TRUE \/ Assert(level[p] >= 0, "negative")',
+    ],
+)
+def test_compiled_code_evaluates_an_assertion_in_every_branch(audit, tmp_path):
+    (tmp_path / "Stock.tla").write_text(rf"""---- MODULE Stock ----
+EXTENDS Integers, TLC
+Shop == 1..2
+VARIABLES level, pc
+Init == level = [p \in Shop |-> 1] /\ pc = "Sell"
+Sell(p) == pc = "Sell" /\ level' = [level EXCEPT ![p] = -1] /\ pc' = "Audit"
+Audit == pc = "Audit" /\ ({audit}) /\ pc' = "Done" /\ level' = level
+Next == Sell(2) \/ Audit
+====""")
+    (tmp_path / "Stock.cfg").write_text("INIT Init NEXT Next")
+    result = check(imported(tmp_path / "Stock.tla"), engine="native", cross_check="off")
+    assert result.verdict == "violated"
+    assert "negative" in result.report()

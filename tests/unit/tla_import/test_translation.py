@@ -538,6 +538,15 @@ EVALUATION = {
         """,
         3,
     ),
+    "minimum and maximum": Case(
+        r"""Init == x \in 0..2
+        Inv == (IF x < 1 THEN x ELSE 1) = <<0, 1, 1>>[x + 1]
+        /\ (IF x <= 1 THEN 1 ELSE x) = <<1, 1, 2>>[x + 1]
+        /\ (IF x > 1 THEN x ELSE 1) = <<1, 1, 2>>[x + 1]
+        /\ (IF x >= 1 THEN 1 ELSE x) = <<0, 1, 1>>[x + 1]
+        """,
+        3,
+    ),
     "zero to the power of zero": Case(
         r"""Init == x = 0
         Inv == x ^ x = 1
@@ -553,7 +562,74 @@ EVALUATION = {
         "CONSTANT value = {a, b}",
     ),
 }
-CASES = TRAPS | CONSTRUCTS | EVALUATION
+
+
+def guarded(guard: str, expected: int | str = "error", definitions: str = "") -> Case:
+    """Return a module whose action begins with `guard`.  In it, `Bad` is a false assertion."""
+    text = rf"""Bad == Assert(x = 1, "bad")
+        {definitions}
+        Init == x = 0
+        Next == ({guard}) /\ x' = x
+        """
+    return Case(text, expected)
+
+
+BRANCHES = {
+    "Assert for a later element": guarded(r'\E i \in 0..1 : Assert(x = i, "bad")'),
+    "Assert in a later disjunct": guarded(r"x = 0 \/ Bad"),
+    "Assert after TRUE": guarded(r"TRUE \/ Bad"),
+    "Assert in an operator": guarded("Op(0)", definitions=r"Op(i) == x = i \/ Bad"),
+    "Assert in an argument": guarded(r"Op(x = 0 \/ Bad)", definitions="Op(a) == x < 1 => a"),
+    "Assert in a LET": guarded(r"LET a == x = 0 \/ Bad IN x < 1 /\ a"),
+    "Assert under IF": guarded(r"IF x = 0 THEN x < 1 \/ Bad ELSE TRUE"),
+    "Assert under CASE": guarded(r"CASE x = 1 -> TRUE [] x = 0 -> (x < 1 \/ Bad)"),
+    "Assert under a universal quantifier": guarded(r"\A i \in 0..1 : x <= i \/ Bad"),
+    "Assert in a recursion": guarded(
+        "Op(2)",
+        definitions=r"""RECURSIVE Op(_)
+        Op(n) == IF n = 0 THEN Bad ELSE x = 0 \/ Op(n - 1)""",
+    ),
+    "recursive function that leaves its domain in a later disjunct": guarded(
+        "f[2]", definitions=r"f[n \in 0..2] == n = x \/ f[n - 1]"
+    ),
+    "recursion that a claim shares with an action": Case(
+        r"""RECURSIVE Op(_)
+        Op(n) == IF n = 0 THEN Assert(x = 0, "bad") ELSE x < 2 \/ Op(n - 1)
+        Fine == Op(1)
+        Init == x = 0
+        Next == x = 0 /\ Fine /\ x' = 1
+        Live == [](x = 1 => Fine)
+        Spec == Init /\ [][Next]_x
+        """,
+        2,
+        "CHECK_DEADLOCK FALSE",
+    ),
+    "Assert in a branch of Init": Case(
+        r"""Init == (\E i \in 0..1 : Assert(i = 0, "bad")) /\ x = 0""", "error"
+    ),
+    "CASE without a match in a later disjunct": guarded(r"x = 0 \/ CASE x = 1 -> TRUE"),
+    "Assert behind a false conjunct": guarded(r"x = 0 \/ (x = 1 /\ Bad)", 1),
+    "Assert in a disjunction that is a value": guarded(
+        r"(IF x = 0 \/ Bad THEN TRUE ELSE FALSE) /\ ~~(x = 0 \/ Bad)", 1
+    ),
+    "Assert in a constant disjunction": guarded("Fine", 1, r'Fine == TRUE \/ Assert(FALSE, "bad")'),
+    "Assert in a disjunction after the last assignment": Case(
+        r"""Init == x = 0 /\ (x = 0 \/ Assert(x = 1, "bad"))
+        Next == x' = x /\ (x = 0 \/ Assert(x = 1, "bad"))
+        Inv == x = 0 \/ Assert(x = 1, "bad")
+        """,
+        1,
+    ),
+    "true assertions in disjuncts that are all false": Case(
+        r"""Init == x = 0
+        Next == (x = 0 \/ \E i \in 1..2 : Assert(i > 0, "bad") /\ x = i) /\ x' = x + 1
+        """,
+        4,
+        "CHECK_DEADLOCK FALSE",
+    ),
+    "division by zero in a later disjunct": guarded(r"x = 0 \/ 1 \div x = 1", 1),
+}
+CASES = TRAPS | CONSTRUCTS | EVALUATION | BRANCHES
 
 
 def write_model(case: Case, folder: Path) -> tuple[Path, Path]:
@@ -636,6 +712,7 @@ TLC_DIFFERENCES = {
     "FairOutsideNext": 1,  # TLC counts steps outside Next as enabled
     "symmetry": 3,  # TLC reduces by symmetry
     "unused constant that raises": 1,  # TLC does not need the value
+    "division by zero in a later disjunct": "error",  # TLC takes every branch of an action
 }
 TLC_SAMPLE = (
     *TLC_DIFFERENCES,
@@ -647,6 +724,9 @@ TLC_SAMPLE = (
     "LET under a name that is bound again",
     "EXCEPT on a field that some records lack",
     "zero to the power of zero",
+    "Assert in a recursion",
+    "Assert under a universal quantifier",
+    "Assert in a disjunction after the last assignment",
 )
 """A run of TLC takes two seconds.  Any case that is not refused can be listed."""
 
