@@ -91,6 +91,8 @@ class Tlc:
             codes = [message[1] for message in _MESSAGE.finditer(output)]
             # The trace ends in the state whose step or invariant raised.
             complete = codes.count(_TRACE_STATE) - (_INVARIANT_RAISED in codes)
+            if _TRACE_STATE not in codes:  # as after a failed Assert
+                complete = _last_expanded_level(graph, output)
             complete = 0 if _INITIALISED.isdisjoint(codes) else max(1, complete)
             if complete < levels:
                 graph.levels, graph.error = complete, error
@@ -185,6 +187,17 @@ class Tlc:
             problem = f"cannot run the model: {cause or 'it ended early'}"
             hint = "check that this version of TLC accepts the model, or leave out `--tlc`"
         raise ConfigError(TlcFailure(problem, hint))
+
+
+def _last_expanded_level(graph: Graph, output: str) -> int:
+    """Return the level, counted from 1, of the last state that TLC took from its queue."""
+    counts = re.findall(r"(\d+) distinct states found, (\d+) states left on queue", output)
+    expanded = int(counts[-1][0]) - int(counts[-1][1]) if counts else 0
+    levels = {ROOT: 0}
+    for source, targets in graph.successors.items():  # in the order of TLC's search
+        for target in targets:
+            levels.setdefault(target, levels[source] + 1)
+    return max([*levels.values()][: expanded + 1])
 
 
 def _conjunction(parts: Sequence[str]) -> str:

@@ -21,7 +21,7 @@ from modelcheck.tla_import.comparison.values import Canonicaliser
 from modelcheck.tla_import.tree import Translation
 
 MODULE = r"""---- MODULE Lock ----
-EXTENDS Naturals, Sequences
+EXTENDS Naturals, Sequences, TLC
 CONSTANTS Proc, Nil
 VARIABLES owner, pc, log
 Init == owner = Nil /\ pc = [p \in Proc |-> "idle"] /\ log = <<>>
@@ -101,6 +101,7 @@ TRANSLATION = Translation(
 )
 SAME = ("", "")
 TLC_RAISES = ("log' = <<>>", "log' = <<log[3]>>")
+TLC_ASSERTS = ("log' = <<>>", """Assert(FALSE, "no") /\\ log' = <<>>""")
 PYTHON_RAISES = ("self.log = ()", "self.log = (self.log[2],)")
 
 
@@ -224,6 +225,7 @@ def test_a_mistranslation_is_reported(report, old, new, expected):
         (SAME, TLC_RAISES, "Only TLC fails at depth 5"),
         (SAME, ("log[Len(log)]", "log[0]"), "Only TLC fails at depth 1"),
         (SAME, ("====", "ASSUME Proc = {}\n===="), "Only TLC fails at depth 0"),
+        (PYTHON_RAISES, TLC_ASSERTS, "13 states (to depth 4).\nBoth then fail"),
         (PYTHON_RAISES, TLC_RAISES, "13 states (to depth 4).\nBoth then fail"),
     ],
 )
