@@ -112,6 +112,7 @@ PROCESS_ANSWERS = {
     "strict_zip": "ok violated",
     "throw_generator_exit": "MC383",
     "throw_is_swallowed": "MC383",
+    "timed_out_waiter": "no_lost_wakeup violated",
     "try_finally": "no_leak violated",
     "with_exit_raises_after_return": "commit_is_recorded violated",
     "yield_inside_try": "",
@@ -149,7 +150,7 @@ def test_every_case_has_an_answer():
 @pytest.mark.parametrize(
     ("name", "engine", "states", "depths"),
     [
-        ("cancelled_waiter", "native", 116, {"deadlock": 9}),
+        ("cancelled_waiter", "native", 116, {"deadlock": 8}),
         ("expressions", "native", 98, {"nothing_is_lost": 10}),
         ("implicit_exception", "python", 101, {"none_expires": 6, "none_fails": 6}),
         ("local_across_many_labels", "native", 18, {}),
