@@ -48,7 +48,11 @@ from modelcheck.proofs.smt.cancellation import memory_watchdog, translate_z3_err
 from modelcheck.proofs.smt.integers import BitVectorEncoding, TooWideError
 from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.runner.engine_selection import search_and_cross_check
-from modelcheck.runner.iteration_limits import explain_iteration_limits, table_lookups
+from modelcheck.runner.iteration_limits import (
+    explain_iteration_limits,
+    limited_loops,
+    table_lookups,
+)
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.verdict import (
     Inconclusive,
@@ -98,23 +102,39 @@ def run_bmc(
         safety, steps, system = _check_safety(spec, options, progress)
         liveness = _check_liveness(spec, options, progress, safety, steps)
     postpone_deadline(_WIND_DOWN_S)
-    # An error may be a table's missing entry, or a search's choice without options.  Even a real
-    # error hides the later ones.
+    # An error may be a table's missing entry, or a search's choice without options.
     has_error = bool(safety.errors)
     may_miss = has_error and bool(table_lookups(spec.loaded.module))
     loops = search_loops(spec)
     result = None
     with suppress(InternalError) if may_miss or (has_error and loops) else nullcontext():
         result = _build_result(spec, options, safety, liveness)
-    if result is None or (may_miss and result.complete):
-        seconds = None if options.limits.seconds is None else deadline.remaining_s
+    why = _describe_missing_step(spec, safety)
+    if result is None:
         why = describe_table_miss(spec) if may_miss else describe_searches(loops)
+    if result is None or why:
+        seconds = None if options.limits.seconds is None else deadline.remaining_s
         return _search_without_solver(spec, options, seconds, cross_check, why)
     # A search that ended by itself has covered every trace, up to its last step.
     depth = safety.depth + (safety.stopped in {None, Reason.CONSTRAINT})
     has_searched = system is not None and (depth > 0 or safety.stopped is Reason.DEPTH)
     formulas = [system] if has_searched and result.stopped is not Reason.INTERRUPTED else []
     return cross_check_result(spec, result, formulas, cross_check, depth)
+
+
+def _describe_missing_step(spec: PreparedSpec, safety: BmcResult) -> str:
+    """Return why a search that ran out of traces may lack a step of CPython's, or else ""."""
+    loaded = spec.loaded
+    if safety.stopped not in {None, Reason.CONSTRAINT}:
+        return ""
+    if safety.raises_outside:
+        return "`possible` may ask about a step that the encoding lacks outside the constraints"
+    # Only the first error is replayed.  Even if it is real, a later one may be a limit.
+    if safety.errors and table_lookups(loaded.module):
+        return describe_table_miss(spec)
+    if safety.errors and (limited_loops(loaded.module) or loaded.omitted_handlers):
+        return "an evaluation error may hide a limit of the encoding"
+    return ""
 
 
 def _presumes_in_liveness(spec: PreparedSpec, names: frozenset[str] | None) -> bool:
@@ -184,7 +204,10 @@ def _check_safety(
             with suppress(InternalError):  # A false deadlock at an inferred bound does not replay.
                 options.on_violation(_build_result(spec, options, safety, LivenessResult(())))
 
-    bounds = BmcOptions(_max_depth(options), options.properties, options.keep_going, report)
+    uses_possible = _uses_possible(spec.loaded.module)
+    bounds = BmcOptions(
+        _max_depth(options), options.properties, options.keep_going, report, uses_possible
+    )
     try:
         # A `KeyboardInterrupt` raised in a z3 destructor is lost, so latch it and poll.
         with translate_z3_errors(progress.deadline.is_out_of_memory), current_latch().deferred():
@@ -249,9 +272,13 @@ def _search_with_growing_bounds(
 
 def _tests_enabledness(module: Module) -> bool:
     """Return whether a claim may depend on the steps from the last state of a trace."""
+    return bool(module.temporal) or _uses_possible(module)
+
+
+def _uses_possible(module: Module) -> bool:
     graph = CallGraph()
     nodes = (node for function in graph.all_functions(module) for node in graph.nodes(function))
-    return bool(module.temporal) or any(isinstance(node, Possible) for node in nodes)
+    return any(isinstance(node, Possible) for node in nodes)
 
 
 def _grow_after(

@@ -152,7 +152,7 @@ class LassoSearch:
         self._kinds = module.fairness()
         self._spinners = {action.name for action in module.actions if action.may_spin}
         self._methods = {
-            (claim.claim.name, tuple(value for _, value in instance.binding)): instance.holds
+            (claim.claim.name, tuple(value for _, value in instance.binding)): instance
             for claim in encoded[: len(methods)]
             for instance in claim.instances
         }
@@ -193,10 +193,12 @@ class LassoSearch:
         self._fair |= added
 
     def _encode_fairness(self, name: str, arguments: tuple[Value, ...]) -> EncodedFairness:
-        taken = self._methods.get((name, arguments))
-        if taken is not None:
-            taken = smt.conj(taken, self._may_be_fair)
-            return EncodedFairness(self._kinds[name], taken, self._steps.is_enabled(taken))
+        method = self._methods.get((name, arguments))
+        if method is not None:
+            # Where the method raises its value is unknown, so no lasso is unfair because of it.
+            may_count = smt.conj(smt.disj(method.holds, method.raises), self._may_be_fair)
+            counts = smt.conj(method.holds, smt.neg(method.raises), self._may_be_fair)
+            return EncodedFairness(self._kinds[name], may_count, self._steps.is_enabled(counts))
         symbolic_arguments = tuple(map(lift, arguments))
         spins = name in self._spinners and self._steps.has_self_loop(name, symbolic_arguments)
         return EncodedFairness(

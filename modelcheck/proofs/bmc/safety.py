@@ -44,6 +44,8 @@ class BmcOptions:
     keep_going: bool = False
     on_counterexample: Callable[[Counterexample], None] = lambda _: None
     """Receives each violation at once, unless it is an evaluation error."""
+    uses_possible: bool = False
+    """Whether a claim may ask if an action is enabled, even in a state outside the constraints."""
 
 
 @frozen(slots=True)
@@ -75,6 +77,8 @@ class BmcResult:
     counterexamples: tuple[Counterexample, ...] = ()
     witnesses: tuple[Counterexample, ...] = ()
     unchecked: tuple[str, ...] = ()
+    raises_outside: bool = False
+    """Whether `possible` may have been asked of a step that raises outside the constraints."""
 
     @property
     def errors(self) -> list[Counterexample]:
@@ -113,6 +117,7 @@ class _BmcSearch:
     """Whether there is no initial state."""
     error_free_depth: int = -1
     """The last depth from which no step can raise."""
+    raises_outside: bool = False
 
     def check_depth(self, length: int) -> Unknown | None:
         """Check the pending queries at the end of traces of `length` steps."""
@@ -279,6 +284,7 @@ def run_bmc(
         counterexamples=tuple(search.counterexamples),
         witnesses=tuple(search.witnesses),
         unchecked=unchecked,
+        raises_outside=search.raises_outside,
     )
 
 
@@ -302,10 +308,14 @@ def _search_to_depth(
         if length == options.depth:
             break
         check_cancelled()
-        outside = search.solver.check(smt.neg(unrolling.constraints_at(length)))
+        is_outside = smt.neg(unrolling.constraints_at(length))
+        outside = search.solver.check(is_outside)
         if isinstance(outside, Unknown):
             return outside, False
         was_pruned = was_pruned or isinstance(outside, Sat)
+        if isinstance(outside, Sat) and options.uses_possible:
+            raising = search.solver.check(is_outside, unrolling.at_frame(system.raises, length))
+            search.raises_outside |= not isinstance(raising, Unsat)
         unknown = search.check_step_errors(length)
         if search.should_stop:
             break
