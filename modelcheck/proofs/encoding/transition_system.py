@@ -111,6 +111,13 @@ class EncodedClaim:
         )
 
     @property
+    def may_hold(self) -> Formula:
+        """The claim is false for no binding.  Where it raises, its value is unknown."""
+        return smt.conj_all(
+            smt.disj(instance.holds, instance.raises) for instance in self.instances
+        )
+
+    @property
     def error_cases(self) -> tuple[tuple[Binding, Formula], ...]:
         """For each binding, the condition under which it is evaluated and raises.
 
@@ -162,7 +169,16 @@ class SymbolicSystem:
 
     @cached_property
     def assumption(self) -> Formula:
-        """The conjunction of the spec's assumptions."""
+        """No assumption is false: the hypothesis of a proof for all parameter values.
+
+        An error in the encoding may be one of its limits, where CPython goes on and returns true.
+        So an assumption that raises excludes nothing.
+        """
+        return smt.conj_all(claim.may_hold for claim in self.claims_of_kind(ClaimKind.ASSUME))
+
+    @cached_property
+    def strict_assumption(self) -> Formula:
+        """Every assumption is true and none raises: for finding examples, never for a proof."""
         return smt.conj_all(
             claim.holds_for_all_bindings for claim in self.claims_of_kind(ClaimKind.ASSUME)
         )

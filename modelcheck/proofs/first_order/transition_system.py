@@ -73,6 +73,8 @@ class EncodedClaim:
     raises: Formula
     side_axioms: Formula
     cardinalities: Mapping[str, environment.CardinalityDefinition]
+    table_misses: tuple[Formula, ...]
+    """The conditions under which a table lacks an entry; each implies `raises`."""
 
 
 @frozen(eq=False)
@@ -257,7 +259,7 @@ class FirstOrderSystem:
     ) -> EncodedClaim:
         """Encode that a claim holds in `state`, without raising, for all its parameters.
 
-        With `only_raises`, the resulting `holds` is meaningless.
+        `holds` is meaningless with `only_raises`, and where an assumption raises.
         """
         with located_at(claim.span):
             return self._encode_claim(claim, state, only_raises=only_raises)
@@ -295,14 +297,12 @@ class FirstOrderSystem:
         # Errors are over-approximated.  That is sound for a claim that is proved before it is used,
         # but would strengthen an assumption.
         excluded = False if claim.kind is ClaimKind.ASSUME else side_conditions.error_condition
-        holds = smt.conj(smt.conj_all(instances), smt.neg(excluded))
-        if claim.kind is ClaimKind.ASSUME and side_conditions.table_misses:
-            holds = smt.disj(holds, *side_conditions.table_misses)  # its value there is unknown
         return EncodedClaim(
-            holds,
+            smt.conj(smt.conj_all(instances), smt.neg(excluded)),
             side_conditions.error_condition,
             smt.conj_all(side_conditions.definitions),
             side_conditions.cardinalities,
+            tuple(side_conditions.table_misses),
         )
 
     def claims_of_kind(self, kind: ClaimKind) -> tuple[ir.NormalClaim, ...]:

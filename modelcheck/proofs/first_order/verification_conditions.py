@@ -23,7 +23,7 @@ from modelcheck.proofs.first_order.transition_system import (
 )
 from modelcheck.proofs.induction.k_induction import EVALUATION
 from modelcheck.proofs.smt.cancellation import CancellationCheck
-from modelcheck.proofs.smt.terms import Formula, as_term, conj, neg, subterms_with_op, z3
+from modelcheck.proofs.smt.terms import Formula, as_term, conj, disj, neg, subterms_with_op, z3
 from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.source.frozen import frozen
 
@@ -61,6 +61,9 @@ class VerificationConditions:
     domain: Formula
     """The type invariant of the pre-state."""
     assumptions: Mapping[str, Formula]
+    """That each is true or raises: CPython may go on where the encoding has reached a limit."""
+    outdated_assumptions: Mapping[str, Formula]
+    """The unsound form in an earlier release's certificates, which it serves to identify."""
     invariants: Mapping[str, Formula]
     """Each invariant, in the pre-state."""
     definitions: Mapping[str, tuple[Formula, ...]]
@@ -110,9 +113,11 @@ class _QueryEncoder:
         steps = (spec.init_transition, *spec.transitions)
         domain = spec.type_invariant()
         assumptions = self._encode_in_pre_state(spec.claims_of_kind(ClaimKind.ASSUME))
-        invariants = self._encode_in_pre_state(
-            [claim for claim in spec.normal.claims if claim.kind.is_state_invariant]
-        )
+        state_claims = [claim for claim in spec.normal.claims if claim.kind.is_state_invariant]
+        invariants = {
+            name: _hypothesis(claim)
+            for name, claim in self._encode_in_pre_state(state_claims).items()
+        }
         queries: dict[str, tuple[Query, ...]] = {}
         errors = [
             _make_query(f"{_step_label(step)} raises", step, (), step.raises) for step in steps
@@ -163,7 +168,8 @@ class _QueryEncoder:
             {**{name: queries[name] for name in ordered}, EVALUATION: tuple(errors)},
             tuple(spec.signature.sort_axioms()),  # last, because encoding finds the named elements
             domain,
-            assumptions,
+            {name: _hypothesis(claim, claim.raises) for name, claim in assumptions.items()},
+            {name: _hypothesis(claim, *claim.table_misses) for name, claim in assumptions.items()},
             invariants,
             {_step_label(step): self._side_axioms(step) for step in steps},
             {name: counted for part in parts for name, counted in part.cardinalities.items()},
@@ -179,9 +185,8 @@ class _QueryEncoder:
         self.encoded.append((step, encoded))
         return encoded
 
-    def _encode_in_pre_state(self, claims: Iterable[NormalClaim]) -> dict[str, Formula]:
-        encoded = {claim.name: self._encode_claim(claim, None) for claim in claims}
-        return {name: conj(claim.holds, claim.side_axioms) for name, claim in encoded.items()}
+    def _encode_in_pre_state(self, claims: Iterable[NormalClaim]) -> dict[str, EncodedClaim]:
+        return {claim.name: self._encode_claim(claim, None) for claim in claims}
 
     def _encode_in_post_states(
         self, claim: NormalClaim, independent: set[Transition]
@@ -230,6 +235,11 @@ def symbol_names(*formulas: Formula) -> set[str]:
     """Return the names of the uninterpreted symbols in the formulas."""
     terms = subterms_with_op({z3.Z3_OP_UNINTERPRETED}, [*map(as_term, formulas)])
     return {term.decl().name() for term in terms}
+
+
+def _hypothesis(claim: EncodedClaim, *exceptions: Formula) -> Formula:
+    """Encode that the claim or one of the `exceptions` is true."""
+    return conj(disj(claim.holds, *exceptions), claim.side_axioms)
 
 
 def _preservation_query(step: Transition, claim: EncodedClaim) -> Query:

@@ -6,6 +6,7 @@ a replayed counterexample whose parameters satisfy all the other assumptions.
 
 from __future__ import annotations
 
+import ast
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import cached_property
@@ -15,13 +16,19 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import And, Arith, ArithOp, Compare, Expr, Literal, Relation
 from modelcheck.ir.printer.expressions import show_expr
 from modelcheck.ir.types import INT
+from modelcheck.loader.syntax.parser import parse
 from modelcheck.proofs.encoding.transition_system import SymbolicSystem
 from modelcheck.proofs.induction import k_induction
 from modelcheck.proofs.induction.k_induction import prove_by_induction
 from modelcheck.proofs.induction.model_minimisation import SMALL_PARAMETER_RANGES, parameter_range
-from modelcheck.proofs.prove.counterexamples import confirm_violation, instantiate_if_valid
+from modelcheck.proofs.prove.counterexamples import (
+    confirm_violation,
+    false_assumptions,
+    instantiate_if_valid,
+)
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.smt.terms import Formula, conj, conj_all, neg
+from modelcheck.runner.iteration_limits import limited_loops, table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.proof import AssumptionNecessity, ParameterCounterexample
 from modelcheck.semantics.results.verdict import Reason
@@ -32,7 +39,7 @@ _MAX_TRACE_LENGTH: Final = 8
 
 @frozen(eq=False)
 class Assumption:
-    """An assumption as an IR condition and as a formula."""
+    """An assumption as an IR condition, and the formula that it is not false."""
 
     name: str
     condition: Expr
@@ -85,18 +92,39 @@ def required_assumptions(
 
 def undecided_assumptions(analysis: AssumptionAnalysis) -> tuple[AssumptionNecessity, ...]:
     """Return every assumption as undecided: an empty result would say that none is needed."""
-    assumptions = spec_assumptions(analysis.context.system)
+    names = (assumption.name for assumption in spec_assumptions(analysis.context.system))
     return tuple(
-        AssumptionNecessity(assumption.name, show_expr(assumption.condition), is_needed=None)
-        for assumption in assumptions
+        AssumptionNecessity(name, assumption_source(analysis.spec, name), is_needed=None)
+        for name in names
     )
+
+
+def assumption_source(spec: PreparedSpec, name: str) -> str:
+    """Return the expression that an assumption returns, or its call if it has other statements."""
+    span = spec.loaded.module.claim_spans()[name]
+    source = spec.loaded.sources.get(span.path)
+    for node in ast.walk(parse(source)) if source else ():
+        if isinstance(node, ast.FunctionDef) and node.lineno == span.line:
+            match node.body:
+                case [ast.Return(value)] | [ast.Expr(ast.Constant()), ast.Return(value)] if value:
+                    return ast.unparse(value)
+                case _:
+                    break
+    return f"{name}()"
+
+
+def has_limit(spec: PreparedSpec, name: str) -> bool:
+    """Return whether an assumption is compiled with an unrolled loop or a table."""
+    module = spec.loaded.module
+    roots = [claim.function for claim in module.claims if claim.name == name]
+    return bool(limited_loops(module, roots) or table_lookups(module, roots))
 
 
 def spec_assumptions(system: SymbolicSystem) -> tuple[Assumption, ...]:
     """Return the spec's assumptions."""
     conditions = {claim.name: claim.condition for claim in system.normal.claims}
     return tuple(
-        Assumption(claim.claim.name, conditions[claim.claim.name], claim.holds_for_all_bindings)
+        Assumption(claim.claim.name, conditions[claim.claim.name], claim.may_hold)
         for claim in system.claims_of_kind(ClaimKind.ASSUME)
     )
 
@@ -104,7 +132,8 @@ def spec_assumptions(system: SymbolicSystem) -> tuple[Assumption, ...]:
 def _check_necessity(
     analysis: AssumptionAnalysis, goal: k_induction.Goal, dropped: _DroppedAssumption
 ) -> AssumptionNecessity:
-    name, text = dropped.assumption.name, show_expr(dropped.assumption.condition)
+    name = dropped.assumption.name
+    text = assumption_source(analysis.spec, name)
     deadline = dropped.context.deadline
     if deadline.has_expired:
         return AssumptionNecessity(name, text, is_needed=None)
@@ -131,7 +160,9 @@ def _find_necessity_counterexample(
         context = replace(analysis.context, assumptions=assumed, invariants=())
         for refuted in small_counterexamples(context, goal):
             spec = instantiate_if_valid(analysis.spec, refuted.values)
-            if spec and (violation := confirm_violation(spec, goal.name, refuted.trace)):
+            if spec is None or false_assumptions(spec) != [assumption.name]:
+                continue
+            if violation := confirm_violation(spec, goal.name, refuted.trace):
                 return ParameterCounterexample(text, tuple(refuted.values.items()), violation.trace)
     return None
 
@@ -154,7 +185,8 @@ def small_counterexamples(
 def _weakened_assumptions(
     analysis: AssumptionAnalysis, assumption: Assumption
 ) -> Iterator[tuple[str | None, Formula]]:
-    for condition in _weakenings(assumption.condition):
+    is_readable = not has_limit(analysis.spec, assumption.name)
+    for condition in _weakenings(assumption.condition) if is_readable else ():
         yield show_expr(condition), analysis.context.system.encode_constant_condition(condition)
     yield None, True
 

@@ -80,7 +80,12 @@ def format_sizes(sizes: Mapping[str, int]) -> str:
 
 def assumptions_hold(spec: PreparedSpec) -> bool:
     """Return whether the spec's parameters, as they are loaded, satisfy every assumption."""
-    return all(assumption.holds for assumption in check_assumptions(spec.program))
+    return not false_assumptions(spec)
+
+
+def false_assumptions(spec: PreparedSpec) -> list[str]:
+    """Return the assumptions for which `mc check` refuses the model: they are false or raise."""
+    return [result.name for result in check_assumptions(spec.program) if not result.holds]
 
 
 def confirm_violation(spec: PreparedSpec, name: str, trace: Trace) -> Violated | None:

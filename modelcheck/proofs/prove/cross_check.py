@@ -196,7 +196,7 @@ def _models(spec: PreparedSpec, formulas: Formulas) -> Iterator[_Model]:
     """Yield the models to walk, which satisfy the assumptions if there are symbolic parameters."""
     terms: Mapping[str, Term]
     if isinstance(formulas, SymbolicSystem):
-        assumed, terms = formulas.assumption, formulas.parameters
+        assumed, terms = formulas.strict_assumption, formulas.parameters
     else:
         assumed, system = formulas.size_constraints, formulas.spec
         terms = {name: sort_size_constant(name) for name in system.signature.open_sorts}

@@ -9,10 +9,8 @@ from itertools import product
 from typing import Final
 
 from modelcheck.compiler.pipeline import lower
-from modelcheck.engines.python.claims import check_assumptions
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import NormalModule
-from modelcheck.ir.printer.expressions import show_expr
 from modelcheck.limits import CancelledError, Deadline
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.encoding.type_invariants import erase_int_bounds
@@ -34,6 +32,7 @@ from modelcheck.proofs.induction.k_induction import (
 )
 from modelcheck.proofs.parametric.symbolic_parameters import UnboundedSorts, analyse_unbounded_sorts
 from modelcheck.proofs.prove import counterexamples
+from modelcheck.proofs.prove.assumption_analysis import assumption_source, has_limit
 from modelcheck.proofs.prove.errors import ContradictoryAssumptions
 from modelcheck.proofs.prove.induction import InductionProver
 from modelcheck.proofs.prove.short_lists import only_overflows, with_short_lists
@@ -183,10 +182,18 @@ class ParameterizedProver:
                 if isinstance(proof, Unknown) and values and is_small:
                     # The declared values of the constants may not have this failure.
                     other = self._explain_induction_failure(goal, {**sizes, **values})
-                    return proof if isinstance(other, Unknown) else other
-                return proof
+                    proof = proof if isinstance(other, Unknown) else other
+                return self._with_limit_note(proof)
             case Unknown():
-                return result
+                return self._with_limit_note(result)
+
+    def _with_limit_note(self, proof: ProofResult) -> ProofResult:
+        """Add to an unexplained failure that it may be at a size beyond an assumption's limit."""
+        limited = [name for name in self.conditions.assumptions if has_limit(self.spec, name)]
+        if not (limited and isinstance(proof, Unknown) and proof.reason is Reason.UNKNOWN):
+            return proof
+        note = f"the assumption `{limited[0]}` excludes no size beyond a limit of its encoding"
+        return replace(proof, message=f"{proof.message}; {note}" if proof.message else note)
 
     def _explain_induction_failure(self, goal: Goal, sizes: Mapping[str, int]) -> ProofResult:
         """Find a counterexample, or else a counterexample to induction, at these sizes."""
@@ -238,7 +245,8 @@ class ParameterizedProver:
             return ()
         needs: list[AssumptionNecessity] = []
         for claim in self.conditions.spec.claims_of_kind(ClaimKind.ASSUME):
-            is_needed, text = claim.name in result.assumptions, show_expr(claim.condition)
+            is_needed = claim.name in result.assumptions
+            text = assumption_source(self.spec, claim.name)
             found = self._find_necessity_counterexample(name, claim.name) if is_needed else None
             needs.append(
                 AssumptionNecessity(claim.name, text, is_needed=is_needed, counterexample=found)
@@ -254,8 +262,7 @@ class ParameterizedProver:
                 return None
             if (spec := counterexamples.instantiate_if_valid(self.spec, sizes)) is None:
                 continue
-            false = [result.name for result in check_assumptions(spec.program) if not result.holds]
-            if false != [assumed]:
+            if counterexamples.false_assumptions(spec) != [assumed]:
                 continue
             if (trace := self._search(spec, name, _TIMEOUT_PER_SIZE_S)) is not None:
                 return ParameterCounterexample(None, tuple(sizes.items()), trace)

@@ -7,7 +7,7 @@ the spec first, and need obligations like any claim.  A reachable set is searche
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from itertools import filterfalse
@@ -89,12 +89,16 @@ def build_parameterized_certificate(
     prover: ParameterizedProver,
     outline: Iterable[InductionProof],
     check_cancelled: CancellationCheck = never_cancel,
+    *,
+    is_outdated: bool = False,
 ) -> Certificate:
     """Build the certificate of inductions over sorts of every size, from their hints.
 
     Raises: `InvalidCertificateError` for an invalid induction; whatever `check_cancelled` raises.
     """
     spec, conditions = prover.spec, prover.conditions
+    if is_outdated:
+        conditions = replace(conditions, assumptions=conditions.outdated_assumptions)
     inductions = fo_obligations.generate_scripts(conditions, outline, check_cancelled)
     lemma_names = {claim.name for claim in spec.loaded.module.claims if claim.lemma}
     wanted = sorted(conditions.queries, key=lambda name: name not in lemma_names)
@@ -179,10 +183,9 @@ def recheck_certificate(path: Path, spec: str | None, timeout_s: float | None) -
         if difference is not None and regenerated.claims == certificate.claims:
             # The text may be an earlier release's.  Only today's obligations are ever checked,
             # so they must cover every claim.
-            outdated = replace(extended, loaded=spec_loading.outdated_form(extended.loaded))
-            with suppress(certificate_obligations.InvalidCertificateError, ConfigError):
-                if compare(_regenerate_certificate(certificate, outdated, deadline)[0]) is None:
-                    difference = None
+            outdated = _outdated_certificates(certificate, extended, deadline)
+            if any(compare(form) is None for form in outdated):
+                difference = None
     except CancelledError as error:
         message = "its obligations were not all regenerated"
         return RecheckResult(certificate, (), 0, UnknownObligation((), "", error.reason, message))
@@ -208,10 +211,28 @@ def recheck_certificate(path: Path, spec: str | None, timeout_s: float | None) -
     raise ConfigError(errors.ObligationMismatch(str(path), prepared.spec, difference))
 
 
-def _regenerate_certificate(
+def _outdated_certificates(
     certificate: Certificate, spec: spec_loading.PreparedSpec, deadline: Deadline
+) -> Iterator[Certificate]:
+    """Yield the same inductions as earlier releases wrote them.  These must never be checked."""
+    forms = [spec] if certificate.assumptions else []
+    forms.append(replace(spec, loaded=spec_loading.outdated_form(spec.loaded)))
+    for form in forms:
+        with suppress(certificate_obligations.InvalidCertificateError, ConfigError):
+            yield _regenerate_certificate(certificate, form, deadline, is_outdated=True)[0]
+
+
+def _regenerate_certificate(
+    certificate: Certificate,
+    spec: spec_loading.PreparedSpec,
+    deadline: Deadline,
+    *,
+    is_outdated: bool = False,
 ) -> tuple[Certificate, tuple[str, ...]]:
-    """Return the same inductions, encoded from the spec, and the steps with unchecked axioms."""
+    """Return the same inductions, encoded from the spec, and the steps with unchecked axioms.
+
+    With `is_outdated`, an assumption that raises may count as false, as in earlier releases.
+    """
     if certificate.reachable_set is not None:
         space = enumerate_states(spec, deadline)
         if space is None or not space.expanded or len(certificate.inductions) != 1:
@@ -234,8 +255,12 @@ def _regenerate_certificate(
     if context is None:
         prover = ParameterizedProver(spec, names, deadline)
         outline = [_with_string_bounds(induction, prover) for induction in outline]
-        regenerated = build_parameterized_certificate(prover, outline, deadline.check_cancelled)
+        regenerated = build_parameterized_certificate(
+            prover, outline, deadline.check_cancelled, is_outdated=is_outdated
+        )
         return regenerated, prover.unchecked_axioms
+    if is_outdated and names:
+        context = replace(context, assumptions=context.system.strict_assumption)
     return build_certificate(spec, context, outline, deadline.check_cancelled), ()
 
 

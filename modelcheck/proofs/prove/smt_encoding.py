@@ -80,8 +80,10 @@ def encode_spec(
     context = ProofContext(Unrolling(system), assumptions, deadline)
     if not for_all:
         return context
-    answer = context.make_solver().check()
-    if isinstance(answer, Unknown) and not assumptions_hold(spec):
+    # Values at which an assumption raises do not show that the assumptions can be met.
+    is_met = assumptions_hold(spec)
+    answer = context.make_solver().check(is_met or system.strict_assumption)
+    if isinstance(answer, Unknown) and not is_met:
         raise CancelledError(answer.reason)  # the assumptions may be contradictory
     if isinstance(answer, Unsat):
         claims = system.claims_of_kind(ClaimKind.ASSUME)

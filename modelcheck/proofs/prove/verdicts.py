@@ -152,6 +152,10 @@ class _VerdictBuilder:
         return self._analyse_proof(goal, proof)
 
     def _analyse_proof(self, goal: Goal, proof: ProofResult) -> tuple[verdicts.Verdict, ClaimProof]:
+        if isinstance(proof, Refuted | InductionFailure) and (
+            why := self._describe_excluded(proof)
+        ):
+            proof = next(self._small_counterexamples(goal), Unknown(Reason.UNKNOWN, why))
         match proof:
             case Proved(k) if (reachable := self.attempt.reachable_set) is not None:
                 cutoff = Reason.CONSTRAINT if reachable.within else None
@@ -179,6 +183,19 @@ class _VerdictBuilder:
                 if gave_up and (violation := self._explicit_violation_verdict(goal)):
                     return violation
                 return verdicts.Inconclusive(reason), ClaimProof(goal.name, solver_message=message)
+
+    def _describe_excluded(self, proof: Refuted | InductionFailure) -> str | None:
+        """Return why the values of a failure are no model of the spec, if they are none."""
+        if not (proof.values and self.spec.loaded.module.claims_of_kind(ClaimKind.ASSUME)):
+            return None
+        spec = counterexamples.instantiate_if_valid(self.spec, proof.values)
+        if spec is None or not (names := counterexamples.false_assumptions(spec)):
+            return None
+        return (
+            f"the proof fails with {counterexamples.format_sizes(proof.values)}, where the "
+            f"assumption `{names[0]}` raises or reaches a limit of the encoding: simplify it, or "
+            "exclude such sizes in another `@assume`"
+        )
 
     def _explicit_violation_verdict(self, goal: Goal) -> tuple[verdicts.Verdict, ClaimProof] | None:
         """Return the explicit-state counterexample to an unproved claim, if there is one."""
@@ -252,7 +269,8 @@ class _VerdictBuilder:
         """Yield counterexamples to `goal` at small values of the symbolic parameters."""
         analysis = self.attempt.assumption_analysis
         if self.request.for_all and analysis is not None and self.deadline.stopped is None:
-            yield from small_counterexamples(analysis.context, goal)
+            allowed = analysis.context.system.strict_assumption
+            yield from small_counterexamples(replace(analysis.context, assumptions=allowed), goal)
 
     def _violation_verdict(
         self, goal: Goal, refuted: Refuted
