@@ -47,7 +47,7 @@ class Transition(NamedTuple):
 
 
 class Branch(NamedTuple):
-    """An outcome of a condition in an action: in a step that `is_taken`, or in a disabled one."""
+    """An outcome of a condition in an action: in a step that `is_taken`, or else in any run."""
 
     probe: Hashable
     is_taken: bool

@@ -1,11 +1,10 @@
-"""The table through which compiled actions report the branches that they take.
+"""The table through which `expand` reports the branches that actions take.
 
-Each outcome of a condition has a probe, which sets a bit in a local word.  When a step ends, its
-words are compared with the table's *pending* words, and only a pending bit is recorded.  Nothing
-is pending until a `BranchRecorder` says so, and a search soon has only rare branches left.
-
-A branch is numbered by its bit in the pending words.  These come in pairs, for the same probes:
-the first word is for steps that are taken, and the second for steps that a guard disables.
+Each outcome of a condition has a probe, which sets a bit in a local word.  `expand` unites the
+words of an action's steps: one union for those that are taken, and one for those that a guard
+disables.  Before it returns, it compares all unions with the table's *pending* words, and records
+the pending bits.  Nothing is pending until the driver says so, and a search soon has only rare
+branches left, so the loops over bindings contain no call and write no shared memory.
 """
 
 from __future__ import annotations
@@ -13,13 +12,8 @@ from __future__ import annotations
 from enum import IntEnum
 from typing import Final
 
-from modelcheck.engines.native.abi.state_layout import WORD_BITS
-
 BRANCH_TABLE_SYMBOL: Final = "branch_table"
 """The LLVM symbol of an array of words, indexed by `BranchField`."""
-
-LOG_ENTRY_WORDS: Final = 3
-"""An entry of the log has the address of a successor, the index of a word, and its pending hits."""
 
 
 class BranchField(IntEnum):
@@ -28,14 +22,10 @@ class BranchField(IntEnum):
     WORDS = 0
     """The number of pending words."""
     FIRST_STATES = 1
-    """The address of an array: for each branch, the least address of a state that took it."""
-    LOG_CURSOR = 2
-    LOG_END = 3
-    """The free part of the log of taken steps.  It must be empty if several threads run."""
+    """The address of an array: for each pending bit, the least address of a state that set it."""
+    STEP_WORDS = 2
+    """The most words that the probes of one action have."""
+    LOG = 3
+    """0, or the address of an array that receives `STEP_WORDS` words of hits for each successor."""
     PENDING = 4
     """The first pending word."""
-
-
-def is_of_taken_step(branch: int) -> bool:
-    """Return whether a branch belongs to a transition, and not to a disabled step."""
-    return branch // WORD_BITS % 2 == 0

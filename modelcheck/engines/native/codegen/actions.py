@@ -11,6 +11,7 @@ from typing import Final, cast
 from modelcheck.engines.native import llvm
 from modelcheck.engines.native.abi import kernel_structs
 from modelcheck.engines.native.codegen import binding_loops, state_access
+from modelcheck.engines.native.codegen.branch_probes import BranchReporter, store_hits
 from modelcheck.engines.native.codegen.compilation_unit import CompilationUnit
 from modelcheck.engines.native.codegen.lowering.context import (
     EmitScope,
@@ -48,10 +49,14 @@ _INSTRUCTIONS_PER_PROBE: Final = 2
 
 @frozen(eq=False)
 class _ActionFunction:
-    """`i32 @action(state, out, choices, argument..., [frame])` and the boxed fields it uses."""
+    """`i32 @action(state, out, choices, argument..., [frame], [hits])`.
+
+    It uses the boxed `decoded_fields`, and stores `hit_words` words of its probes in `hits`.
+    """
 
     function: LLVMObject
     decoded_fields: list[str]
+    hit_words: int
 
 
 @frozen(eq=False)
@@ -74,9 +79,7 @@ class ActionEmitter:
         count, choices = emitter.variable(0), binding_loops.alloca_choice_vector(emitter)
         full = emitter.new_block("full")
         fields = StateFields(emitter, unit.layout, state)
-        scope = EmitScope(fields)
-        # A state that fails these guards is not passed to the action, so they have probes here too.
-        emitter.branch_count = None if unit.branches is None else 0
+        scope, branches = EmitScope(fields), BranchReporter(emitter)
         for action_id, action in enumerate(unit.spec.actions):
 
             def emit_step(arguments: list[Value], action_id: int = action_id) -> None:
@@ -86,8 +89,11 @@ class ActionEmitter:
                 builder.position_at_end(has_capacity)
                 target = builder.gep(out, [builder.mul(index, emitter.constant(unit.layout.words))])
                 action, operands = unit.spec.actions[action_id], [target, choices, *arguments]
-                status = self.emit_call(emitter, action, fields, operands, is_enumerated=True)
+                status, hits = self._emit_probed_call(
+                    emitter, action, fields, operands, is_enumerated=True
+                )
                 taken = is_taken(emitter, status)
+                branches.add_step(hits, taken, index)
                 if unit.layout.has_excluded_bit:
                     with emitter.if_then(taken):
                         _emit_step_constraint_check(emitter, unit, state, target)
@@ -95,12 +101,15 @@ class ActionEmitter:
                 builder.store(llvm.Constant(_I16, action_id), builder.gep(action_ids, [index]))
                 builder.store(builder.add(index, builder.zext(taken, I64)), count)
 
+            emitter.has_guard = False
             with ExitStack() as guards:
                 for test in binding_invariant_guards(action.function):
                     guards.enter_context(emitter.if_then(context.emit_guard(test, scope)))
+                first = builder.load(count)
                 self.for_each_instance(context, scope, action, choices, emit_step)
-        if unit.branches is not None:
-            unit.branches.report_guards(emitter, state)
+                # An action without conditions needs a witness too.
+                emitter.probe_failure(builder.icmp_unsigned("==", builder.load(count), first))
+        branches.finish(state)
         builder.ret(builder.load(count))
         builder.position_at_end(full)
         builder.ret(emitter.constant(kernel_structs.BUFFER_FULL))
@@ -120,6 +129,19 @@ class ActionEmitter:
         `operands` are the addresses of the successor and of the choice vector, then the arguments.
         `is_enumerated` promises that `for_each_instance` has chosen every argument, in `source`.
         """
+        call = self._emit_probed_call
+        return call(emitter, action, source, operands, is_enumerated=is_enumerated)[0]
+
+    def _emit_probed_call(
+        self,
+        emitter: FunctionEmitter,
+        action: Action,
+        source: StateFields,
+        operands: list[Value],
+        *,
+        is_enumerated: bool,
+    ) -> tuple[Value, list[Value]]:
+        """Like `emit_call`, but also return the words of the step's probes."""
         body = drop_domain_guards(action.function) if is_enumerated else action.function
         kind = "action" if body is action.function else "enumerated"
         name = f"{self.unit.prefix}{kind}.{action.name}"
@@ -128,7 +150,10 @@ class ActionEmitter:
         callee = self._functions[name]
         source.fill_frame(callee.decoded_fields)
         frame = [] if source.frame is None else [source.frame]
-        return emitter.builder.call(callee.function, [source.state, *operands, *frame])
+        hits = [emitter.alloca_array(callee.hit_words)] if self.unit.probes_branches else []
+        status = emitter.builder.call(callee.function, [source.state, *operands, *frame, *hits])
+        words = [emitter.element(hits[0], word) for word in range(callee.hit_words)]
+        return status, [*map(emitter.builder.load, words)]
 
     def for_each_instance(
         self,
@@ -233,10 +258,14 @@ def _emit_action_function(unit: CompilationUnit, name: str, body: Function) -> _
     names = [f"number.{parameter.name}" for parameter in parameters]
     if any(slot.is_boxed for slot in unit.layout.slots):
         names.append("frame")
+    types = [llvm.WORDS, llvm.WORDS, llvm.WORDS, *(I64 for _ in names)]
+    if unit.probes_branches:
+        names.append("hits")
+        types.append(llvm.WORDS)
     context = unit.begin_function(
         name,
         llvm.I32,
-        (llvm.WORDS, llvm.WORDS, llvm.WORDS, *(I64 for _ in names)),
+        types,
         BAILED_OUT,
         _DISABLED,
         names=("state", "out", "choices", *names),
@@ -244,27 +273,31 @@ def _emit_action_function(unit: CompilationUnit, name: str, body: Function) -> _
         noalias=True,
     )
     emitter, (state, out, choices, *words) = context.emitter, context.emitter.arguments
+    hits = words.pop() if unit.probes_branches else None
     frame = words[len(parameters) :]
     fields = StateFields(emitter, unit.layout, state, *frame, assigned=assigned_fields(body))
     arguments = {
         parameter.name: binding_loops.from_argument(emitter, word, parameter.type)
         for parameter, word in zip(parameters, words, strict=False)
     }
-    done, disabled = emitter.new_block("done"), emitter.disabled
-    if unit.branches is not None:
+    done = emitter.new_block("done")
+    if hits is not None:
         emitter.branch_count, emitter.disabled = 0, emitter.new_block("abandoned")
     scope = EmitScope(fields, locals=allocate_locals(emitter, body, arguments), return_block=done)
     emit_body(replace(context, choices=choices), body.body, scope)
     emitter.continue_in(done)
     fields.store_successor(out)
     size = emitter.builder.function.size - _INSTRUCTIONS_PER_PROBE * (emitter.branch_count or 0)
-    if unit.branches is not None:
-        unit.branches.report_step(emitter, state, out, disabled)
+    store_hits(emitter, hits)
     emitter.builder.ret(llvm.Constant(llvm.I32, TAKEN))
+    if hits is not None:
+        emitter.builder.position_at_end(emitter.disabled)
+        store_hits(emitter, hits)
+        emitter.builder.ret(llvm.Constant(llvm.I32, _DISABLED))
     function = emitter.finalise()
     if size < _INLINE_THRESHOLD and emitter.arena is None:
         function.attributes.append("alwaysinline")
-    return _ActionFunction(function, fields.decoded)
+    return _ActionFunction(function, fields.decoded, len(emitter.probe_hits))
 
 
 def emit_init_enumerator(unit: CompilationUnit) -> None:

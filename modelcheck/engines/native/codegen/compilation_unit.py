@@ -6,7 +6,6 @@ from collections.abc import Iterable
 
 from modelcheck.engines.native import llvm
 from modelcheck.engines.native.abi.state_layout import Layout
-from modelcheck.engines.native.codegen.coverage_probes import BranchProbes
 from modelcheck.engines.native.codegen.lowering import expressions
 from modelcheck.engines.native.codegen.lowering.context import LoweringContext
 from modelcheck.engines.native.llvm.emitter import FunctionEmitter, LLVMObject
@@ -29,8 +28,8 @@ class CompilationUnit:
     is_thorough: bool
     prefix: str = ""
     sites: list[Cause] | None = None
-    branches: BranchProbes | None = None
-    """If given, actions report the branches that they take."""
+    probes_branches: bool = False
+    """Whether the functions of actions return the branches that they take; see `abi.branches`."""
 
     def begin_function(
         self,

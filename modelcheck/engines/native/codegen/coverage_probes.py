@@ -1,25 +1,18 @@
-"""Emit the code that reports hits of probes: on the clauses of claims, and the branches of actions.
+"""Emit updates of the clause-coverage bitmap used for vacuity detection.
 
-A function accumulates its hits in local words, and writes to shared memory only for a new hit,
-which is rare.  For clauses, the global `[n x i64] @coverage_bitmap` has one bit per probe, which is
-cleared on a hit; vacuity detection reads it.  For branches, see `abi.branches`.
+The global `[n x i64] @coverage_bitmap` has one bit per probe, which is cleared on a hit.  A claim
+accumulates its hits in local words and writes to the shared bitmap only for a first hit, which is
+rare.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Final
 
 from modelcheck.engines.native import llvm
-from modelcheck.engines.native.abi.branches import BRANCH_TABLE_SYMBOL, LOG_ENTRY_WORDS, BranchField
 from modelcheck.engines.native.abi.claim_bits import COVERAGE_SYMBOL, bitmap_words
 from modelcheck.engines.native.abi.state_layout import WORD_BITS
-from modelcheck.engines.native.llvm.dsl import U64, Array, FunctionBuilder, define_function
-from modelcheck.engines.native.llvm.emitter import I64, Block, FunctionEmitter, LLVMObject, Value
-
-_RECORD_FUNCTION: Final = "record_branches"
-_TABLE: Final = llvm.Value(llvm.WORDS, f"@{BRANCH_TABLE_SYMBOL}")
-"""The address of the table, which is defined last, once its size is known."""
+from modelcheck.engines.native.llvm.emitter import I64, FunctionEmitter, LLVMObject, Value
 
 
 def declare_coverage_bitmap(module: LLVMObject, count: int) -> None:
@@ -74,70 +67,3 @@ def _masks_by_word(probes: Iterable[int]) -> dict[int, int]:
         word, bit = divmod(probe, WORD_BITS)
         masks[word] = masks.get(word, 0) | 1 << bit
     return masks
-
-
-# --- Branches of actions
-
-
-class BranchProbes:
-    """Gives the functions of a module their words in the table of branches."""
-
-    def __init__(self, module: LLVMObject) -> None:
-        self._module = module
-        self._words = 0
-        define_function(module, _RECORD_FUNCTION, (0, 0, 0, 0), _define_record)
-
-    def report_guards(self, emitter: FunctionEmitter, state: Value) -> None:
-        """End a function that has only run guards, whose hits count as those of a disabled step."""
-        self._emit_report(emitter, state, None)
-        self._words += 2 * len(emitter.probe_hits)
-
-    def report_step(
-        self, emitter: FunctionEmitter, state: Value, out: Value, disabled: Block
-    ) -> None:
-        """End an action: here with the successor `out`, or in the empty block `emitter.disabled`.
-
-        From there, it goes on to `disabled`.
-        """
-        builder, end = emitter.builder, emitter.builder.block
-        builder.position_at_end(emitter.disabled)
-        self._emit_report(emitter, state, None)
-        builder.branch(disabled)
-        builder.position_at_end(end)
-        emitter.probe_branch()  # An action without conditions has only this one.
-        self._emit_report(emitter, state, out)
-        self._words += 2 * len(emitter.probe_hits)
-
-    def _emit_report(self, emitter: FunctionEmitter, state: Value, out: Value | None) -> None:
-        builder, record = emitter.builder, self._module.functions[_RECORD_FUNCTION]
-        for index, accumulator in emitter.probe_hits.items():
-            word = self._words + 2 * index + (1 if out is None else 0)
-            pending = builder.load(emitter.element(_TABLE, BranchField.PENDING + word))
-            hits = builder.and_(builder.load(accumulator), pending)
-            with emitter.if_then(emitter.differs(hits, 0)):
-                source = builder.ptrtoint(state, I64)
-                target = emitter.constant(0) if out is None else builder.ptrtoint(out, I64)
-                builder.call(record, [emitter.constant(word), hits, source, target])
-
-    def define_table(self) -> None:
-        """Add the table, once all functions have been emitted."""
-        words = [0] * (BranchField.PENDING + self._words)
-        words[BranchField.WORDS] = self._words
-        self._module.add_global_array(BRANCH_TABLE_SYMBOL, llvm.array(I64, len(words)), words)
-
-
-def _define_record(code: FunctionBuilder, word: U64, hits: U64, state: U64, out: U64) -> None:
-    """Record the pending hits of a step from `state` to `out`, which is 0 if it is disabled."""
-    table = Array(code, _TABLE)
-    first_states = table.load_array(BranchField.FIRST_STATES).offset(word * WORD_BITS)
-    # The least address, and not the earliest hit, so that the result does not depend on threads.
-    with code.for_each_set_bit(hits) as bit, code.loop() as retries:
-        least = first_states.load_acquire(bit)
-        retries.break_if(least <= state)
-        first_states.compare_and_swap(bit, least, state)
-    cursor = table[BranchField.LOG_CURSOR]
-    with code.when(out.differs(0) & (cursor < table[BranchField.LOG_END])):
-        entry = table.load_array(BranchField.LOG_CURSOR)
-        entry[0], entry[1], entry[2] = out, word, hits
-        table[BranchField.LOG_CURSOR] = cursor + LOG_ENTRY_WORDS * WORD_BITS // 8
-    code.ret(0)

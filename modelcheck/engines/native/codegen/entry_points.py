@@ -44,10 +44,9 @@ def compile_actions(
     See `LoweringContext` for `is_thorough`.
     Raises: `Unsupported` if an action cannot be compiled.
     """
-    action_emitter = _new_action_emitter(spec, sites, is_thorough=is_thorough)
-    branches = coverage_probes.BranchProbes(action_emitter.unit.module)
-    action_emitter = actions.ActionEmitter(replace(action_emitter.unit, branches=branches))
-    if action_emitter.unit.layout.has_excluded_bit:
+    unit = _new_action_emitter(spec, sites, is_thorough=is_thorough).unit
+    action_emitter = actions.ActionEmitter(replace(unit, probes_branches=True))
+    if unit.layout.has_excluded_bit:
         step_constraints = [
             claim for claim in spec.claims_of_kind(ClaimKind.CONSTRAINT) if claim.over_steps
         ]
@@ -55,7 +54,6 @@ def compile_actions(
             actions.STEP_CONSTRAINT_FUNCTION, step_constraints, over_steps=True
         )
     action_emitter.emit_successor_function()
-    branches.define_table()
     return action_emitter.unit.module
 
 

@@ -52,6 +52,8 @@ class FunctionEmitter:
     probe_hits: dict[int, Value] = field(default_factory=dict[int, Any])
     branch_count: int | None = None
     """The number of probes on branches, if the function has those."""
+    has_guard: bool = False
+    """Whether a guard of the current action has been emitted."""
     arena: Value = None
     """The address of the memory for boxed collections; see `values.array_runtime`."""
     allocations: int = 0
@@ -164,10 +166,15 @@ class FunctionEmitter:
         self.branch_count = first + 2
         return first
 
+    def new_accumulator(self) -> Value:
+        """Return the address of a word that is 0 when the function starts."""
+        address = self.alloca(I64)
+        llvm.IRBuilder(self.entry).store(self.constant(0), address)
+        return address
+
     def _accumulate(self, word: int, bits: Value) -> None:
         if word not in self.probe_hits:
-            self.probe_hits[word] = self.alloca(I64)
-            llvm.IRBuilder(self.entry).store(self.constant(0), self.probe_hits[word])
+            self.probe_hits[word] = self.new_accumulator()
         hits = self.builder.load(self.probe_hits[word])
         self.builder.store(self.builder.or_(hits, bits), self.probe_hits[word])
 

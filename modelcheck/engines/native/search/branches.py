@@ -6,13 +6,13 @@ See `abi.branches` for the table that they write to.
 from __future__ import annotations
 
 import ctypes
-from collections.abc import Generator, Iterator
+from collections.abc import Generator
 from contextlib import contextmanager
 from typing import Final
 
 from modelcheck.engines.model import Branch, BranchRun
 from modelcheck.engines.native.abi import kernel_structs
-from modelcheck.engines.native.abi.branches import LOG_ENTRY_WORDS, BranchField, is_of_taken_step
+from modelcheck.engines.native.abi.branches import BranchField
 from modelcheck.engines.native.abi.state_layout import WORD_BITS
 from modelcheck.engines.native.jit.compiler import Kernel
 from modelcheck.engines.native.search.state_store import WORD_BYTES, read_state
@@ -20,8 +20,6 @@ from modelcheck.engines.native.search.state_store import WORD_BYTES, read_state
 _NEVER: Final = (1 << WORD_BITS) - 1
 """The address of the first state of a branch that has not been taken."""
 _MAX_TRACED_STEPS: Final = 1 << 14
-_LOG_ENTRIES_PER_STEP: Final = 8
-"""A step has an entry for each word with a hit.  If the log is full, later steps show no branch."""
 
 
 class _BranchTable:
@@ -94,56 +92,41 @@ class BranchTracer:
 
     def __init__(self, kernel: Kernel) -> None:
         self._kernel, self._table = kernel, _BranchTable(kernel)
-        self._allocate(64)
-
-    def _allocate(self, capacity: int) -> None:
-        self._capacity = capacity
-        self._targets = (ctypes.c_uint64 * (capacity * self._kernel.words))()
-        self._actions = (ctypes.c_uint16 * capacity)()
-        entries = _LOG_ENTRIES_PER_STEP * capacity + self._table.words
-        self._log = (ctypes.c_uint64 * (entries * LOG_ENTRY_WORDS))()
+        self._step_words = self._table.fields(kernel)[BranchField.STEP_WORDS]
+        self._capacity = 64
 
     def runs(self, state: int) -> list[BranchRun]:
-        """Return the steps of a packed state in order, and then one run for all disabled steps.
+        """Return the steps of a packed state in order, and then one run with all the state's hits.
 
         The list is empty if there are too many, or the Python engine must expand the state.
         """
-        words, targets = self._kernel.words, ctypes.addressof(self._targets)
-        count, entries, hits = self._expand(state.to_bytes(words * WORD_BYTES, "little"))
-        if count == kernel_structs.BUFFER_FULL and self._capacity < _MAX_TRACED_STEPS:
-            self._allocate(4 * self._capacity)
+        kernel, table, capacity = self._kernel, self._table, self._capacity
+        source = state.to_bytes(kernel.words * WORD_BYTES, "little")
+        targets = (ctypes.c_uint64 * (capacity * kernel.words))()
+        actions = (ctypes.c_uint16 * capacity)()
+        log = (ctypes.c_uint64 * (capacity * self._step_words))()
+        table.fields(kernel)[BranchField.LOG] = ctypes.addressof(log)
+        try:
+            with table.recording(kernel, table.all_branches):
+                count = kernel.expand(source, targets, actions, capacity)
+        finally:
+            table.fields(kernel)[BranchField.LOG] = 0
+        if count == kernel_structs.BUFFER_FULL and capacity < _MAX_TRACED_STEPS:
+            self._capacity *= 4
             return self.runs(state)
         if count < 0:
             return []
-        branches: list[set[Branch]] = [set() for _ in range(count)]
-        for address, word, bits in entries:
-            position = (address - targets) // (words * WORD_BYTES)
-            if 0 <= position < count:  # and not a step that the guard of a timeout has tried
-                numbers = (word * WORD_BITS + bit for bit in _set_bits(bits))
-                branches[position].update(Branch(number, is_taken=True) for number in numbers)
-        runs = [
-            BranchRun(self._actions[position], read_state(targets, position, words), taken)
-            for position, taken in enumerate(branches)
+        runs: list[BranchRun] = []
+        for position, action in enumerate(actions[:count]):
+            target = read_state(ctypes.addressof(targets), position, kernel.words)
+            hits = read_state(ctypes.addressof(log), position, self._step_words)
+            runs.append(BranchRun(action, target, _branches_of_step(action, hits)))
+        return [
+            *runs,
+            BranchRun(None, None, {Branch(hit, is_taken=False) for hit in table.take_hits()}),
         ]
-        disabled = {Branch(hit, is_taken=False) for hit in hits if not is_of_taken_step(hit)}
-        return [*runs, BranchRun(None, None, disabled)]
-
-    def _expand(self, state: bytes) -> tuple[int, Iterator[tuple[int, int, int]], dict[int, int]]:
-        """Return the result of `expand`, the entries of the log, and all hits."""
-        table, fields = self._table, self._table.fields(self._kernel)
-        start = ctypes.addressof(self._log)
-        fields[BranchField.LOG_CURSOR] = start
-        fields[BranchField.LOG_END] = start + ctypes.sizeof(self._log)
-        try:
-            with table.recording(self._kernel, table.all_branches):
-                count = self._kernel.expand(state, self._targets, self._actions, self._capacity)
-        finally:
-            fields[BranchField.LOG_END] = 0
-        log = self._log[: (fields[BranchField.LOG_CURSOR] - start) // WORD_BYTES]
-        return count, zip(log[0::3], log[1::3], log[2::3], strict=True), table.take_hits()
 
 
-def _set_bits(bits: int) -> Iterator[int]:
-    while bits:
-        yield (bits & -bits).bit_length() - 1
-        bits &= bits - 1
+def _branches_of_step(action: int, hits: int) -> set[Branch]:
+    probes = (probe for probe in range(hits.bit_length()) if hits >> probe & 1)
+    return {Branch((action, probe), is_taken=True) for probe in (None, *probes)}

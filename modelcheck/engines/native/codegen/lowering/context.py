@@ -124,7 +124,10 @@ class LoweringContext:
     def emit_guard(self, expr: Expr, scope: EmitScope) -> Value:
         """Emit a condition without which a step is disabled, and probe its failure."""
         condition = self.emit_condition(expr, scope)
-        self.emitter.probe_failure(condition)
+        # Every step that comes to the first guard has done the same, so that needs no witness.
+        if self.emitter.has_guard:
+            self.emitter.probe_failure(condition)
+        self.emitter.has_guard = True
         return condition
 
     def emit_test(self, expr: Expr, scope: EmitScope) -> Value:
