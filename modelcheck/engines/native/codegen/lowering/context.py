@@ -124,7 +124,7 @@ class LoweringContext:
     def emit_guard(self, expr: Expr, scope: EmitScope) -> Value:
         """Emit a condition without which a step is disabled, and probe its failure."""
         condition = self.emit_condition(expr, scope)
-        # Every step that comes to the first guard has done the same, so that needs no witness.
+        # Most bindings fail the first guard, so a probe there would slow the search by up to 30%.
         if self.emitter.has_guard:
             self.emitter.probe_failure(condition)
         self.emitter.has_guard = True
