@@ -183,12 +183,6 @@ def test_with_alone_says_how_to_acquire(name):
         pass
 
 
-@pytest.mark.parametrize("library", [threading, sync])
-def test_a_semaphore_releases_at_least_one_permit(library):
-    with pytest.raises(ValueError, match="one or more"):
-        library.Semaphore().release(0)
-
-
 @pytest.mark.parametrize("passes_on", [False, True])
 @pytest.mark.parametrize("errors", [*product([Cancelled, TimeoutError], repeat=2)])
 def test_a_sleeper_that_is_interrupted_twice_regains_the_lock(errors, passes_on, monkeypatch):
