@@ -20,9 +20,6 @@ Packed: TypeAlias = Any
 Key: TypeAlias = Any
 """A state as the visited set has it: the hashable representative of its orbit."""
 
-Branch: TypeAlias = Any
-"""An outcome of a condition in an action, in a step that is taken or else in a disabled one."""
-
 Hits: TypeAlias = Mapping[str, bool]
 """By name, whether a cover or `@final` is true, or another claim false; missing if unknown."""
 
@@ -73,6 +70,15 @@ class Engine(Protocol):
         ...
 
 
+class Branch(Protocol):
+    """An outcome of a condition in an action; it is hashable."""
+
+    @property
+    def is_taken(self) -> bool:
+        """Whether it belongs to a step.  Otherwise it is compared by inspecting a state."""
+        ...
+
+
 class Witness(NamedTuple):
     """A state that takes `branches`, at the end of the search tree's `path` of this `length`."""
 
@@ -98,11 +104,11 @@ class VisitedSet(Protocol):
 
     @property
     def witnesses(self) -> Sequence[Witness]:
-        """The first state in which the search took each branch, by depth; none without a tree."""
+        """For each branch, the first state that took it and a few others; in search order."""
         ...
 
-    def branches(self, state: State, step: EngineStep | None, /) -> AbstractSet[Branch]:
-        """Return the branches that a step takes; for `None`, those of the disabled steps."""
+    def branches(self, state: State, /) -> Mapping[Move | None, AbstractSet[Branch]]:
+        """Return the known branches of a state's steps; under `None`, those of the state itself."""
         ...
 
 

@@ -5,15 +5,16 @@ only go forward: it replays the path to a state with transitions left, and takes
 until it is stuck.
 
 A model that is too large for a tour is sampled, and a sample misses what few states do.  So the
-search records a witness for each branch of each action: the first state that takes it.  Each
-compared step ticks off its branches, and the paths to the witnesses of the others come last.
+search records witnesses for each branch of each action: the first state that takes it, and a few
+later ones.  The walks count the branches that they compare, and then go to those that are rare.
 """
 
 from __future__ import annotations
 
-from collections import Counter, deque
+from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Generator, Hashable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from itertools import count
 from math import inf
 from random import Random
 from typing import Final, NamedTuple, NoReturn, TypeAlias
@@ -30,6 +31,7 @@ from modelcheck.crosscheck.interface import (
     State,
     Verdicts,
     VisitedSet,
+    Witness,
 )
 from modelcheck.crosscheck.lockstep import CrossChecker, Found, Walk
 
@@ -46,6 +48,14 @@ _PATH_STEPS_PER_STEP: Final = 10
 """A path of the search tree may be this many times as long as the budget."""
 _STEPS_BEYOND: Final = 8
 """A fault in a branch may show only later, so a walk goes on this far after a witness."""
+_COMMON_COMPARISONS: Final = 3
+"""A branch that the walks have compared less often is rare."""
+_FIRST_ALLOWANCE: Final = 30
+_LATER_ALLOWANCE: Final = 4
+"""The multiples of the budget for paths to witnesses: of missed steps, and for each other kind."""
+_STATES_PER_WITNESS: Final = 400
+_MAX_TRACED_STEPS: Final = 256
+"""A walk does not ask for the branches of a state with more steps, unless it goes to a witness."""
 
 _Route: TypeAlias = tuple[State | None, tuple[EngineStep, ...]]
 """A state, and a shortest path to it."""
@@ -103,7 +113,8 @@ class Sampler:
         self.branches = Counter[Branch]()
         """Without a tour: how often each branch that the search took has been compared."""
         self._wanted: set[Branch] = set()
-        """The branches that should be compared again."""
+        """The branches that are still rare."""
+        self._max_traced_steps: float = _MAX_TRACED_STEPS
         self.is_confirming = False
         """Whether a finding is being confirmed, so that a limit must not end in a green result."""
 
@@ -148,7 +159,7 @@ class Sampler:
         """Make a move, compare it in full, and note the states to look up."""
         moves, source = tuple(walk.live.moves), walk.state
         step = self._checker.take(walk, move)
-        self._count_branches(source, step)
+        self._count_branches(source, step.move)
         if (visited := self._visited) is not None and not walk.is_over:
             # Only a walk shows whether a constraint excludes a state.
             for other in [step] if visited.has_excluded_states else self._engine.steps(source)[0]:
@@ -190,19 +201,19 @@ class Sampler:
         self._checker.inspect(walk, guesses)
         self._count_branches(walk.state, None)
 
-    def _count_branches(self, state: State | None, step: EngineStep | None) -> None:
-        # What a process does after a branch depends on its frame, so one step is weak evidence.
-        enough = 2 if self._checker.module.spec.layouts else 1
-        for branch in self._wanted_branches(state, step):
+    def _count_branches(self, state: State | None, move: Move | None) -> None:
+        """Count the branches of a compared step, or for `None` those of an inspected state."""
+        for branch in self._wanted_branches(state, move):
             self.branches[branch] += 1
-            if self.branches[branch] == enough:
+            if self.branches[branch] == _COMMON_COMPARISONS:
                 self._wanted.remove(branch)
 
-    def _wanted_branches(self, state: State | None, step: EngineStep | None) -> set[Branch]:
-        """Return the wanted branches of a step, or for `None` of a state's disabled steps."""
+    def _wanted_branches(self, state: State | None, move: Move | None) -> set[Branch]:
         if self._visited is None or state is None or not self._wanted:
             return set()
-        return self._wanted.intersection(self._visited.branches(state, step))
+        if len(self._engine.steps(state)[0]) > self._max_traced_steps:
+            return set()
+        return self._wanted.intersection(self._visited.branches(state).get(move, ()))
 
     def _unshifted(self, state: State | None) -> State | None:
         return None if state is None else self._engine.unshifted(state)
@@ -281,9 +292,9 @@ class Sampler:
             self.discovered += len(self._left[source])
         return self._left[source]
 
-    def _take_new_transitions(self, walk: Walk, count: int) -> None:
+    def _take_new_transitions(self, walk: Walk, length: int) -> None:
         graph = self._graph
-        for _ in range(count):
+        for _ in range(length):
             source, left = self._unshifted(walk.state), self._transitions_left(walk.state)
             self._inspect_once(walk, _TOUR_GUESSES)
             if not left:
@@ -319,8 +330,8 @@ class Sampler:
         """Replay the paths to a deepest state, and then to states of evenly spread depths."""
         deepest = min(visited.depth, _PATH_STEPS_PER_STEP * budget.steps)
         # A path has a step for each level, so a few take up their share of the budget.
-        count = 1 + budget.steps // (deepest + 1)
-        for depth in (deepest - n * deepest // count for n in range(count)):
+        paths = 1 + budget.steps // (deepest + 1)
+        for depth in (deepest - n * deepest // paths for n in range(paths)):
             if depth == deepest or self._checker.steps < budget.steps // 2:
                 self._follow_path(visited, visited.path_to_depth(depth, self._random))
 
@@ -349,72 +360,91 @@ class Sampler:
     # Witnesses
 
     def _follow_witnesses(self, visited: VisitedSet, budget: Budget) -> list[Key]:
-        """Compare the branches that are left; return some witnesses that were out of reach."""
-        allowance, skipped = _PATH_STEPS_PER_STEP * budget.steps, list[Key]()
-        for witness in visited.witnesses if self._wanted else ():
-            # Each walk takes one more of the state's steps.
-            while witness.branches & self._wanted and witness.length <= allowance:
-                allowance -= witness.length + _STEPS_BEYOND
-                if not self._walk_to_witness(visited, witness.path()):
-                    break
-            is_missed = any(self.branches[branch] == 0 for branch in witness.branches)
-            if is_missed and len(skipped) < budget.steps:
-                skipped += witness.path()[-1:]
-        return skipped
+        """Walk to the witnesses of rare branches; return some others, to compare without a path."""
+        self._max_traced_steps = inf
+        rare, left = {*self._wanted}, [*(visited.witnesses if self._wanted else ())]
 
-    def _walk_to_witness(self, visited: VisitedSet, path: Sequence[Key]) -> bool:
-        """Take a wanted step from the end of a path, and go on; return whether there are more."""
-        has_more = False
-        with self._walk() as walk:
-            for key in path:
-                self._checker.repeat(walk, self._step_to(visited, walk, key))
-                self._on_step()
-            witness = walk.state
-            self._inspect(walk, _GUESSES)
-            self._wanted -= self._wanted_branches(witness, None)
-            if (move := self._move_to_wanted_branch(witness)) is not None:
-                self._wanted -= self._wanted_branches(witness, self._take(walk, move))
-                steps = self._engine.steps(witness)[0]
-                has_more = any(self._wanted_branches(witness, step) for step in steps)
-                self._walk_beyond(walk)
-        return has_more
+        def follow(is_due: Callable[[Witness], object], allowance: int) -> None:
+            for witness in [*left]:
+                if is_due(witness) and witness.length <= allowance:
+                    left.remove(witness)
+                    walks = self._walk_to_witness(visited, witness, rare)
+                    allowance -= walks * (witness.length + _STEPS_BEYOND)
+
+        def uncompared(witness: Witness) -> list[Branch]:
+            return [branch for branch in witness.branches if self.branches[branch] == 0]
+
+        steps = budget.steps
+        follow(lambda x: any(branch.is_taken for branch in uncompared(x)), _FIRST_ALLOWANCE * steps)
+        follow(uncompared, _LATER_ALLOWANCE * steps)
+        # A fault may need particular values too.  More witnesses pay off only in a large model.
+        more = [witness for witness in left if not rare.isdisjoint(witness.branches)]
+        more.sort(key=lambda x: min(self.branches[branch] for branch in x.branches & rare))
+        left = more[: min(steps, visited.size // _STATES_PER_WITNESS)]
+        left += (witness for witness in more[len(left) : steps] if uncompared(witness))
+        follow(bool, _LATER_ALLOWANCE * steps)
+        return [key for witness in left for key in witness.path()[-1:]]
+
+    def _walk_to_witness(self, visited: VisitedSet, witness: Witness, rare: set[Branch]) -> int:
+        """Take the witness's steps that have rare branches, and go on; return how many walks."""
+        pending, path = witness.branches & rare, witness.path()
+        for walks in count(1):
+            before = len(pending)
+            with self._walk() as walk:
+                for key in path:
+                    self._checker.repeat(walk, self._step_to(visited, walk, key))
+                    self._on_step()
+                self._inspect(walk, _GUESSES)
+                branches = visited.branches(walk.state)
+                pending = {branch for branch in pending if branch.is_taken}
+                moves = (move for move, own in branches.items() if not pending.isdisjoint(own))
+                if (move := next(moves, None)) is not None:
+                    pending -= branches[move]
+                    self._take(walk, move)
+                if move is not None or (pending and walks == 1):  # No step is known to take it.
+                    self._walk_beyond(walk)
+            is_stuck = len(pending) == before
+            if is_stuck or all(self.branches[branch] for branch in pending):
+                break
+        return walks
 
     def _walk_beyond(self, walk: Walk) -> None:
-        for _ in range(_STEPS_BEYOND):
-            if walk.is_over:
-                return
+        """Go on with the process that has moved, and let other steps come between its own."""
+        steps = 0
+        while steps < _STEPS_BEYOND and not walk.is_over:
             self._inspect(walk, _GUESSES)
             if not self._engine.steps(walk.state)[0]:
                 return
-            self._take(walk, self._next_move_of_process(walk) or self._select(walk.state))
+            own = self._next_move_of_process(walk)
+            if own is None or not self._random.getrandbits(1):
+                steps += 1
+                self._take(walk, own or self._select(walk.state))
+            else:
+                self._take(walk, self._select(walk.state))
 
-    def _move_to_wanted_branch(self, state: State | None) -> Move | None:
-        """Return a step with a wanted branch; only once, since it may not be replayable."""
+    def _move_to_new_branch(self, state: State | None) -> Move | None:
+        """Return a step with an uncompared branch; only once, since it may not be replayable."""
         for step in self._engine.steps(state)[0] if self._wanted else ():
-            if (state, step.move) not in self._proposed and self._wanted_branches(state, step):
+            is_new = any(self.branches[x] == 0 for x in self._wanted_branches(state, step.move))
+            if is_new and (state, step.move) not in self._proposed:
                 self._proposed.add((state, step.move))
                 return step.move
         return None
 
     def _next_move_of_process(self, walk: Walk) -> Move | None:
-        """Return a step of the process that has just moved, or else of any, if there is one.
+        """Return a step of the process that was the last to move, or else of any, if there is one.
 
         A frame keeps what a wrong translation has done to it until the process runs again.
         """
         layouts = self._checker.module.spec.layouts
         owners = {spot.action: layout.name for layout in layouts for spot in layout.locations}
-        last = walk.live.moves[-1]
-        moves = [
-            step.move
-            for step in self._engine.steps(walk.state)[0]
-            if step.move.action in owners and step.target != walk.state
-        ]
-        own = [
-            move
-            for move in moves
-            if (owners[move.action], move.arguments) == (owners.get(last.action), last.arguments)
-        ]
-        return self._random.choice(own or moves) if moves else None
+        by_instance = defaultdict[object, list[Move]](list)
+        for step in self._engine.steps(walk.state)[0]:
+            if step.move.action and step.move.action in owners and step.target != walk.state:
+                by_instance[owners[step.move.action], step.move.arguments].append(step.move)
+        recent = ((owners.get(move.action), move.arguments) for move in reversed(walk.live.moves))
+        instance = next((key for key in (*recent, *by_instance) if key in by_instance), None)
+        return None if instance is None else self._random.choice(by_instance[instance])
 
     # Random walks
 
@@ -435,8 +465,8 @@ class Sampler:
             tries += max(1, checker.steps - start)
 
     def _select(self, state: State | None) -> Move:
-        """Prefer wanted branches, then actions, then arguments: new at all, or in this state."""
-        if move := self._move_to_wanted_branch(state):
+        """Prefer new branches, then actions, then arguments: new at all, or in this state."""
+        if move := self._move_to_new_branch(state):
             return move
         taken, (steps, partial) = self._taken, self._engine.steps(state)
         for size in (1, 2):

@@ -47,10 +47,17 @@ class Transition(NamedTuple):
 
 
 class Branch(NamedTuple):
-    """An outcome of a condition in an action: in a step that `is_taken`, or else in any run."""
+    """An outcome of a condition in an action: in a step that `is_taken`, or else in its state.
+
+    The latter are those of the disabled steps, and in compiled code also those of the others.
+    """
 
     probe: Hashable
     is_taken: bool
+
+
+WITNESS_RANKS: Final = (1, 4, 16, 64, 256)
+"""Of the states that take a branch, about these are kept as its witnesses."""
 
 
 class BranchRun(NamedTuple):

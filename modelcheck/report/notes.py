@@ -312,7 +312,7 @@ def cross_check_rows(check: CrossCheck | None) -> Iterator[tuple[str, str]]:
         yield "sampled", f"cross-check with plain CPython: {compared}"
         if (branches := check.branches) is not None:
             is_partial = branches.compared < branches.taken and check.tour is None
-            advice = " (use --cross-check all)" if is_partial else ""
+            advice = " (raise --cross-check)" if is_partial else ""
             yield "", f"branches compared: {branches.compared:,} of {branches.taken:,}{advice}"
         if check.liveness:
             yield "", f"liveness decided again: {', '.join(check.liveness)}"

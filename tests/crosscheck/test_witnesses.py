@@ -20,6 +20,7 @@ from modelcheck.lang import *
 
 DIFFERS = "__live__" in globals()  # only in the module of the live instance
 N = 30
+RARE = 2204
 
 class S(Spec):
     sent: int = 0
@@ -37,7 +38,7 @@ class S(Spec):
         self.acked += 1
 
     def is_rare(self) -> bool:
-        return 100 * self.sent + self.acked == 2204
+        return 100 * self.sent + self.acked == RARE
 
     @final
     def over(self):
@@ -149,12 +150,18 @@ def test_the_report_counts_the_branches_that_transitions_take(mc, tier):
     assert "branches compared: 6 of 6\n" in Path("out").read_text(encoding="utf-8")
 
 
+@TIERS
+def test_a_difference_for_some_values_of_a_rare_branch_is_found(mc, tier):
+    body = "if self.sent + self.acked == 70:\n    self.mark += DIFFERS * min(1, self.acked)"
+    assert mc(action(body) + tier, "-p N=120")[0] == 20
+
+
 def test_a_witness_beyond_the_budget_is_reported_as_not_compared(mc):
-    code, summary = mc(action(FAULTS["if"]), "--cross-check 2")
+    code, summary = mc(action(FAULTS["if"]), "--cross-check 1 -p RARE=2820")
     assert code == 0
     assert summary["branches"]["compared"] < summary["branches"]["taken"]
-    run(["check", "s.py", "-o", "out", "--cross-check", "2"])
-    assert "(use --cross-check all)" in Path("out").read_text(encoding="utf-8")
+    run(["check", "s.py", "-o", "out", "--cross-check", "1", "-p", "RARE=2820"])
+    assert "(raise --cross-check)" in Path("out").read_text(encoding="utf-8")
 
 
 WIDE = """

@@ -171,7 +171,7 @@ class TransitionSystem:
         )
 
     def branch_witnesses(self) -> Mapping[InternedState, AbstractSet[Branch]] | None:
-        """Return the branches that each state was the first to take; `None` without probes.
+        """Return the branches of which each state is a witness; `None` without probes.
 
         Only the Python tier has probes.  Without them, each action counts as one branch.
         """

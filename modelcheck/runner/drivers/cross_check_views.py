@@ -6,6 +6,8 @@ import builtins
 import ctypes
 from ast import literal_eval
 from bisect import bisect_right
+from collections import defaultdict
+from collections.abc import Set as AbstractSet
 from enum import Enum
 from functools import cache, cached_property, lru_cache, partial
 from itertools import islice
@@ -34,10 +36,9 @@ from modelcheck.semantics.shifts import shift_value
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
-    from collections.abc import Set as AbstractSet
 
     from modelcheck.crosscheck.interface import Hits, Key, Packed, Renaming
-    from modelcheck.engines.model import Branch, BranchRun, Transition
+    from modelcheck.engines.model import Branch, Transition
     from modelcheck.engines.native.abi.claim_bits import CheckedItem
     from modelcheck.engines.python.choice_enumeration import InternedState
     from modelcheck.ir.types import Type
@@ -396,7 +397,7 @@ class VisitedView:
         self, visited: Visited, engine: EngineView, code: CodeView | None, result: Result
     ) -> None:
         self._visited, self._engine, self._code, self._tree = visited, engine, code, visited.tree
-        self._runs = lru_cache(_CACHED_STATES)(self._trace)
+        self._branches = lru_cache(_CACHED_STATES)(self._trace)
         self._actions = [action.name for action in result.actions]
         self.size = visited.size
         self.depth = 0 if self._tree is None else len(self._tree.level_starts) - 2
@@ -429,31 +430,30 @@ class VisitedView:
             for end, branches in sorted(tree.witnesses().items())
         ]
 
-    def branches(self, state: _State, step: EngineStep | None, /) -> AbstractSet[Branch]:
-        runs = self._runs(state)
-        if step is None:
-            return {branch for run in runs if run.action is None for branch in run.branches}
-        if step.error is not None or step.target is None:
-            return set()
-        target = self._as_searched(state, step.target)
-        action = self._actions.index(step.move.action or "")
-        matches = [run.branches for run in runs if (run.action, run.target) == (action, target)]
-        if len(matches) <= 1:
-            return matches[0] if matches else set()
-        # Several steps of an action may have one target.  Both lists have them in the same order.
-        parallel = [
-            other
-            for other in self._engine.steps(state)[0]
-            if other.move.action == step.move.action and other.target == step.target
-        ]
-        if len(parallel) == len(matches):
-            return matches[parallel.index(step)]
-        return set(matches[0]).intersection(*matches)
+    def branches(self, state: _State, /) -> Mapping[Move | None, AbstractSet[Branch]]:
+        return self._branches(state)
+
+    def _trace(self, state: _State) -> dict[Move | None, AbstractSet[Branch]]:
+        """Pair the steps of a state with the runs that show their branches."""
+        source = self._as_searched(None, state)
+        if self._tree is None or source is None:
+            return {}
+        runs = defaultdict[object, list[AbstractSet["Branch"]]](list)
+        for action, target, branches in self._tree.branch_runs(source):
+            runs[None if action is None else (self._actions[action], target)].append(branches)
+        moves = defaultdict[object, list[Move]](list)
+        for step in self._engine.steps(state)[0]:
+            if step.error is None and step.target is not None:
+                moves[step.move.action, self._as_searched(state, step.target)].append(step.move)
+        found: dict[Move | None, AbstractSet[Branch]] = {None: set().union(*runs[None])}
+        # Several steps of an action may have one target.  Both sides have them in the same order.
+        for key, parallel in moves.items():
+            if len(parallel) == len(runs[key]):
+                found.update(zip(parallel, runs[key], strict=True))
+            elif runs[key]:  # The engine has listed only some.
+                found.update(dict.fromkeys(parallel, set(runs[key][0]).intersection(*runs[key])))
+        return found
 
     def _as_searched(self, before: _State | None, state: _State) -> Hashable:
         """Return the target of a step in the form of the search, but not as a representative."""
         return state.interned if self._code is None else self._code.pack(before, state, {})
-
-    def _trace(self, state: _State) -> Sequence[BranchRun]:
-        source = self._as_searched(None, state)
-        return [] if self._tree is None or source is None else self._tree.branch_runs(source)

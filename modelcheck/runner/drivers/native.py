@@ -372,8 +372,13 @@ def _visited(safety: SafetySearch) -> Visited:
 
     def witnesses() -> dict[int, set[Branch]]:
         # A wider layout may number the branches differently, so the last kernel names them all.
-        runs = {state_id: tracer.runs(search.state(state_id)) for state_id in search.witnesses}
-        return {key: {branch for run in runs[key] for branch in run.branches} for key in runs}
+        # A state that it cannot trace counts as one branch, which no step is known to take.
+        found: dict[int, set[Branch]] = {}
+        for state_id in {*search.witnesses}:
+            runs = tracer.runs(search.state(state_id))
+            branches = {branch for run in runs for branch in run.branches}
+            found[state_id] = branches if runs else {Branch(state_id, is_taken=True)}
+        return found
 
     def path_to(end: int) -> Sequence[int]:
         return () if store.is_excluded(end) else search.path(end)

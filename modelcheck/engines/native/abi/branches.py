@@ -5,6 +5,10 @@ words of an action's steps: one union for those that are taken, and one for thos
 disables.  Before it returns, it compares all unions with the table's *pending* words, and records
 the pending bits.  Nothing is pending until the driver says so, and a search soon has only rare
 branches left, so the loops over bindings contain no call and write no shared memory.
+
+A bit has `SAMPLES` slots.  Slot `n` keeps the first state that sets it, among the one in `4 ** n`
+whose address has `2 * n` leading zeros in its hash.  So the slots have about the 1st, 4th, 16th
+such state and so on, whatever the threads do.  The bit is pending until its last slot is filled.
 """
 
 from __future__ import annotations
@@ -15,6 +19,8 @@ from typing import Final
 BRANCH_TABLE_SYMBOL: Final = "branch_table"
 """The LLVM symbol of an array of words, indexed by `BranchField`."""
 
+SAMPLES: Final = 5
+
 
 class BranchField(IntEnum):
     """The words of the table."""
@@ -22,10 +28,12 @@ class BranchField(IntEnum):
     WORDS = 0
     """The number of pending words."""
     FIRST_STATES = 1
-    """The address of an array: for each pending bit, the least address of a state that set it."""
-    STEP_WORDS = 2
+    """The address of an array: the slots of each pending bit, with offsets from `STORE`."""
+    STORE = 2
+    """The address of the first stored state."""
+    STEP_WORDS = 3
     """The most words that the probes of one action have."""
-    LOG = 3
+    LOG = 4
     """0, or the address of an array that receives `STEP_WORDS` words of hits for each successor."""
-    PENDING = 4
+    PENDING = 5
     """The first pending word."""

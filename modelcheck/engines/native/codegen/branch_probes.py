@@ -5,12 +5,13 @@ from __future__ import annotations
 from typing import Final
 
 from modelcheck.engines.native import llvm
-from modelcheck.engines.native.abi.branches import BRANCH_TABLE_SYMBOL, BranchField
+from modelcheck.engines.native.abi.branches import BRANCH_TABLE_SYMBOL, SAMPLES, BranchField
 from modelcheck.engines.native.abi.state_layout import WORD_BITS
 from modelcheck.engines.native.llvm.dsl import U64, Array, FunctionBuilder, define_function
 from modelcheck.engines.native.llvm.emitter import I64, FunctionEmitter, Value
 
 _RECORD_FUNCTION: Final = "record_branches"
+_GOLDEN_RATIO: Final = 0x9E3779B97F4A7C15
 _TABLE: Final = llvm.Value(llvm.WORDS, f"@{BRANCH_TABLE_SYMBOL}")
 """The address of the table, which is defined last, once its size is known."""
 
@@ -72,14 +73,19 @@ class BranchReporter:
 def _define_record(code: FunctionBuilder, hits: Array, state: U64) -> None:
     """Record a state for its pending hits.
 
-    The least address wins, and not the earliest hit, so that the result does not depend on threads.
+    The least offset wins, and not the earliest hit, so that the result does not depend on threads.
     """
     table = Array(code, _TABLE)
+    offset = state - table[BranchField.STORE]
+    zeros = code.u64(WORD_BITS) - ((offset + 1) * _GOLDEN_RATIO).bit_length()
+    slots = code.select(zeros < 2 * SAMPLES, (zeros >> 1) + 1, SAMPLES)
+    first_states = table.load_array(BranchField.FIRST_STATES)
     with code.for_range(0, table[BranchField.WORDS]) as word:
-        first_states = table.load_array(BranchField.FIRST_STATES).offset(word * WORD_BITS)
         pending = hits[word] & table[word + BranchField.PENDING]
-        with code.for_each_set_bit(pending) as bit, code.loop() as retries:
-            least = first_states.load_acquire(bit)
-            retries.break_if(least <= state)
-            first_states.compare_and_swap(bit, least, state)
+        with code.for_each_set_bit(pending) as bit, code.for_range(0, slots) as slot:
+            index = (word * WORD_BITS + bit) * SAMPLES + slot
+            with code.loop() as retries:
+                least = first_states.load_acquire(index)
+                retries.break_if(least <= offset)
+                first_states.compare_and_swap(index, least, offset)
     code.ret(0)

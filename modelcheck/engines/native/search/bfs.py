@@ -415,14 +415,14 @@ class _ParallelBFS:
         self._watch_for_back_edges(count)
         calls = (partial(self._run_worker, buffers) for buffers in self._buffers[:count])
         try:
-            with self._witnesses.recording(self._kernel):
+            with self._witnesses.recording(self._kernel, context[SearchField.STORE]):
                 self._cpu_seconds += self._call_on_pool(*calls)[0]
         finally:
             self._record_narrow_levels()
         elapsed = time.perf_counter() - start
         status = KernelStatus(context[SearchField.STATUS])
         end = SearchField.RANGE_STOP if status is KernelStatus.DONE else SearchField.CURRENT_STATE
-        self._witnesses.collect(context[SearchField.STORE], context[end])
+        self._witnesses.collect(context[end])
         # No worker is running, and the state of the search is in the contexts, so the kernel can be
         # replaced between any two slices.
         if self._next_tier is not None and self._cpu_seconds > self._next_tier.after_s:
@@ -509,6 +509,7 @@ class _ParallelBFS:
     def _expand_on_slow_path(self, state_id: int) -> None:
         with self._resumable_at(state_id):
             expansion = self._fallback.expand(self.arrays.state(state_id))
+        self._witnesses.add_bailout(state_id)
         if self._config.monitor is not None:
             self._config.monitor.miss_state()
         steps, raised = expansion.steps, expansion.error_position

@@ -6,89 +6,103 @@ See `abi.branches` for the table that they write to.
 from __future__ import annotations
 
 import ctypes
+from collections import Counter
 from collections.abc import Generator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Final
 
-from modelcheck.engines.model import Branch, BranchRun
+from modelcheck.engines.model import WITNESS_RANKS, Branch, BranchRun
 from modelcheck.engines.native.abi import kernel_structs
-from modelcheck.engines.native.abi.branches import BranchField
+from modelcheck.engines.native.abi.branches import SAMPLES, BranchField
 from modelcheck.engines.native.abi.state_layout import WORD_BITS
 from modelcheck.engines.native.jit.compiler import Kernel
 from modelcheck.engines.native.search.state_store import WORD_BYTES, read_state
 
 _NEVER: Final = (1 << WORD_BITS) - 1
-"""The address of the first state of a branch that has not been taken."""
+"""The value of an empty slot."""
 _MAX_TRACED_STEPS: Final = 1 << 14
 
 
 class _BranchTable:
-    """The memory that the table of a kernel, or of another tier of it, refers to."""
+    """The memory that the table of a kernel refers to.  Its other tiers have the same table."""
 
     def __init__(self, kernel: Kernel) -> None:
-        address = kernel.branch_table_address
-        self.words = ctypes.c_uint64.from_address(address).value if address else 0
+        self.words = self.fields(kernel)[BranchField.WORDS] if kernel.branch_table_address else 0
         self.all_branches = (1 << self.words * WORD_BITS) - 1
-        self._blank = b"\xff" * (self.words * WORD_BITS * WORD_BYTES)
-        self._first_states = ctypes.create_string_buffer(self._blank, len(self._blank))
+        self._slots = (ctypes.c_uint64 * (self.words * WORD_BITS * SAMPLES))()
+        self._blank = b"\xff" * ctypes.sizeof(self._slots)
+        ctypes.memmove(self._slots, self._blank, len(self._blank))
 
     def fields(self, kernel: Kernel) -> ctypes.Array[ctypes.c_uint64]:
+        """Return the words of a kernel's table before the pending ones.  Requires: it has one."""
         return (ctypes.c_uint64 * BranchField.PENDING).from_address(kernel.branch_table_address)
 
     @contextmanager
-    def recording(self, kernel: Kernel, pending: int) -> Generator[None]:
+    def recording(self, kernel: Kernel, pending: int, store_address: int) -> Generator[None]:
         """Record the branches in the bitset `pending`, during the calls in the block."""
-        size = self.words * WORD_BYTES
+        fields, size = self.fields(kernel), self.words * WORD_BYTES
+        fields[BranchField.FIRST_STATES] = ctypes.addressof(self._slots)
+        fields[BranchField.STORE] = store_address
         words = kernel.branch_table_address + BranchField.PENDING * WORD_BYTES
-        self.fields(kernel)[BranchField.FIRST_STATES] = ctypes.addressof(self._first_states)
         ctypes.memmove(words, pending.to_bytes(size, "little"), size)
         try:
             yield
         finally:
             ctypes.memset(words, 0, size)
 
-    def take_hits(self) -> dict[int, int]:
-        """Return the least address of a state for each branch that was hit, and forget them."""
-        data = self._first_states.raw
-        if data == self._blank:
+    def take_hits(self) -> dict[int, list[int]]:
+        """Return the slots of each branch that was hit, and empty them."""
+        if bytes(self._slots) == self._blank:
             return {}
-        ctypes.memmove(self._first_states, self._blank, len(data))
-        addresses = memoryview(data).cast("Q")
-        return {branch: address for branch, address in enumerate(addresses) if address != _NEVER}
+        firsts = enumerate(self._slots[::SAMPLES])
+        hits = {
+            branch: self._slots[branch * SAMPLES : (branch + 1) * SAMPLES]
+            for branch, first in firsts
+            if first != _NEVER
+        }
+        ctypes.memmove(self._slots, self._blank, len(self._blank))
+        return hits
 
 
 class WitnessRecorder:
-    """Finds the first state of a search in which each branch is taken."""
+    """Finds the first state of a search in which each branch is taken, and a few later ones."""
 
     def __init__(self, kernel: Kernel, *, is_on: bool) -> None:
         self._table, self._state_bytes = _BranchTable(kernel), kernel.words * WORD_BYTES
         self._pending = self._table.all_branches if is_on else 0
+        self._filled = Counter[int]()
+        """For each branch, the number of slots whose states are known."""
+        self._bailouts = 0
         self.states: list[int] = []
         """The ids of the witnesses."""
 
-    @contextmanager
-    def recording(self, kernel: Kernel) -> Generator[None]:
+    def recording(self, kernel: Kernel, store_address: int) -> AbstractContextManager[None]:
         """Enclose a time slice of the search.  Other callers of `expand` must not record."""
         if not self._pending:
-            yield
-            return
-        with self._table.recording(kernel, self._pending):
-            yield
+            return nullcontext()
+        return self._table.recording(kernel, self._pending, store_address)
 
-    def collect(self, store_address: int, expanded: int) -> None:
-        """Accept the hits of a slice, which has expanded all states before the id `expanded`."""
-        found: set[int] = set()
-        for branch, address in self._table.take_hits().items():
-            state_id = (address - store_address) // self._state_bytes
-            # A worker may have run ahead, and a state that it skipped may take the branch too.
-            if 0 <= state_id <= expanded:
+    def collect(self, current: int) -> None:
+        """Accept the hits of a slice that has expanded all states before the id `current`."""
+        for branch, offsets in self._table.take_hits().items():
+            for offset in offsets[self._filled[branch] :]:
+                # A worker may have run ahead, and a state that it skipped may take the branch too.
+                if offset // self._state_bytes > current:
+                    break
+                self._filled[branch] += 1
+                self.states.append(offset // self._state_bytes)
+            if self._filled[branch] == SAMPLES:
                 self._pending &= ~(1 << branch)
-                found.add(state_id)
-        self.states += sorted(found)
+
+    def add_bailout(self, state_id: int) -> None:
+        """Note a state that the Python engine expands.  Its branches are unknown."""
+        self._bailouts += 1
+        if self._pending and self._bailouts in WITNESS_RANKS:
+            self.states.append(state_id)
 
 
 class BranchTracer:
-    """Expands single states, with all probes switched on."""
+    """Expands single states, with all probes switched on.  Requires: the kernel has a table."""
 
     def __init__(self, kernel: Kernel) -> None:
         self._kernel, self._table = kernel, _BranchTable(kernel)
@@ -107,7 +121,7 @@ class BranchTracer:
         log = (ctypes.c_uint64 * (capacity * self._step_words))()
         table.fields(kernel)[BranchField.LOG] = ctypes.addressof(log)
         try:
-            with table.recording(kernel, table.all_branches):
+            with table.recording(kernel, table.all_branches, 0):
                 count = kernel.expand(source, targets, actions, capacity)
         finally:
             table.fields(kernel)[BranchField.LOG] = 0

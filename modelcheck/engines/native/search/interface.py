@@ -223,7 +223,7 @@ class SearchResult(_SearchSummary):
     arrays: ArrayStateStore
     kernels: tuple[Kernel, ...]
     witnesses: tuple[int, ...] = ()
-    """For each branch of the actions, the first state in which it was taken, if that was asked."""
+    """For each branch of the actions, its first state and a few others, if that was asked."""
     overflow: LayoutOverflow | None = None
     """The values that ended the search, as a limit on states would, because they did not fit."""
     checkpoint: Checkpoint | None = None

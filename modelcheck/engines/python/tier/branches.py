@@ -7,13 +7,17 @@ run, and so takes the same branches.  The first state that takes a branch is thu
 
 from __future__ import annotations
 
-from typing import Final
+from collections import Counter
+from typing import Final, TypeAlias
 
-from modelcheck.engines.model import Branch, BranchRun, StepError
+from modelcheck.engines.model import WITNESS_RANKS, Branch, BranchRun, StepError
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.runtime.control import GUARD_PROBE, LOCATION_PROBE
 
 _MAX_PATHS: Final = 1 << 12
+
+_Path: TypeAlias = tuple[int, bool, frozenset[str]]
+"""An action, whether its run is a step, and the probes that it has hit."""
 
 
 class BranchLog:
@@ -21,15 +25,18 @@ class BranchLog:
 
     def __init__(self, hits: set[str]) -> None:
         self._hits = hits
-        self._paths: dict[tuple[int, bool, frozenset[str]], set[Branch]] = {}
+        self._paths: dict[_Path, set[Branch]] = {}
         """The branches of each combination of hits so far."""
-        self._known: set[Branch] = set()
+        self._common_paths: set[_Path] = set()
+        """Those whose branches have all their witnesses."""
+        self._counts = Counter[Branch]()
+        """The number of runs that have taken each branch, up to the last of `WITNESS_RANKS`."""
         self.state: InternedState | None = None
         """The state that is being expanded."""
         self.witnesses: dict[InternedState, set[Branch]] = {}
-        """The branches that each state was the first to take."""
+        """The branches of which each state is a witness."""
         self.runs: list[BranchRun] | None = None
-        """If it is a list, it receives every run."""
+        """If it is a list, it receives every run, which then counts for no witness."""
 
     def end_run(self, action: int, target: object) -> None:
         """Record the hits of a run of an action, which has no `target` if it is disabled."""
@@ -38,12 +45,21 @@ class BranchLog:
         if branches is None:
             if len(self._paths) == _MAX_PATHS:
                 self._paths.clear()
+                self._common_paths.clear()
             branches = self._paths[path] = _branches(*path)
-            if self.state is not None and (new := branches - self._known):
-                self._known |= new
-                self.witnesses.setdefault(self.state, set()).update(new)
-        if self.runs is not None and not isinstance(target, StepError):
+        if self.runs is None:
+            self._count(path, branches)
+        elif not isinstance(target, StepError):
             self.runs.append(BranchRun(None if target is None else action, target, branches))
+
+    def _count(self, path: _Path, branches: set[Branch]) -> None:
+        if self.state is None or path in self._common_paths:
+            return
+        self._counts.update(branches)
+        if due := {branch for branch in branches if self._counts[branch] in WITNESS_RANKS}:
+            self.witnesses.setdefault(self.state, set()).update(due)
+        if all(self._counts[branch] >= WITNESS_RANKS[-1] for branch in branches):
+            self._common_paths.add(path)
 
 
 def _branches(action: int, is_taken: bool, hits: frozenset[str]) -> set[Branch]:
