@@ -102,6 +102,10 @@ class VisitedSet(Protocol):
         """Return the search tree's path to some state of this depth; none if no tree is kept."""
         ...
 
+    def step_to(self, state: State | None, key: Key, /) -> EngineStep:
+        """Return a step into an orbit.  Raises: `Undecidable` if the engine does not list one."""
+        ...
+
     @property
     def witnesses(self) -> Sequence[Witness]:
         """For each branch, the first state that took it and a few others; in search order."""

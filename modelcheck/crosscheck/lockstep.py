@@ -125,7 +125,7 @@ class CrossChecker:
 
     def repeat(self, walk: Walk, step: EngineStep) -> None:
         """Take a step to a state within the constraints, and compare only the fields."""
-        offer = _Offer(walk.state, *self.engine.steps(walk.state))
+        offer = _Offer(walk.state, [step], ())  # Listing the others would cost far more.
         if self._advance(walk, offer, step.move, judges=False).target != step.target:
             raise Undecidable
 

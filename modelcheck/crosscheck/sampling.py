@@ -341,7 +341,7 @@ class Sampler:
             return
         with self._walk() as walk:
             for key in path:
-                step = self._step_to(visited, walk, key)
+                step = visited.step_to(walk.state, key)
                 if self._unshifted(step.target) in self._inspected:
                     self._checker.repeat(walk, step)
                 else:
@@ -349,13 +349,6 @@ class Sampler:
                 if walk.is_over:
                     return
                 self._inspect_once(walk, _GUESSES)
-
-    def _step_to(self, visited: VisitedSet, walk: Walk, key: Key) -> EngineStep:
-        """Return a step into an orbit.  Raises: `Undecidable` if the engine does not list one."""
-        for step in self._engine.steps(walk.state)[0]:
-            if step.error is None and visited.key(step.target) == key:
-                return step
-        raise Undecidable
 
     # Witnesses
 
@@ -374,12 +367,15 @@ class Sampler:
         def uncompared(witness: Witness) -> list[Branch]:
             return [branch for branch in witness.branches if self.branches[branch] == 0]
 
+        def comparisons(witness: Witness) -> int:
+            return min(self.branches[branch] for branch in witness.branches & rare)
+
         steps = budget.steps
         follow(lambda x: any(branch.is_taken for branch in uncompared(x)), _FIRST_ALLOWANCE * steps)
         follow(uncompared, _LATER_ALLOWANCE * steps)
         # A fault may need particular values too.  More witnesses pay off only in a large model.
         more = [witness for witness in left if not rare.isdisjoint(witness.branches)]
-        more.sort(key=lambda x: min(self.branches[branch] for branch in x.branches & rare))
+        more.sort(key=comparisons)
         left = more[: min(steps, visited.size // _STATES_PER_WITNESS)]
         left += (witness for witness in more[len(left) : steps] if uncompared(witness))
         follow(bool, _LATER_ALLOWANCE * steps)
@@ -392,9 +388,9 @@ class Sampler:
             before = len(pending)
             with self._walk() as walk:
                 for key in path:
-                    self._checker.repeat(walk, self._step_to(visited, walk, key))
+                    self._checker.repeat(walk, visited.step_to(walk.state, key))
                     self._on_step()
-                self._inspect(walk, _GUESSES)
+                self._inspect(walk, _TOUR_GUESSES)
                 branches = visited.branches(walk.state)
                 pending = {branch for branch in pending if branch.is_taken}
                 moves = (move for move, own in branches.items() if not pending.isdisjoint(own))
@@ -410,14 +406,20 @@ class Sampler:
 
     def _walk_beyond(self, walk: Walk) -> None:
         """Go on with the process that has moved, and let other steps come between its own."""
-        steps = 0
-        while steps < _STEPS_BEYOND and not walk.is_over:
+        if not self._checker.module.spec.layouts:
+            # Without frames, hardly anything is hidden from the comparison of the fields.
+            for _ in range(2):
+                if not walk.is_over and (offered := self._engine.steps(walk.state)[0]):
+                    self._checker.take(walk, self._random.choice(offered).move)
+            return
+        steps = _STEPS_BEYOND
+        while steps and not walk.is_over:
             self._inspect(walk, _GUESSES)
             if not self._engine.steps(walk.state)[0]:
                 return
             own = self._next_move_of_process(walk)
             if own is None or not self._random.getrandbits(1):
-                steps += 1
+                steps -= 1
                 self._take(walk, own or self._select(walk.state))
             else:
                 self._take(walk, self._select(walk.state))

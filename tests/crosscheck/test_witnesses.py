@@ -152,7 +152,8 @@ def test_the_report_counts_the_branches_that_transitions_take(mc, tier):
 
 @TIERS
 def test_a_difference_for_some_values_of_a_rare_branch_is_found(mc, tier):
-    body = "if self.sent + self.acked == 70:\n    self.mark += DIFFERS * min(1, self.acked)"
+    body = "if self.sent + self.acked == 70 and not self.is_rare():\n"
+    body += "    self.mark += DIFFERS * min(1, self.acked)"
     assert mc(action(body) + tier, "-p N=120")[0] == 20
 
 

@@ -129,17 +129,18 @@ class TransitionSystem:
                 yield from self._run_all_bindings(action, view, state)
 
     def sample_successors(
-        self, state: InternedState, limit: int, random: Random
+        self, state: InternedState, limit: int, random: Random, *, only: int | None = None
     ) -> tuple[list[Transition], set[int]]:
         """Like `successors`, but run each action at most `limit` times, or less with wide choices.
 
         The order is the same.  Also returns the indexes of the actions that are cut short.
-        Requires: the spec is compiled.
+        With `only`, no other action is run.  Requires: the spec is compiled.
         """
         context, view = self.context, self.instances.instance_over(state)
         disabled = self._timeouts if self._timeouts and self._has_ordinary_step(state) else ()
         found, partial = list[Transition](), set[int]()
-        for index, body, enumerate_bindings in self._actions:
+        actions = self._actions if only is None else [self._actions[only]]
+        for index, body, enumerate_bindings in actions:
             bindings = () if index in disabled else enumerate_bindings(view)
             pending = random.sample(range(len(bindings)), min(len(bindings), limit + 1))
             by_binding: dict[int, list[Transition | None]] = {position: [] for position in pending}

@@ -35,7 +35,15 @@ from modelcheck.semantics.results.verdict import Reason, Result
 from modelcheck.semantics.shifts import shift_value
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
+    from collections.abc import (
+        Callable,
+        Collection,
+        Hashable,
+        Iterable,
+        Iterator,
+        Mapping,
+        Sequence,
+    )
 
     from modelcheck.crosscheck.interface import Hits, Key, Packed, Renaming
     from modelcheck.engines.model import Branch, Transition
@@ -153,6 +161,14 @@ class EngineView:
 
     def steps(self, state: _State | None, /) -> tuple[Sequence[EngineStep], Collection[str | None]]:
         return self._steps(state)
+
+    def steps_of(self, state: _State, action: int) -> list[EngineStep]:
+        """Return some steps of one action.  Requires: the spec is compiled."""
+        random = Random(0)  # noqa: S311  # for a reproducible sample
+        transitions, _ = self.system.sample_successors(
+            state.interned, self._max_steps, random, only=action
+        )
+        return [self._to_step(state, transition) for transition in transitions]
 
     def _list_steps(
         self, state: _State | None
@@ -421,6 +437,24 @@ class VisitedView:
         tries = random.sample(level, min(len(level), _PATH_TRIES))
         return next(filter(None, map(self._tree.path_to, tries)), [])
 
+    def step_to(self, state: _State | None, key: Key, /) -> EngineStep:
+        for step in self._candidate_steps(state, key):
+            if step.error is None and step.target and self.key(step.target) == key:
+                return step
+        raise Undecidable
+
+    def _candidate_steps(self, state: _State | None, key: Key) -> Iterator[EngineStep]:
+        """Yield the steps of a state, beginning with the action that compiled code suggests."""
+        code = self._code
+        if state is not None and code is not None:
+            packed = code.pack(None, state, {})
+            successors = None if packed is None else code.successors(packed)
+            for action, target in sorted(successors or ()):
+                if code.representative(target) == key:
+                    yield from self._engine.steps_of(state, self._actions.index(action))
+                    break
+        yield from self._engine.steps(state)[0]
+
     @cached_property
     def witnesses(self) -> Sequence[Witness]:
         if (tree := self._tree) is None:
@@ -451,7 +485,8 @@ class VisitedView:
             if len(parallel) == len(runs[key]):
                 found.update(zip(parallel, runs[key], strict=True))
             elif runs[key]:  # The engine has listed only some.
-                found.update(dict.fromkeys(parallel, set(runs[key][0]).intersection(*runs[key])))
+                common = set(runs[key][0]).intersection(*runs[key])
+                found.update((move, common) for move in parallel)
         return found
 
     def _as_searched(self, before: _State | None, state: _State) -> Hashable:
