@@ -6,10 +6,8 @@ the decorator runs only where a spec is imported as plain Python.
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
 from dataclasses import dataclass
-from types import WrapperDescriptorType
 from typing import TYPE_CHECKING, Annotated, Any, Final, Generic, Literal, TypeAlias, overload
 
 from modelcheck.lang.intrinsics import OutsideRunError
@@ -225,7 +223,7 @@ class ProcessLayout:
     inlined: tuple[Site, ...] = ()
     """The `def` of each inlined function that is no method of the spec, by its qualified name."""
     exceptions: tuple[tuple[str, str, str], ...] = ()
-    """The file, the name and the `ancestry` of each global that was taken for exception classes."""
+    """The file, the text and the `ancestry` of each entry of `Exceptions.assumed`."""
 
 
 def ancestry(classes: object) -> str:
@@ -247,35 +245,6 @@ def expect_method(receiver: object, cls: type, name: str) -> None:
             " annotate it with that class"
         )
         raise TypeError(message)
-
-
-def iteration_keys(collection: Iterable[object]) -> object:
-    """Return what must not change while a `for` iterates over a collection; for a list, nothing."""
-    iterate = getattr(type(collection), "__iter__", None)
-    if iterate in {list.__iter__, tuple.__iter__}:
-        return ()
-    if isinstance(collection, (set, frozenset)):
-        return frozenset(collection)
-    # Only these are known to raise at another size, so the length says nothing about the others.
-    checks_size = iterate in {dict.__iter__, deque.__iter__}
-    return tuple(collection) if checks_size else (tuple(collection),)
-
-
-def iteration_length(collection: Iterable[object], effectful: str) -> int:
-    """Return the number of items that a `for` visits, whatever `__len__` says.
-
-    Raises: `TypeError` if iterating could have an effect: for an iterator, and for an instance of
-    one of the classes that `effectful` names.
-    """
-    cls = type(collection)
-    if cls in {list, tuple, dict, set, frozenset, deque}:
-        return len(collection)  # pyrefly: ignore[bad-argument-type]  # these have a length
-    is_builtin = isinstance(getattr(cls, "__iter__", None), WrapperDescriptorType)
-    has_effect = not is_builtin and any(x.__name__ in effectful.split() for x in cls.__mro__)
-    if has_effect or isinstance(collection, Iterator):
-        message = f"a `for` that yields cannot resume a `{cls.__name__}`: loop over `tuple(...)`"
-        raise TypeError(message)
-    return sum(1 for _ in collection)
 
 
 def declare_layouts(cls: type, seen: tuple[str, ...], *layouts: ProcessLayout) -> None:

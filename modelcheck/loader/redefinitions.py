@@ -7,7 +7,6 @@ first.
 from __future__ import annotations
 
 import ast
-import builtins
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import takewhile
 from pathlib import Path
@@ -23,7 +22,7 @@ from modelcheck.lang.processes import (
     unseen_processes,
 )
 from modelcheck.loader.errors.classes import DecoratorOutsideClass, DuplicateName, NestedSpec
-from modelcheck.loader.errors.processes import UnsupportedInProcess
+from modelcheck.loader.errors.processes import InvalidProcessUse, UnsupportedInProcess
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.syntax.language_imports import ApiImports, find_api_imports
 from modelcheck.loader.syntax.traversal import module_classes, scope_blocks
@@ -220,15 +219,24 @@ def check_replaced_helpers(
 def check_assumed_exceptions(
     cls: type, namespaces: Sequence[Mapping[str, object]], span: Span
 ) -> Iterator[Diagnostic]:
-    """Diagnose each global that is not the exception that its source shows (MC380)."""
+    """Diagnose each exception that is not what its source shows (MC380), or has no value (MC383).
+
+    A step creates a thrown exception only if it reads it, so it is created once here.
+    """
     assumptions = sorted({x for layout in processes_of(cls) for x in layout.exceptions})
     for scope in namespaces if assumptions else ():
         path = str(Path(str(scope.get("__file__"))).resolve())
-        for file, name, expected in assumptions:
-            value = scope.get(name, getattr(builtins, name, None))
-            if file == path and value is not None and ancestry(value) != expected:
-                problem = f"a process uses the exception `{name}`, which has been replaced"
-                hint = f"give `{name}` its value in one assignment, in `{Path(file).name}`"
+        for text, expected in (rest for file, *rest in assumptions if file == path):
+            try:
+                value = eval(text, {**scope})  # noqa: S307  # a part of the spec
+            except Exception as error:  # noqa: BLE001  # a constructor may raise anything
+                if not text.isidentifier():  # a name may be bound only for type checkers
+                    hint = f"change its arguments, to avoid this: {error!r}"
+                    yield InvalidProcessUse(f"`throw` cannot create `{text}`", hint, span=span)
+                continue
+            if text.isidentifier() and ancestry(value) != expected:
+                problem = f"a process uses the exception `{text}`, which has been replaced"
+                hint = f"give `{text}` its value in one assignment, in `{Path(path).name}`"
                 yield UnsupportedInProcess(problem, hint, span=span)
 
 

@@ -8,18 +8,18 @@ An error that is marked as `fatal` passes every handler in the same way.
 from __future__ import annotations
 
 import sys
+import weakref
 from contextlib import suppress
 from types import AsyncGeneratorType, CoroutineType, GeneratorType
-from typing import Any, Final, NoReturn, TypeAlias, TypeGuard
+from typing import Any, Final, TypeAlias, TypeGuard
 
 from modelcheck.lang.intrinsics import Disabled, current_run
 from modelcheck.lang.processes import Cancelled
 
 _Any: TypeAlias = Any  # an object of the user's program, known only at run time
 
-UNSTARTED: Final = frozenset({GeneratorType, CoroutineType, AsyncGeneratorType})
+_LAZY_RESULTS: Final = frozenset({GeneratorType, CoroutineType, AsyncGeneratorType})
 """The results of the calls that run none of their function's body."""
-type_of: Final = type
 
 _NAMED: Final = "is_named"
 """The attribute of a `Disabled` that has reached a handler which names it."""
@@ -35,8 +35,12 @@ def fatal(error: BaseException) -> BaseException:
     return error
 
 
+def _is_fatal(error: object) -> bool:
+    return isinstance(error, BaseException) and _FATAL in vars(error)
+
+
 def _passes_handlers(error: object) -> TypeGuard[BaseException]:
-    return isinstance(error, Disabled) or hasattr(error, _FATAL)
+    return isinstance(error, Disabled) or _is_fatal(error)
 
 
 def caught(classes: _Any = BaseException, *, is_named: bool = False) -> object:
@@ -45,7 +49,7 @@ def caught(classes: _Any = BaseException, *, is_named: bool = False) -> object:
         if not (is_named or _lists_disabled(classes)):
             return ()
         setattr(error, _NAMED, True)
-    elif hasattr(error, _FATAL):
+    elif _is_fatal(error):
         return ()
     return classes
 
@@ -56,12 +60,19 @@ def enter_handler(module: str, line: int, column: int) -> None:
         observer((module, line, column), sys.exception())
 
 
-def report_dropped(name: str) -> NoReturn:
-    """Raise a fatal `TypeError` for a call whose result is one of `UNSTARTED`, and is not used."""
-    message = (
-        f"calling `{name}` does nothing: it returns a generator or a coroutine, which is dropped"
-    )
-    raise fatal(TypeError(message))
+def discard(result: _Any, callee: str) -> None:
+    """Raise a fatal `TypeError` if a call statement drops a generator that has never run."""
+    if type(result) not in _LAZY_RESULTS:
+        return
+    if isinstance(result, GeneratorType):
+        has_run = result.gi_suspended or result.gi_frame is None
+        if has_run or result.__name__ == "<genexpr>":
+            return
+    reference = weakref.ref(result)
+    del result  # It is not dropped if the callee has also stored it, as a scheduler does.
+    if reference() is None:
+        problem = "it returns a generator or a coroutine, which is dropped"
+        raise fatal(TypeError(f"calling `{callee}` does nothing: {problem}"))
 
 
 def _lists_disabled(classes: _Any) -> bool:
@@ -70,29 +81,44 @@ def _lists_disabled(classes: _Any) -> bool:
     return type(classes) is tuple and any(map(_lists_disabled, classes))
 
 
-class Cleanup:
+class _Block:
+    def __enter__(self) -> None:
+        pass
+
+
+class Cleanup(_Block):
     """Surrounds a `finally` block.  `outer` was the current exception before its `try`."""
 
     def __init__(self, outer: BaseException | None) -> None:
         self._pending = None if sys.exception() is outer else sys.exception()
-
-    def __enter__(self) -> None:
-        pass
 
     def __exit__(self, _cls: object, error: object, _traceback: object) -> None:
         if _passes_handlers(self._pending) and isinstance(error, Exception | Cancelled | None):
             raise self._pending
 
 
-class Throw:
+class Throw(_Block):
     """Surrounds a `throw`.  What leaves the process has skipped its cleanup, so it is fatal."""
-
-    def __enter__(self) -> None:
-        pass
 
     def __exit__(self, _cls: object, error: BaseException | None, _traceback: object) -> None:
         if error is not None and not isinstance(error, Disabled):
             fatal(error)
+
+
+class SingleBase(_Block):
+    """Surrounds a statement whose exception a process will represent by one of these `classes`.
+
+    That is wrong for an exception with two unrelated bases among them, once it is raised again.
+    """
+
+    def __init__(self, classes: tuple[str, ...]) -> None:
+        self._classes = classes
+
+    def __exit__(self, cls: type[BaseException] | None, _error: object, _traceback: object) -> None:
+        bases = [base for base in cls.__mro__ if base.__name__ in self._classes] if cls else []
+        if cls and not all(issubclass(bases[0], base) for base in bases):
+            message = f"`{cls.__name__}` matches two handlers: name it in an `except` clause"
+            raise fatal(TypeError(message))
 
 
 def managed(manager: object) -> object:

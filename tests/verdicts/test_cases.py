@@ -111,7 +111,7 @@ PROCESS_ANSWERS = {
     "stop_iteration_in_manager": "MC380",
     "strict_zip": "ok violated",
     "throw_generator_exit": "MC383",
-    "throw_is_swallowed": "MC383",
+    "throw_is_swallowed": "evaluation violated",
     "timed_out_waiter": "no_lost_wakeup violated",
     "try_finally": "no_leak violated",
     "with_exit_raises_after_return": "commit_is_recorded violated",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+from collections import Counter, deque
 from collections.abc import Iterator
 from itertools import pairwise
 from typing import Final
@@ -35,6 +36,7 @@ _STEPS: Final = frozenset({Role.INIT, Role.ACTION})
 _HARMLESS_SPECIAL_METHODS: Final = frozenset(
     {"__repr__", "__str__", "__len__", "__contains__", "__getitem__", "__iter__"}
 )
+_BUILTIN_METHODS: Final = frozenset(x for cls in (str, list, set, Counter, deque) for x in dir(cls))
 
 
 def check_methods(spec: SpecSource) -> Iterator[Diagnostic]:
@@ -80,23 +82,15 @@ def _dead_statements(function: Function) -> Iterator[Diagnostic]:
 
 
 def _dropped_generators(spec: SpecSource, function: Function) -> Iterator[Diagnostic]:
-    """Report each call that certainly creates a generator or a coroutine, and never runs it.
+    """Report each call that creates a generator or a coroutine, and never runs it.
 
     A statement whose callee is not certain is tested when it runs; see `exception_handlers`.
     """
-    unused = {test for node in function.nodes for test in _conditions(function, node)}
-    unused.update(node.value for node in function.nodes if isinstance(node, ast.Expr))
-    reads = (x for x in function.nodes if isinstance(x, ast.Name) and type(x.ctx) is ast.Load)
-    # `a or b` passes on an operand, which may be iterated later.
-    for node in function.nodes:  # parents come first
-        if isinstance(node, ast.BoolOp) and node not in unused:
-            unused.difference_update(node.values)
-    used_names = {name.id for name in reads if name not in unused}
-    for _, target, value in named_assignments(x for x in function.nodes if isinstance(x, ast.stmt)):
-        if value is not None and target.id not in used_names:
-            unused.add(value)
-    for call in (x for x in function.nodes if isinstance(x, ast.Call) and x in unused):
+    statements = {node.value for node in function.nodes if isinstance(node, ast.Expr)}
+    for call in _unused_calls(function, statements):
         callee = _certain_callee(spec, function, call.func)
+        if callee is None and call not in statements:
+            callee = _only_method(spec, function, call.func)
         if callee is None or callee.decorator_list:
             continue
         if isinstance(callee, ast.AsyncFunctionDef):
@@ -108,6 +102,38 @@ def _dropped_generators(spec: SpecSource, function: Function) -> Iterator[Diagno
             continue
         problem = f"`{callee.name}` is {kind}, so calling it does nothing"
         yield UnsupportedInProcess(problem, hint, span=function.file.source.span(call.func))
+
+
+def _unused_calls(function: Function, statements: set[ast.expr]) -> list[ast.Call]:
+    """Return the calls whose results are dropped or only tested, directly or through a local."""
+    unused = set(statements)
+    for node in function.nodes:  # parents come first
+        match node:
+            case ast.BoolOp() if node not in unused:
+                pass  # `a or b` passes on an operand, which may be iterated later
+            case ast.IfExp(test, body, orelse) if node in unused:
+                unused.update((test, body, orelse))
+            case ast.Tuple(items) | ast.List(items) if node in statements:
+                unused.update(items)
+            case ast.ListComp(item) if node in statements:
+                unused.add(item)
+            case _:
+                unused.update(_conditions(function, node))
+    reads = (x for x in function.nodes if isinstance(x, ast.Name) and type(x.ctx) is ast.Load)
+    used_names = {name.id for name in reads if name not in unused}
+    for _, target, value in named_assignments(x for x in function.nodes if isinstance(x, ast.stmt)):
+        if value is not None and target.id not in used_names:
+            unused.add(value)
+    return [node for node in function.nodes if isinstance(node, ast.Call) and node in unused]
+
+
+def _only_method(spec: SpecSource, caller: Function, callee: ast.expr) -> FunctionNode | None:
+    """Return the only method that has the name of `callee`, unless a builtin has one too."""
+    if not isinstance(callee, ast.Attribute) or callee.attr in _BUILTIN_METHODS:
+        return None
+    is_local = getattr(access_path(callee)[0], "id", "") in {"self", *caller.locals}
+    found = [x.node for x in spec.functions if x.node.name == callee.attr]
+    return found[0] if is_local and len(found) == 1 and not caller.member(callee) else None
 
 
 def _certain_callee(spec: SpecSource, caller: Function, callee: ast.expr) -> FunctionNode | None:

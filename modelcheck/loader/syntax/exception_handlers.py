@@ -7,8 +7,8 @@
     finally: ...              finally:
                                   with __guards__.Cleanup(outer): ...
 
-It also makes it an error to drop the generator or coroutine that a call returns. The hooks are in
-`runtime/failed_guards.py`.
+It also makes it an error to drop the generator or coroutine that a call returns, and adds the tests
+for which the process pass has marked a statement. The hooks are in `runtime/failed_guards.py`.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from modelcheck.source.span import is_generated, origin_of
 _N = TypeVar("_N", bound=ast.AST)
 
 _HOOKS: Final = "__guards__"
-_CREATE_NO_GENERATOR: Final = ("require", "print", "next", "setdefault")
+_CREATE_NO_GENERATOR: Final = ("require", "print")
 _BLOCKS: Final = ("body", "orelse", "finalbody", "handlers", "cases")
 
 
@@ -47,17 +47,18 @@ def _rewrite_blocks(parent: ast.AST, *, is_in_function: bool) -> bool:
             has_changed |= _rewrite_blocks(node, is_in_function=is_in_function)
             if is_in_function or isinstance(node, ast.FunctionDef):
                 has_changed |= _rewrite(node, block)
+            if isinstance(node, ast.stmt) and (classes := getattr(node, "handled_classes", None)):
+                check = ast.withitem(_hook("SingleBase", ast.Constant(classes)))
+                block[block.index(node)] = _at(ast.With([check], [node]), node)
+                has_changed = True
     return has_changed
 
 
 def _rewrite(node: ast.AST, block: list[ast.AST]) -> bool:
     match node:
         case ast.Expr(ast.Call(callee) as call) if _may_drop_generator(callee):
-            # Inline, since a call of a Python function would slow every such statement.
-            classes = ast.Attribute(ast.Name(_HOOKS, ast.Load()), "UNSTARTED", ast.Load())
-            test = ast.Compare(_hook("type_of", call), [ast.In()], [classes])
-            report = _hook("report_dropped", ast.Constant(unqualified_name(callee) or "this"))
-            node.value = _at(ast.BoolOp(ast.And(), [test, report]), call)
+            name = ast.Constant(unqualified_name(callee) or "this")
+            node.value = _at(_hook("discard", call, name), call)
         case ast.ExceptHandler(ast.Attribute(ast.Name(name))) if not name.isidentifier():
             return False  # It belongs to a search, which raises the exception again.
         case ast.ExceptHandler():

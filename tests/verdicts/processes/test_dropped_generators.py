@@ -10,6 +10,8 @@ pytestmark = pytest.mark.thorough
 BEFORE = (
     "def put(spec):; yield 'b'; spec.n = 1"
     ";async def later(spec): spec.n = 1"
+    ";def finish(steps):; list(steps); return steps"
+    ";def spawn(tasks, steps):; tasks.append(steps); return steps"
     ";@dataclass;class Box:; k: int = 0; def fill(self):;  yield 'b';  self.k = 1"
 )
 MEMBERS = (
@@ -22,6 +24,11 @@ DROPS = [
     ("done = self.put(); if done: self.n = 2", "MC380"),
     ("if not self.put(): self.n = 2", "MC380"),
     ("self.box.fill()", "evaluation"),
+    ("done = self.box.fill(); if done: self.n = 2", "MC380"),
+    ("self.n or self.box.fill()", "MC380"),
+    ("[self.put() for _ in range(2)]", "MC380"),
+    ("finish(self.put())", "ok"),
+    ("tasks = []; spawn(tasks, self.put()); list(tasks[0])", "ok"),
     ("self.wrapper()", "evaluation"),
     ("with suppress(Exception): [put][0](self)", "evaluation"),
     ("for _ in self.put(): pass", "ok"),

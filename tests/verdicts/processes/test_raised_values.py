@@ -49,3 +49,28 @@ def test_a_constructor_that_only_stores_its_arguments_is_compiled(tmp_path):
     body = "try:; yield 'a'; raise Late('job', self.n);except Late:; self.n = 1"
     assert outcome(tmp_path, body, before=CLASSES) == "ok"
     assert not select_tier(load_spec_file(tmp_path / "spec.py", {}), "S").reasons
+
+
+@pytest.mark.parametrize("setup", ["if self.n: x = None", "x = 3"])
+def test_a_cause_is_read(tmp_path, setup):
+    body = f"{setup};try:; yield 'a'; raise KeyError from x;except KeyError:; pass"
+    assert outcome(tmp_path, body) == "evaluation"
+
+
+@pytest.mark.parametrize("again", ["raise KeyError from error", "yield from self.fail(error)"])
+def test_a_caught_exception_as_a_cause_is_compiled(tmp_path, again):
+    body = f"try:; try:;  yield 'a';  raise OSError; except OSError as error:;  {again}"
+    helper = "def fail(self, cause):; yield 'b'; raise KeyError from cause" * ("yield" in again)
+    assert outcome(tmp_path, f"{body};except KeyError:; self.n = 1", helper) == "ok"
+    assert not select_tier(load_spec_file(tmp_path / "spec.py", {}), "S").reasons
+
+
+@pytest.mark.parametrize(
+    ("thrown", "answer"),
+    [("Own", "MC383"), ("Own(0)", "MC383"), ("Own(1 // 0)", "MC383"), ("Own(1)", "ok")],
+)
+def test_the_constructor_of_a_thrown_exception_runs(tmp_path, thrown, answer):
+    body = "try:; yield 'a';except Own:; self.n = 1"
+    thrower = f"@action;def hit(self):; require(self.p.at('a')); self.p.throw({thrown})"
+    before = "class Own(Exception):; def __init__(self, k): assert k"
+    assert outcome(tmp_path, body, thrower, before) == answer

@@ -5,6 +5,9 @@ from __future__ import annotations
 import pytest
 from support.process_forms import outcome
 
+from modelcheck.compiler.tiers import select_tier
+from modelcheck.loader.spec_file import load_spec_file
+
 pytestmark = pytest.mark.thorough
 
 CATCHES = "try:; yield 'a'; raise KeyError;except E:; self.n = 1;except KeyError:; pass"
@@ -14,6 +17,8 @@ CATCHES = "try:; yield 'a'; raise KeyError;except E:; self.n = 1;except KeyError
     "binding",
     [
         "E = (OSError,);E += (KeyError,)",
+        "E = (OSError,);if E:; E += (KeyError,)",
+        "E = (OSError,);E += (ValueError,);E = E + (KeyError,)",
         "E = OSError;for E in [KeyError]: pass",
         "E = OSError;from contextlib import nullcontext;with nullcontext(KeyError) as E: pass",
         "E = OSError;[E := x for x in [KeyError]]",
@@ -48,3 +53,8 @@ def test_a_default_keeps_the_value_that_it_had_at_the_definition(tmp_path):
     parts = "yield from self.put()", "def put(self, n=N):; yield 'a'; self.n = n"
     assert outcome(tmp_path, *parts, before="N = 1", after="N += 1") == "MC380"
     assert outcome(tmp_path, *parts, before="N = 0;N += 1") == "ok"
+
+
+def test_a_tuple_that_is_always_extended_is_compiled(tmp_path):
+    assert outcome(tmp_path, CATCHES, before="E = (OSError,);E += (KeyError,)") == "ok"
+    assert not select_tier(load_spec_file(tmp_path / "spec.py", {}), "S").reasons

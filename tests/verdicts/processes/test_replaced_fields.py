@@ -18,6 +18,12 @@ pytestmark = pytest.mark.thorough
         ("", "setattr(self.node, 'items', [])"),
         ("from builtins import setattr as put", "put(self.node, 'items', [])"),
         ("from operator import methodcaller", "methodcaller('__init__', [])(self.node)"),
+        ("from operator import attrgetter", "attrgetter('__dict__')(self.node).update(items=[])"),
+        ("import inspect", "dict(inspect.getmembers(self.node))['__init__']([])"),
+        (
+            "import argparse;P = argparse.ArgumentParser();P.add_argument('--items', nargs='*')",
+            "P.parse_args(['--items'], self.node)",
+        ),
     ],
 )
 def test_a_loop_goes_on_over_the_old_list(tmp_path, before, reset):

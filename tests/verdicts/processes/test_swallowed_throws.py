@@ -30,3 +30,15 @@ def test_a_thrower_may_suppress_what_the_process_catches(tmp_path, handling, ans
     body = f"try:; yield 'a';except KeyError:; {handling}"
     thrower = f"{HIT}; with suppress(KeyError): self.p.throw(KeyError); self.hit()"
     assert outcome(tmp_path, body, thrower) == answer
+
+
+def test_a_thrower_may_suppress_what_is_never_raised(tmp_path):
+    thrower = "@action;def hit(self):; require(self.p.at('done'))"
+    thrower += "; with suppress(KeyError): self.p.throw(KeyError); self.n = 1"
+    assert outcome(tmp_path, "yield 'a'", thrower) == "ok"
+
+
+def test_an_exception_with_every_attribute_is_caught(tmp_path):
+    helper = "def run(self):; try: raise Any; except Any: self.n = 1"
+    before = "class Any(Exception):; def __getattr__(self, name): return None"
+    assert outcome(tmp_path, "yield 'a';self.run()", helper, before) == "ok"

@@ -36,3 +36,15 @@ def test_an_exception_of_a_library_takes_the_first_clause(tmp_path):
         ";except (UnicodeError, ValueError):; self.n = 1;except OSError:; pass"
     )
     assert outcome(tmp_path, body, before=CLASSES) == "ok"
+
+
+@pytest.mark.parametrize(
+    ("inner", "answer"),
+    [("ValueError", "evaluation"), ("(io.UnsupportedOperation, ValueError)", "ok")],
+)
+def test_a_class_that_is_raised_again_must_be_named(tmp_path, inner, answer):
+    body = (
+        f"try:; try:;  yield 'a';  io.StringIO().fileno(); except {inner}:;  self.n = 1;  raise"
+        ";except OSError:; pass"
+    )
+    assert outcome(tmp_path, body, before=CLASSES) == answer

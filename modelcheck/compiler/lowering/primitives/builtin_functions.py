@@ -48,10 +48,10 @@ from modelcheck.ir.type_relations import (
     union_members,
 )
 from modelcheck.ir.types import Type
-from modelcheck.lang.processes import iteration_keys, iteration_length
 from modelcheck.loader.errors.typing import NotACondition, TypeMismatch
 from modelcheck.loader.syntax.traversal import located
 from modelcheck.passes.expr_properties import may_choose
+from modelcheck.runtime.iteration import iteration_keys, iteration_length
 from modelcheck.source.span import Span, is_generated
 
 UNSUPPORTED_BUILTINS: Final[tuple[tuple[object, str], ...]] = (
@@ -475,7 +475,7 @@ def _lower_iteration_keys(node: ast.Call, scope: Scope, _expected: Type | None) 
 
 
 def _lower_iteration_length(node: ast.Call, scope: Scope, _expected: Type | None) -> Expr:
-    """Lower `iteration_length(x, ...)`; an iterable that compiles has no effect."""
+    """Lower `iteration_length(x)`; an iterable that compiles has no effect."""
     return _count_items(node.args[0], scope, scope.span(node))
 
 

@@ -17,7 +17,7 @@ from modelcheck.loader.syntax.processes.exceptions import (
     Error,
     Exceptions,
     TryBlock,
-    is_caught,
+    named_classes,
 )
 from modelcheck.loader.syntax.processes.generators import Function, free_names, has_yield
 from modelcheck.loader.syntax.processes.hoisting import Hoister
@@ -184,10 +184,6 @@ class Flattener(ABC):
         node, home, _ = callee.function
         return callee if self.exceptions.raises_caught([node], home, scope.blocks) else None
 
-    def catches(self, error: Error) -> bool:
-        """Return whether a handler around some `yield` catches `error`."""
-        return any(is_caught(error, scope.blocks) for scope in self.scopes.values())
-
     def _to_catch(self, code: ast.AST, scope: Scope) -> tuple[Error, ...]:
         slots = map(self.slots.get, generators.read_names(code)) if self.unassigned else ()
         unbound = [UnboundLocalError for slot in slots if slot and slot.name in self.unassigned]
@@ -201,4 +197,8 @@ class Flattener(ABC):
             return code  # what leaves the other process is an evaluation error
         errors = self._to_catch(ast.Module(code, []), scope)
         self.decisions.append([error.__name__ for error in errors])
+        if errors and any(block.raises_again for block in scope.blocks):
+            classes = {error.__name__ for error in (*errors, *named_classes(scope.blocks))}
+            for statement in code:  # `protect_guards` adds a test for a class that joins two
+                vars(statement)["handled_classes"] = tuple(sorted(classes))
         return [flat.Protected(node.lineno, code, errors)] if errors else code

@@ -20,7 +20,14 @@ from modelcheck.loader.syntax.processes.generators import Class
 from modelcheck.loader.syntax.processes.objects import COLLECTION_METHODS, CONSTRUCTORS, Objects
 from modelcheck.loader.syntax.processes.program import Definition
 from modelcheck.loader.syntax.processes.templates import ModuleEditor
-from modelcheck.loader.syntax.traversal import attribute_chain, is_name, unqualified_name, walk
+from modelcheck.loader.syntax.traversal import (
+    all_names,
+    attribute_chain,
+    bound_names,
+    is_name,
+    unqualified_name,
+    walk,
+)
 
 Error: TypeAlias = type[BaseException]
 
@@ -80,6 +87,7 @@ class TryBlock(NamedTuple):
     clauses: tuple[Clause, ...]
     nested: tuple[Error, ...] = ()
     catches_operand_errors: bool = False
+    raises_again: bool = False
 
 
 def is_caught(error: Error, blocks: Sequence[TryBlock]) -> bool:
@@ -88,6 +96,12 @@ def is_caught(error: Error, blocks: Sequence[TryBlock]) -> bool:
         next((x.handles for x in block.clauses if issubclass(error, x.classes)), False)
         for block in blocks
     )
+
+
+def named_classes(blocks: Sequence[TryBlock]) -> list[Error]:
+    """Return the classes in the clauses of the blocks, and in those within their handlers."""
+    named = [x for block in blocks[::-1] for clause in block.clauses for x in clause.classes]
+    return named + [error for block in blocks for error in block.nested]
 
 
 def _matching_clauses(error: Error, blocks: Sequence[TryBlock]) -> list[int]:
@@ -132,7 +146,7 @@ class Exceptions:
         self._definitions: dict[Error, Class] = {}
         self._by_name: dict[str, _Effects] = {}
         self.assumed: dict[tuple[str, str], tuple[Error, ...]] = {}
-        """The classes that a global was taken for, by its file and name. The loader checks them."""
+        """The classes of each global or thrown call, by file and text. The loader checks them."""
 
     # --- Classes.
 
@@ -182,10 +196,10 @@ class Exceptions:
         match node, node and self.program.resolve(node, editor):
             case None, _:
                 return (BaseException,)
-            case _, Definition(home, ast.Tuple() as classes):
-                if (members := self.caught_by(classes, home)) is not None:
-                    self._assume(node, editor, members)
-                return members
+            case _, Definition(home, ast.Tuple(parts)):
+                pass
+            case ast.Name(name), None if parts := _tuple_parts(name, editor.tree):
+                home = editor
             case ast.Tuple(items), _:
                 found = [self.caught_by(item, editor) for item in items]
                 return None if None in found else tuple(x for it in found for x in it or ())
@@ -193,6 +207,9 @@ class Exceptions:
                 return (error := self.resolve(name, editor)) and (error,)
             case _:
                 return None
+        if (members := self.caught_by(ast.Tuple(parts), home)) is not None:
+            self._assume(node, editor, members)
+        return members
 
     def reference(self, error: Error) -> str:
         """Return the template that names a class in the host."""
@@ -281,8 +298,7 @@ class Exceptions:
         raised = effects.explicit.union(effects.implicit, also)
         if not any(block.catches_operand_errors for block in blocks):
             raised.discard(_OperandError)
-        named = [x for block in blocks[::-1] for clause in block.clauses for x in clause.classes]
-        named += (x for block in blocks for x in block.nested)
+        named = named_classes(blocks)
         if _UnknownError in raised:
             raised.update(x for x in self._mentioned_classes if _joins_unrelated(x, named))
         # No named class may stand for one with two bases. `BaseException` would catch Ctrl-C.
@@ -353,7 +369,8 @@ class Exceptions:
                 if not all(generators.returns_steps(x.node) for x in found):
                     callees.add(name)
                 match node:
-                    case ast.Raise(ast.expr() as value):
+                    case ast.Raise(ast.expr() as value, cause):
+                        implicit.update([_OperandError] if cause else [])
                         explicit.add(self.resolve(value, editor) or _UnknownError)
                     case ast.YieldFrom(ast.Call(callee)):
                         callees.add(unqualified_name(callee))
@@ -419,6 +436,22 @@ class Exceptions:
             case _:
                 implicit.add(_LibraryError)
                 callees.add(_CALLBACKS)
+
+
+def _tuple_parts(name: str, tree: ast.Module) -> list[ast.expr]:
+    """Return the displays in `name = (...)` and each `name += (...)`, if nothing else binds it."""
+    parts: list[ast.expr] = []
+    for statement in tree.body:
+        match statement:
+            case ast.Assign([target], value) | ast.AnnAssign(target, _, value) if not parts:
+                pass
+            case ast.AugAssign(target, ast.Add(), value) if parts:
+                pass
+            case _:
+                continue
+        if is_name(target, name) and isinstance(value, ast.Tuple) and name not in all_names(value):
+            parts.append(value)
+    return parts if parts and [*bound_names(walk(tree))].count(name) == len(parts) else []
 
 
 def _evaluated_nodes(root: ast.AST) -> list[ast.AST]:

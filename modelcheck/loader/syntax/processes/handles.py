@@ -12,7 +12,6 @@ from modelcheck.loader.errors.processes import InvalidLabel, InvalidLocal, Inval
 from modelcheck.loader.syntax.processes import control_flow as flow
 from modelcheck.loader.syntax.processes import exceptions, generators
 from modelcheck.loader.syntax.processes.control_flow import ProcessGraph, Thrown
-from modelcheck.loader.syntax.processes.exceptions import Error
 from modelcheck.loader.syntax.processes.flattening import FlatProcess
 from modelcheck.loader.syntax.processes.generators import Class, HandleCall, handle_call
 from modelcheck.loader.syntax.processes.members import label_hint, query_name
@@ -52,34 +51,13 @@ def thrown_exceptions(process: FlatProcess) -> dict[str, Thrown]:
             if thrown.setdefault(word, exception).error is not exception.error:
                 editor.reject(node, f"two classes called `{word}` are thrown", "rename one of them")
             # Any other attempt to catch it ends in an evaluation error; see `failed_guards.Throw`.
-            for parent in objects.ancestors(node):
-                if isinstance(parent, ast.Try) and not generators.has_yield(parent):
-                    is_inside = any(node in walk(statement) for statement in parent.body)
-                    keyword = "try" if parent.handlers and is_inside else None
-                else:
-                    keyword = "with" if _suppresses(parent, editor, exception, process) else None
-                if keyword:
+            for parent in (x for x in objects.ancestors(node) if isinstance(x, ast.Try)):
+                is_inside = any(node in walk(statement) for statement in parent.body)
+                if parent.handlers and is_inside and not generators.has_yield(parent):
                     problem = "an exception that leaves a process cannot be caught by the thrower"
-                    hint = (
-                        f"move the `throw` out of the `{keyword}`, and catch it in `{process.name}`"
-                    )
+                    hint = f"move the `throw` out of the `try`, and catch it in `{process.name}`"
                     editor.reject(node, problem, hint, InvalidProcessUse)
     return thrown
-
-
-def _suppresses(node: ast.AST, editor: ModuleEditor, thrown: Thrown, process: FlatProcess) -> bool:
-    """Return whether `node` is a `with suppress(...)` for a class that `process` never catches."""
-    for item in node.items if isinstance(node, ast.With) else ():
-        match item.context_expr:
-            case ast.Call(callee, classes) if process.program.resolve(
-                callee, editor
-            ) == "contextlib.suppress" and issubclass(
-                thrown.error, process.exceptions.caught_by(ast.Tuple(classes), editor) or ()
-            ):
-                return not process.catches(thrown.error)
-            case _:
-                pass
-    return False
 
 
 def _thrown(node: ast.Call, editor: ModuleEditor, process: FlatProcess) -> tuple[str, Thrown]:
@@ -89,25 +67,13 @@ def _thrown(node: ast.Call, editor: ModuleEditor, process: FlatProcess) -> tuple
     if error is None or any(isinstance(x, ast.Name) for it in arguments for x in walk(it)):
         problem = "`throw` takes an exception class, or a call of one with literal arguments"
         editor.reject(node, problem, "write `throw(TimeoutError)`", InvalidProcessUse)
-    if _has_wrong_arguments(value, error, process):
-        problem = f"`{error.__name__}` cannot be created with these arguments"
-        editor.reject(value, problem, "pass those of its constructor", InvalidProcessUse)
     text = ", ".join(map(ast.unparse, arguments))
+    call = f"{ast.unparse(getattr(value, 'func', value))}({text})"
+    process.exceptions.assumed[str(editor.path), call] = (error,)
     template = process.exceptions.reference(error) + f"({text})".replace("$", r"\x24")
     return f"{error.__name__} {text}".strip(), Thrown(
         error, process.editor.expression(process.line, template)
     )
-
-
-def _has_wrong_arguments(value: ast.expr, error: Error, process: FlatProcess) -> bool:
-    """Return whether a library's constructor refuses the literals of a thrown exception."""
-    if process.exceptions.has_constructor(error) or getattr(value, "keywords", ()):
-        return False
-    try:
-        literals = [ast.Constant(ast.literal_eval(x)) for x in getattr(value, "args", ())]
-    except ValueError:
-        return False
-    return not process.exceptions.accepts(error, literals)
 
 
 def check_indirect_ends(graph: ProcessGraph, graph_of: Callable[[str], ProcessGraph]) -> None:

@@ -13,9 +13,10 @@ from modelcheck.loader.syntax.processes.calls import has_star
 from modelcheck.loader.syntax.processes.context import Flattener, Scope
 from modelcheck.loader.syntax.processes.generators import free_names, has_yield
 from modelcheck.loader.syntax.processes.hoisting import Hoister, eager_nodes
-from modelcheck.loader.syntax.processes.objects import COLLECTION_METHODS, Objects
+from modelcheck.loader.syntax.processes.objects import Objects, Sources
 from modelcheck.loader.syntax.processes.templates import clone, edited, substitute
 from modelcheck.loader.syntax.traversal import (
+    attribute_chain,
     bound_names,
     child_nodes,
     is_name,
@@ -28,31 +29,26 @@ _SNAPSHOTS: Final = ("range", "tuple", "list", "sorted")
 _ADAPTERS: Final = ("zip", "enumerate", "reversed")
 _VIEWS: Final = ("items", "keys", "values")
 _PURE: Final = (*_SNAPSHOTS, *_ADAPTERS, "len", "min", "max")
-_READERS: Final = frozenset(
-    {*_PURE, *_VIEWS, "all", "any", "chain", "copy", "elements", "filter", "frozenset", "get"}
-    | {"isinstance", "iter", "__iter__", "set", "sum", "super"}
-)
+_COPIERS: Final = frozenset({*_SNAPSHOTS, "set", "frozenset", "len", "min", "max", "isinstance"})
+_OPERATORS: Final = {"mult": "mul", "div": "truediv", "matmult": "matmul"}
 _DISPLAYS: Final = (ast.List, ast.Set, ast.Dict, ast.ListComp, ast.SetComp, ast.DictComp)
+_READS: Final = (ast.Attribute, ast.Subscript, ast.BinOp, ast.Compare, ast.comprehension, ast.List)
 
 
 def needs_while(process: Flattener, node: ast.For, scope: Scope) -> bool:
     """Return whether a `for` yields, or has a `try` or a call that can then be flattened."""
     if has_yield(edited(node, iter=None)):
         return True
-    if scope.kept or not _iterables(process).is_snapshot(node.iter):
+    if scope.kept or not _Iterables(process.objects, process.sources).is_snapshot(node.iter):
         return False
     parts = (x for it in node.body for x in eager_nodes(it) if isinstance(x, ast.Try | ast.Call))
     return any(unwinding.has_jump(process, part, scope) for part in parts)
 
 
-def _iterables(process: Flattener) -> _Iterables:
-    return _Iterables(process.objects, {"self", *process.sources})
-
-
 def flatten_for(process: Flattener, node: ast.For, scope: Scope) -> list[ast.stmt]:
     """Return a `while` that saves the position of a `for` in a hidden local."""
     editor, line, items = process.editor, node.lineno, node.iter
-    iterables = _iterables(process)
+    iterables = _Iterables(process.objects, process.sources)
     hoister = process.hoister(line, {*bound_names(walk(node))}, scope)
     checks: list[ast.stmt] = []
     kind: Literal["next", "index", "rest"]
@@ -62,9 +58,7 @@ def flatten_for(process: Flattener, node: ast.For, scope: Scope) -> list[ast.stm
             view, collection = _live_items(process, node, hoister, scope)
             checks = _change_checks(process, collection, hoister, scope)
             kind, parts, values = "index", (view, collection), None
-            # The test is outside every handler, so none can hide what `iteration_length` raises.
-            test = f"# < $iteration_length($1, {_effectful_iterables(process.objects)!r})"
-            templates = "# = 0", test, "$2 = $list($0)[#]; # = # + 1", ""
+            templates = "# = 0", "# < $iteration_length($1)", "$2 = $list($0)[#]; # = # + 1", ""
         case ast.Call(ast.Name("range"), [*start, stop]) if (
             len(start) <= 1 and iterables.is_constant(stop) and not has_star(items)
         ):
@@ -109,7 +103,7 @@ def _live_items(
 
     Like CPython's iterator of a list, the loop keeps only the collection and an index.
     """
-    iterables, root = _iterables(process), ast.Expr(clone(node.iter))
+    iterables, root = _Iterables(process.objects, process.sources), ast.Expr(clone(node.iter))
     inner = root.value
     match inner:
         case ast.Call(
@@ -139,41 +133,17 @@ def _live_items(
     return root.value, collection
 
 
-def _effectful_iterables(objects: Objects) -> str:
-    """Return the names of the user's classes over which a loop cannot iterate anew at each step."""
-    names: list[str] = []
-    for editor, node in objects.code:
-        if isinstance(node, ast.ClassDef):
-            members = objects.program.class_of(node, editor).members
-            method = members.get("__iter__") or members.get("__getitem__")
-            if method and not _only_reads(method, objects):
-                names.append(node.name)
-    return " ".join(names)
-
-
-def _only_reads(method: ast.stmt, objects: Objects) -> bool:
-    """Return whether a method, and each function that it may call, certainly changes nothing."""
-    functions = [method]
-    for function in functions:  # grows during iteration
-        if not isinstance(function, ast.FunctionDef):
-            return False
-        for node in walk(function):
-            match node:
-                case ast.Call(callee) if (name := unqualified_name(callee)) in objects.functions:
-                    functions += (
-                        x.node for x in objects.functions[name] if x.node not in functions
-                    )
-                    if name in COLLECTION_METHODS and name not in _READERS:
-                        return False
-                case ast.Call(callee) if unqualified_name(callee) not in _READERS:
-                    return False
-                case ast.Attribute(ctx=ctx) | ast.Subscript(ctx=ctx) if type(ctx) is not ast.Load:
-                    return False
-                case ast.AugAssign(value=value) if not isinstance(value, ast.Constant):
-                    return False  # it may extend a list in place
-                case _:
-                    pass
-    return True
+def _returns_copy(method: ast.FunctionDef, objects: Objects) -> bool:
+    """Return whether the result of an operator certainly shares no container with an operand."""
+    operands = {parameter.arg for parameter in method.args.args}
+    for node in (x for statement in method.body for x in walk(statement)):
+        chain = attribute_chain(node)
+        if (chain and chain[0] in operands) or isinstance(node, ast.GeneratorExp):
+            parent = objects.parents[node]
+            is_copied = isinstance(parent, ast.Call) and unqualified_name(parent.func) in _COPIERS
+            if not (is_copied or isinstance(parent, _READS)):
+                return False
+    return not has_yield(method)
 
 
 def _change_checks(
@@ -196,10 +166,10 @@ def _change_checks(
 
 @frozen
 class _Iterables:
-    """Questions about expressions in a process whose `variables` are `self` and its locals."""
+    """Questions about expressions in a process whose locals have these `sources`."""
 
     objects: Objects
-    variables: Collection[str]
+    sources: Sources
 
     def is_constant(self, node: ast.expr) -> bool:
         """Return whether evaluating `node` again gives items that no code can distinguish."""
@@ -208,21 +178,27 @@ class _Iterables:
             x for it in nodes if isinstance(it, (ast.Tuple, *_DISPLAYS)) for x in child_nodes(it)
         )
         return (
-            all(name.id not in self.variables for name in free_names(node))
+            all(name.id not in {"self", *self.sources} for name in free_names(node))
             and all(self.is_builtin(x.func, _PURE) for x in nodes if isinstance(x, ast.Call))
             and all(_is_flat(x) for x in items if isinstance(x, ast.expr))
         )
 
     def is_builtin(self, node: ast.expr, names: Collection[str]) -> bool:
         program = self.objects.program
-        is_global = isinstance(node, ast.Name) and node.id not in self.variables
+        is_global = isinstance(node, ast.Name) and node.id not in self.sources
         return is_global and program.resolve(node, program.host) in [f"builtins.{x}" for x in names]
 
     def is_snapshot(self, items: ast.expr) -> bool:
         """Return whether a collection cannot change while the loop waits."""
         match items:
-            case ast.Subscript(slice=ast.Slice()) | ast.Call(ast.Attribute(attr="copy"), []):
-                return "copy" not in self.objects.functions or isinstance(items, ast.Subscript)
+            case ast.Subscript(owner, ast.Slice()):
+                return self._copies(owner, "getitem")
+            case ast.BinOp(left, operator, right):
+                name = type(operator).__name__.lower().removeprefix("bit")
+                name = _OPERATORS.get(name, name)
+                return self._copies(left, name) and self._copies(right, f"r{name}")
+            case ast.Call(ast.Attribute(attr="copy"), []):
+                return "copy" not in self.objects.functions
             case ast.Call(callee, arguments) if self.is_builtin(callee, _ADAPTERS):
                 is_strict = any(
                     keyword.arg != "start" for keyword in items.keywords
@@ -235,14 +211,20 @@ class _Iterables:
             case ast.IfExp(_, left, right):
                 return self.is_snapshot(left) and self.is_snapshot(right)
             case _:
-                is_new = isinstance(items, (ast.Tuple, ast.BinOp, *_DISPLAYS))
+                is_new = isinstance(items, (ast.Tuple, *_DISPLAYS))
                 return is_new or self._is_part_of_constant(items)
+
+    def _copies(self, operand: ast.expr, operator: str) -> bool:
+        methods = self.objects.methods(operand, f"__{operator}__", self.sources)
+        return all(_returns_copy(method.node, self.objects) for method in methods)
 
     def _is_part_of_constant(self, node: ast.expr) -> bool:
         # An item of a display or of a snapshot may be shared with a field.
         match node:
             case ast.Attribute(owner, name) if is_name(owner, "self"):
-                return self._is_class_constant(name)
+                # The `__iter__` of a constant may still raise, after some of its items.
+                is_lazy = bool(self.objects.methods(node, "__iter__", self.sources))
+                return self._is_class_constant(name) and not is_lazy
             case ast.Attribute(owner) | ast.Subscript(owner):
                 return self._is_part_of_constant(owner)
             case _:

@@ -17,6 +17,7 @@ from modelcheck.loader.syntax.processes.generators import Class, Function
 from modelcheck.loader.syntax.processes.program import Definition, Program
 from modelcheck.loader.syntax.processes.templates import ModuleEditor
 from modelcheck.loader.syntax.traversal import (
+    all_names,
     child_nodes,
     is_name,
     returned_values,
@@ -33,6 +34,12 @@ COLLECTION_METHODS: Final = frozenset(x for it in (list, set, Counter, deque) fo
 CONSTRUCTORS: Final = ("__new__", "__init__", "__post_init__")
 _REFLECTION: Final = frozenset({"setattr", "delattr", "getattr", "vars", "__dict__", "__setattr__"})
 _LIBRARY_REFLECTION: Final = ("eval", "exec", "methodcaller", "patch")
+_HARMLESS_LIBRARIES: Final = frozenset(
+    {"bisect", "builtins", "collections", "contextlib", "copy", "dataclasses", "decimal", "enum"}
+    | {"fractions", "functools", "heapq", "itertools", "json", "logging", "math", "modelcheck"}
+    | {"re", "statistics", "typing"}
+)
+"""The packages whose functions assign no attribute of an argument."""
 _HARMLESS_SPECIALS: Final = frozenset(
     {"__class__", "__doc__", "__members__", "__module__", "__name__", "__qualname__"}
     | {"__enter__", "__exit__", "__eq__", "__hash__", "__lt__", "__repr__", "__str__"}
@@ -206,6 +213,10 @@ class Objects:
 
     def _is_reflection(self, node: ast.AST, editor: ModuleEditor) -> bool:
         """Return whether `node` names a way to reach an attribute without naming that."""
+        if isinstance(node, ast.Call) and self._is_opaque_library(node.func, editor):
+            arguments = [*node.args, *(keyword.value for keyword in node.keywords)]
+            is_in_function = any(isinstance(x, ast.FunctionDef) for x in self.ancestors(node))
+            return is_in_function and bool(all_names(*arguments))
         name = node.name if isinstance(node, ast.alias) else unqualified_name(node)
         if isinstance(node, ast.Attribute) and name.startswith("__") and name.endswith("__"):
             has_source = name in self.functions and name not in _REFLECTION
@@ -215,6 +226,19 @@ class Objects:
                 self.program.resolve(node, editor), str
             )
         return name in _REFLECTION
+
+    def _is_opaque_library(self, callee: ast.expr, editor: ModuleEditor) -> bool:
+        """Return whether `callee` belongs to, or was made by, a library that may do anything."""
+        match self.program.resolve(callee, editor), callee:
+            case str(name), _:
+                return name.partition(".")[0] not in _HARMLESS_LIBRARIES
+            case Definition(home, ast.Call(ast.Name() | ast.Attribute() as maker)), _:
+                is_library = isinstance(self.program.resolve(maker, home), str)
+                return is_library and self._is_opaque_library(maker, home)
+            case None, ast.Attribute(inner) | ast.Call(inner):
+                return self._is_opaque_library(inner, editor)
+            case _:
+                return False
 
     @cached_property
     def _repeats_constructor(self) -> bool:

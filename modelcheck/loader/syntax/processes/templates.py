@@ -26,6 +26,8 @@ _HOMES: Final = {
     "Any": "typing",
     "Union": "typing",
     "dataclass": "dataclasses",
+    "iteration_keys": "modelcheck.runtime.iteration",
+    "iteration_length": "modelcheck.runtime.iteration",
     **dict.fromkeys(lang.PUBLIC_NAMES, "modelcheck.lang"),
     **dict.fromkeys(
         (
@@ -34,8 +36,6 @@ _HOMES: Final = {
             "element_type",
             "expect_method",
             "identifier_type",
-            "iteration_keys",
-            "iteration_length",
         ),
         "modelcheck.lang.processes",
     ),

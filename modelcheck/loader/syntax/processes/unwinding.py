@@ -84,6 +84,8 @@ def flatten_raise(
         return [edited(node, exc=again) if scope.kept == "try" else flat.Throw(line, None, again)]
     if value is None or scope.kept == "try" or not (error := _caught(process, node, scope)):
         return process.protect(node, [node], scope)
+    if node.cause and not _is_valid_cause(process, node.cause, scope):
+        return process.protect(node, [node], scope)
     if not isinstance(value, ast.Call):
         value = cast("ast.Call", process.editor.expression(line, "$0()", value))
     # The exception is built only where it is read, unless building it could have an effect.
@@ -98,10 +100,37 @@ def flatten_raise(
     return [*process.block(hoister.code, scope), flat.Throw(line, error, value)]
 
 
+def _is_valid_cause(process: Flattener, cause: ast.expr, scope: Scope) -> bool:
+    """Return whether a cause is certainly `None` or an exception, so that it need not be saved."""
+
+    def is_exception(value: ast.expr) -> bool:
+        if isinstance(value, ast.Name) and value.id in process.sources:
+            return not process.sources[value.id]  # no assignment binds it, so `as` does
+        is_none = isinstance(value, ast.Constant) and value.value is None
+        return is_none or process.exceptions.resolve(value, process.editor) is not None
+
+    if not (isinstance(cause, ast.Name) and cause.id in process.sources):
+        return is_exception(cause)
+    # It has a value as a parameter, in its handler, or after `last = None` outside every block.
+    binders = [x for it in scope.body for x in walk(it) if cause.id in bound_names([x])]
+    handlers = (x for x in binders if isinstance(x, ast.ExceptHandler))
+    earlier = (x for x in scope.body if isinstance(x, ast.Assign) and x.lineno < cause.lineno)
+    is_bound = (
+        not binders
+        or any(x.lineno <= cause.lineno <= (x.end_lineno or x.lineno) for x in handlers)
+        or any(target in binders for statement in earlier for target in statement.targets)
+    )
+    return is_bound and all(map(is_exception, process.sources[cause.id]))
+
+
 def _try_block(process: Flattener, node: ast.Try, scope: Scope) -> TryBlock:
     """Return what a `try` catches. Raises: `SpecError` (MC380) if it cannot be flattened."""
     process.exceptions.check_is_self_contained([*node.handlers, *node.finalbody])
-    clauses: list[Clause] = []
+    inner = (x for it in node.handlers for x in walk(it)[1:] if type(x) is ast.ExceptHandler)
+    nested = [
+        x for it in inner for x in process.exceptions.caught_by(it.type, process.editor) or ()
+    ]
+    clauses, raises_again = list[Clause](), False
     for handler in node.handlers:
         classes = _classes(process, handler) or ()
         if Disabled in classes:
@@ -114,12 +143,12 @@ def _try_block(process: Flattener, node: ast.Try, scope: Scope) -> TryBlock:
             process.editor.reject(handler.type or handler, problem, hint)
         replaces = process.exceptions.raises_caught(handler.body, process.editor, scope.blocks)
         clauses.append(Clause(classes, replaces or not only_cleans_up(handler)))
-    inner = (x for it in node.handlers for x in walk(it)[1:] if type(x) is ast.ExceptHandler)
-    nested = (
-        x for it in inner for x in process.exceptions.caught_by(it.type, process.editor) or ()
-    )
+        # What a handler for every class raises again, outer ones see as if it had passed by.
+        if nested or {Exception, BaseException}.isdisjoint(classes):
+            raises = (x for x in walk(handler) if isinstance(x, ast.Raise))
+            raises_again |= any(not isinstance(x.exc, ast.Call) for x in raises)
     is_named = any(TypeError in clause.classes for clause in clauses)
-    return TryBlock((*clauses,), (*nested,), is_named or not has_yield(node))
+    return TryBlock((*clauses,), (*nested,), is_named or not has_yield(node), raises_again)
 
 
 def flatten_try(process: Flattener, node: ast.Try, scope: Scope) -> list[ast.stmt]:
