@@ -231,8 +231,8 @@ def check_assumed_exceptions(
                 value = eval(text, {**scope})  # noqa: S307  # a part of the spec
             except Exception as error:  # noqa: BLE001  # a constructor may raise anything
                 if not text.isidentifier():  # a name may be bound only for type checkers
-                    hint = f"change its arguments, to avoid this: {error!r}"
-                    yield InvalidProcessUse(f"`throw` cannot create `{text}`", hint, span=span)
+                    problem = f"`throw` cannot create `{text}`: it raises `{type(error).__name__}`"
+                    yield InvalidProcessUse(problem, "pass arguments that it accepts", span=span)
                 continue
             if text.isidentifier() and ancestry(value) != expected:
                 problem = f"a process uses the exception `{text}`, which has been replaced"
