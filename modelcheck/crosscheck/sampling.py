@@ -54,6 +54,8 @@ _FIRST_ALLOWANCE: Final = 30
 _LATER_ALLOWANCE: Final = 4
 """The multiples of the budget for paths to witnesses: of missed steps, and for each other kind."""
 _STATES_PER_WITNESS: Final = 400
+_MAX_SKIPPED: Final = 4
+"""So many further witnesses are compared without a path.  Each costs as much as three steps."""
 _MAX_TRACED_STEPS: Final = 256
 """A walk does not ask for the branches of a state with more steps, unless it goes to a witness."""
 
@@ -379,7 +381,8 @@ class Sampler:
         left = more[: min(steps, visited.size // _STATES_PER_WITNESS)]
         left += (witness for witness in more[len(left) : steps] if uncompared(witness))
         follow(bool, _LATER_ALLOWANCE * steps)
-        return [key for witness in left for key in witness.path()[-1:]]
+        skipped = (x for n, x in enumerate(left) if n < _MAX_SKIPPED or uncompared(x))
+        return [key for witness in skipped for key in witness.path()[-1:]]
 
     def _walk_to_witness(self, visited: VisitedSet, witness: Witness, rare: set[Branch]) -> int:
         """Take the witness's steps that have rare branches, and go on; return how many walks."""
