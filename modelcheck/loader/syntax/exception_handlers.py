@@ -90,7 +90,8 @@ def _rewrite(node: ast.AST, block: list[ast.AST]) -> bool:
 
 def _may_drop_generator(callee: ast.expr) -> bool:
     is_written = not is_generated(callee) or origin_of(callee) is not None
-    return is_written and unqualified_name(callee) not in _CREATE_NO_GENERATOR
+    is_known = isinstance(callee, ast.Name) and callee.id in _CREATE_NO_GENERATOR
+    return is_written and not is_known
 
 
 def _hook(name: str, *arguments: ast.expr) -> ast.Call:

@@ -50,3 +50,10 @@ def test_a_process_cannot_drop_a_generator(tmp_path, call, answer):
 def test_an_action_cannot_drop_a_generator(tmp_path, call, answer):
     members = f"{MEMBERS};{USES};@action;def act(self):; {call}"
     assert outcome(tmp_path, "yield 'a'", members, BEFORE) == answer
+
+
+@pytest.mark.parametrize("name", ["print", "require"])
+def test_a_method_with_the_name_of_a_known_function_is_tested_too(tmp_path, name):
+    before = f"class Printer:; def {name}(self): yield"
+    action = f"@action;def go(self):; for printer in [Printer()]: printer.{name}()"
+    assert outcome(tmp_path, "yield 'a'", action, before) == "evaluation"
