@@ -427,6 +427,43 @@ def test_neither_the_gate_nor_a_recheck_overlooks_a_hidden_error(shares, tmp_pat
     assert run(["prove", path, "--recheck", certificate]) == 2
 
 
+FIRST_IS_KEPT = "self.weights.get(1, 0) == 1 and 2 in self.weights"
+SEARCHING_CLAIM = FIRST_IS_KEPT, f"{FIRST_IS_KEPT} and {ANY.partition(' = ')[2]}"
+NO_SEARCHING_ACTION = f"        {ANY}\n", ""
+ONLY_THE_CLAIM = "--property", "first_is_kept"
+
+
+@pytest.mark.parametrize("options", [(), FOR_N])
+def test_a_claim_whose_own_search_may_raise_is_not_proved(mc, shares, options):
+    path = shares("any", NO_SEARCHING_ACTION, SEARCHING_CLAIM)
+    verdicts = {"first_is_kept": "inconclusive", "evaluation": "inconclusive"}
+    assert mc("prove", path, *ONLY_THE_CLAIM, *options) == (20, verdicts)
+
+
+def test_a_selected_claim_has_the_error_that_a_search_reports(mc, shares):
+    path = shares("any", NO_SEARCHING_ACTION, SEARCHING_CLAIM, ("1_000_000", "2"))
+    assert mc("check", path, *ONLY_THE_CLAIM) == (150, ["MC409"])
+    assert mc("prove", path, *ONLY_THE_CLAIM) == (150, ["MC409"])
+
+
+def test_a_claim_whose_search_cannot_raise_is_proved_without_evaluation(mc, shares):
+    positive = "2 in self.weights", "self.weights.get(2, 0) > 0"
+    path = shares("any", NO_SEARCHING_ACTION, SEARCHING_CLAIM, positive, ("[2] = 0", "[2] = 2"))
+    assert mc("prove", path, *ONLY_THE_CLAIM) == (0, {"first_is_kept": "holds"})
+
+
+@pytest.mark.thorough
+def test_neither_the_gate_nor_a_recheck_accepts_such_a_claim(shares, tmp_path, monkeypatch):
+    path = str(shares("any", NO_SEARCHING_ACTION, SEARCHING_CLAIM))
+    certificate, target = str(tmp_path / "proof.json"), resolve_single_target(path)
+    file, (cls,) = load_target(target, ())
+    assert not reprove(prepare_spec(target, (), file, cls), ["first_is_kept"], 60).proved
+    with monkeypatch.context() as patch:
+        patch.setattr(EncodingLimits, "needing_evaluation", lambda *_: set())
+        assert run(["prove", path, *ONLY_THE_CLAIM, *UNCHECKED, "--certificate", certificate]) == 0
+    assert run(["prove", path, "--recheck", certificate]) == 2
+
+
 # Values that are computed at import time
 
 CONSTANT = "F: ClassVar = (len(GROUP) - 1) // 3"

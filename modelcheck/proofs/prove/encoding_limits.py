@@ -7,8 +7,8 @@ tables, it suffices to prove that no lookup misses, whatever else may raise.
 Bounds that are taken from the reachable states are such limits too.
 
 A search of a dict or set is encoded in canonical order, which may hide an element that raises.  So
-`evaluation` is proved only if it also holds when every search runs to its end.  Conversely, where
-the canonical order raises, CPython's may not.
+`evaluation` is proved only if it also holds when every search runs to its end, and so is a claim
+that searches.  Conversely, where the canonical order raises, CPython's may not.
 
 An induction assumes that the counts of a `Counter` are in their range, of which the user has
 written at most the upper end.  So it stands only if that range is proved too, or is not needed.
@@ -24,8 +24,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import replace
-from functools import cached_property
+from dataclasses import field, replace
+from functools import cached_property, partial
 from itertools import takewhile
 from typing import Final
 
@@ -34,6 +34,7 @@ from modelcheck.compiler.pipeline import lower
 from modelcheck.engines.options import EngineOptions, Options
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Lookup
+from modelcheck.ir.module import NormalModule
 from modelcheck.ir.stmt import Function
 from modelcheck.ir.type_relations import erase_bounds, nested_types
 from modelcheck.ir.types import BOOL, BagType, Type
@@ -87,6 +88,8 @@ class EncodingLimits:
     spec: PreparedSpec
     for_all: tuple[str, ...]
     deadline: Deadline
+    _hiding_claims: dict[str, bool] = field(default_factory=dict[str, bool], init=False)
+    """The answers of `_claim_may_hide_error`, each of which may need a solver."""
 
     @property
     def may_be_reached(self) -> bool:
@@ -116,7 +119,8 @@ class EncodingLimits:
         if self.may_be_reached:
             return {*names}
         dependent = {name for name in names if name not in self._proved_for_any_counts}
-        return dependent if dependent and not self._keeps_counts else set()
+        void = dependent if dependent and not self._keeps_counts else set[str]()
+        return void | {name for name in names if self._claim_may_hide_error(name)}
 
     def admissible(self, outline: Iterable[InductionProof]) -> list[InductionProof]:
         """Return the inductions of a certificate, up to the first that may overlook a step."""
@@ -155,7 +159,7 @@ class EncodingLimits:
             why = f"line {min(spans).line} may raise an exception whose handler is not compiled"
         if self._is_narrowed:
             why = "a step may leave the bounds taken from the reachable states: try `--find`"
-        if not self.may_be_reached:
+        if not self.may_be_reached and not self._keeps_counts:
             why = f"a count of {quote_names(self._counters)} may leave the range that the proof "
             why += f"assumes (0 to {DEFAULT_MAX_COUNT}, unless declared): bound it in a lemma"
         return why
@@ -196,25 +200,69 @@ class EncodingLimits:
 
     def _searches_hide_nothing(self, loops: frozenset[Span]) -> bool:
         """Prove `evaluation` with the searches run to their end, given that it holds without."""
-        loaded, unknowns = self.spec.loaded, NO_SYMBOLIC_PARAMETERS
-        if self.for_all:
-            unknowns = analyse_symbolic_parameters(loaded, self.for_all)
         try:
-            context = encode_spec(self.spec, self.for_all, self.deadline)
-            # The same bounds and integers give both systems the same state variables.
-            system = encode_system(
-                run_searches_to_end(context.system.normal, loops),
-                context.system.algebra.numbers,
-                unknowns,
-                check_cancelled=self.deadline.check_cancelled,
+            canonical = encode_spec(self.spec, self.for_all, self.deadline)
+            context = self._encode_again(
+                canonical, run_searches_to_end(canonical.system.normal, loops)
             )
         except (ConfigError, EncodingError, TooWideError):
             return False
-        known = (k_induction.no_error_goal(context.system),)
-        context = k_induction.ProofContext(
-            Unrolling(system), context.assumptions, self.deadline, known
-        )
-        return isinstance(_prove_side_goal(context, k_induction.no_error_goal(system)), Proved)
+        context = replace(context, invariants=(k_induction.no_error_goal(canonical.system),))
+        goal = k_induction.no_error_goal(context.system)
+        return isinstance(_prove_side_goal(context, goal), Proved)
+
+    def _encode_again(
+        self, context: k_induction.ProofContext, normal: NormalModule
+    ) -> k_induction.ProofContext:
+        """Encode a rewritten form of the context's spec, over the same state variables."""
+        unknowns = NO_SYMBOLIC_PARAMETERS
+        if self.for_all:
+            unknowns = analyse_symbolic_parameters(self.spec.loaded, self.for_all)
+        # The same bounds and integers give both systems the same state variables.
+        numbers, check_cancelled = context.system.algebra.numbers, self.deadline.check_cancelled
+        system = encode_system(normal, numbers, unknowns, check_cancelled=check_cancelled)
+        return k_induction.ProofContext(Unrolling(system), context.assumptions, self.deadline)
+
+    def _claim_may_hide_error(self, name: str) -> bool:
+        """Return whether a claim that holds in canonical order may raise in another."""
+        if name not in self._hiding_claims:
+            is_safe = name not in self._searching_claims or self._holds_in_every_order(name)
+            self._hiding_claims[name] = not (is_safe or self._has_no_reachable_error)
+        return self._hiding_claims[name]
+
+    @cached_property
+    def _searching_claims(self) -> set[str]:
+        """The safety claims with a search that is encoded in canonical order."""
+        module, loops = self.spec.loaded.module, search_loops(self.spec)
+        if not loops or is_first_order(module, self.for_all):
+            return set()
+        claims = (claim for claim in module.claims if claim.kind.is_safety)
+        return {claim.name for claim in claims if _has_search(loops, claim.function)}
+
+    def _holds_in_every_order(self, name: str) -> bool:
+        """Prove a claim with its searches run to their end, given that it holds without."""
+        with suppress(ConfigError, EncodingError, TooWideError, CancelledError):
+            canonical, context = self._claims_run_to_end
+            (known,) = k_induction.named_goals(canonical.system, [name])
+            (goal,) = k_induction.named_goals(context.system, [name])
+            return isinstance(_prove_side_goal(replace(context, invariants=(known,)), goal), Proved)
+        return False
+
+    @cached_property
+    def _claims_run_to_end(self) -> tuple[k_induction.ProofContext, k_induction.ProofContext]:
+        """The ordinary encoding, and one in which the searches of claims run to their end."""
+        canonical = encode_spec(self.spec, self.for_all, self.deadline)
+        normal = canonical.system.normal
+        # The actions stay as they are: run to its end, one would lose steps that CPython can take.
+        claims = run_searches_to_end(normal, search_loops(self.spec)).claims
+        return canonical, self._encode_again(canonical, replace(normal, claims=claims))
+
+    @cached_property
+    def _has_no_reachable_error(self) -> bool:
+        """Whether an exhaustive search finds no error.  Raises: `SpecError`, as `hidden_error`."""
+        with suppress(ConfigError, CancelledError):  # the main proof reports these
+            return self._explores_without_error()
+        return False
 
     def _explores_without_error(self, limits: Limits | None = None) -> bool:
         """Return whether an exhaustive search of the only model shows that nothing raises."""
@@ -236,11 +284,8 @@ class EncodingLimits:
     @cached_property
     def _search_may_lose_step(self) -> bool:
         """Whether an action or constraint with a search may raise, and so lack CPython's step."""
-        module, loops, graph = self.spec.loaded.module, search_loops(self.spec), CallGraph()
-
-        def has_search(*roots: Function) -> bool:
-            return any(x.span in loops for f in graph.reachable(*roots) for x in graph.nodes(f))
-
+        module, loops = self.spec.loaded.module, search_loops(self.spec)
+        has_search = partial(_has_search, loops)
         if not loops or is_first_order(module, self.for_all):
             return False
         if has_search(*(claim.function for claim in module.claims_of_kind(ClaimKind.CONSTRAINT))):
@@ -258,7 +303,7 @@ class EncodingLimits:
 
     @cached_property
     def _counters(self) -> list[str]:
-        return [field.name for field in self.spec.loaded.module.fields if _bags(field.type)]
+        return [each.name for each in self.spec.loaded.module.fields if _bags(each.type)]
 
     @cached_property
     def _keeps_counts(self) -> bool:
@@ -297,9 +342,9 @@ class EncodingLimits:
         prover = ParameterizedProver(spec, self.for_all, self.deadline, is_trial=True)
         conditions, system = prover.conditions, prover.conditions.spec
         types = {
-            field.name: field.type if _is_default(field.type) else erase_bounds(field.type)
-            for field in system.normal.module.fields
-            if field.name in self._counters
+            counter.name: counter.type if _is_default(counter.type) else erase_bounds(counter.type)
+            for counter in system.normal.module.fields
+            if counter.name in self._counters
         }
         overflows = tuple(
             Query(f"{step.action} {name}", step.action is not None, (step.enabled,), neg(fits))
@@ -377,6 +422,13 @@ class EncodingLimits:
         if isinstance(result, NotInductive):
             return result.sizes
         return {} if isinstance(result, Unknown) else None
+
+
+def _has_search(loops: Collection[Span], *roots: Function) -> bool:
+    """Return whether these functions, or those that they call, contain one of the loops."""
+    graph = CallGraph()
+    nodes = (node for function in graph.reachable(*roots) for node in graph.nodes(function))
+    return any(node.span in loops for node in nodes)
 
 
 def _bags(type_: Type) -> list[BagType]:
