@@ -231,7 +231,7 @@ def _header_comment(text: str, context: ExportContext) -> str:
     if not changed:
         return text
     rows = [f"    {name} is {new}" for name, new in changed.items()]
-    return "\n".join([text.strip(), "", "Names that are others here:", *rows])
+    return "\n".join([text.strip(), "", "Names that differ in this module:", *rows])
 
 
 def _build_tlc_config(
