@@ -41,6 +41,12 @@ class Outcome(NamedTuple):
     tier: str = "-"
 
 
+def read_models(table: Path) -> list[dict[str, str]]:
+    """Return the rows of a table, by the names in `COLUMNS`."""
+    text = table.read_text("utf-8").removeprefix("\t".join(COLUMNS))  # an optional header
+    return list(csv.DictReader(text.splitlines(), COLUMNS, delimiter="\t", restval=""))
+
+
 def mc(*arguments: object, timeout_s: float) -> subprocess.CompletedProcess[str]:
     command = [sys.executable, "-m", "modelcheck", *map(str, arguments)]
     return subprocess.run(command, capture_output=True, text=True, timeout=timeout_s, check=False)  # noqa: S603  # our own command
@@ -101,8 +107,7 @@ def main() -> int:
     parser.add_argument("--time", type=float, default=60, metavar="S", help="limit for each check")
     parser.add_argument("--keep", type=Path, metavar="DIR", help="write the specs to this folder")
     args = parser.parse_args()
-    text = args.table.read_text("utf-8").removeprefix("\t".join(COLUMNS))  # an optional header
-    table = csv.DictReader(text.splitlines(), COLUMNS, delimiter="\t", restval="")
+    table = read_models(args.table)
     rows = [row for row in table if re.search(args.only, f"{row['module']} {row['config']}")]
     rows = rows[: args.first]
     for row in rows:

@@ -228,8 +228,8 @@ def main(arguments: Sequence[str]) -> int:
     parser.add_argument(
         "--output", type=Path, default=reports, metavar="DIR", help="default: reports/"
     )
-    parser.add_argument("--models", type=Path, help="for testing: the table of imported.py")
-    parser.add_argument("--corpus", type=Path, help="for testing: a checkout of tlaplus/Examples")
+    parser.add_argument("--models", type=Path, help="the table of imported.py")
+    parser.add_argument("--corpus", type=Path, help="a checkout of tlaplus/Examples")
     options = parser.parse_args(arguments)
     if not pages.keys() >= set(options.pages):
         parser.error(f"the pages are: {', '.join(pages)}")
