@@ -452,6 +452,27 @@ def test_a_claim_whose_search_cannot_raise_is_proved_without_evaluation(mc, shar
     assert mc("prove", path, *ONLY_THE_CLAIM) == (0, {"first_is_kept": "holds"})
 
 
+SAFE_IF_REACHABLE = """\
+    @invariant
+    def is_safe(self) -> bool:
+        return any(1 // (1 - int(self.is_whole) * (k - 1)) == 1 for k in self.weights)
+    @action
+    def never(self) -> None:
+        require(self.spare == 7)
+        self.is_whole = True
+    spare: int = 0
+    @final
+"""
+
+
+@pytest.mark.parametrize("other", [SEARCHING_CLAIM[1], "1 // self.weights[2] == 1"])
+def test_the_error_of_another_claim_does_not_void_the_proof_of_a_search(mc, shares, other):
+    added = "    @final\n", SAFE_IF_REACHABLE
+    path = shares("any", NO_SEARCHING_ACTION, (FIRST_IS_KEPT, other), added, ("1_000_000", "2"))
+    assert mc("check", path, "--property", "is_safe")[0] == 0
+    assert mc("prove", path, "--property", "is_safe") == (0, {"is_safe": "holds"})
+
+
 @pytest.mark.thorough
 def test_neither_the_gate_nor_a_recheck_accepts_such_a_claim(shares, tmp_path, monkeypatch):
     path = str(shares("any", NO_SEARCHING_ACTION, SEARCHING_CLAIM))

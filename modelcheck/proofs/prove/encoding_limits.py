@@ -66,7 +66,7 @@ from modelcheck.runner.iteration_limits import limited_loops, table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.interpreter.transition_system import reachable_steps
 from modelcheck.semantics.results.proof import InductionProof
-from modelcheck.semantics.results.verdict import Limits, Reason, Violated
+from modelcheck.semantics.results.verdict import Limits, Reason, Result, Violated
 from modelcheck.semantics.state_measures import DEFAULT_MAX_COUNT
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.frozen import frozen
@@ -227,7 +227,7 @@ class EncodingLimits:
         """Return whether a claim that holds in canonical order may raise in another."""
         if name not in self._hiding_claims:
             is_safe = name not in self._searching_claims or self._holds_in_every_order(name)
-            self._hiding_claims[name] = not (is_safe or self._has_no_reachable_error)
+            self._hiding_claims[name] = not (is_safe or self._has_no_reachable_error(name))
         return self._hiding_claims[name]
 
     @cached_property
@@ -257,29 +257,49 @@ class EncodingLimits:
         claims = run_searches_to_end(normal, search_loops(self.spec)).claims
         return canonical, self._encode_again(canonical, replace(normal, claims=claims))
 
-    @cached_property
-    def _has_no_reachable_error(self) -> bool:
-        """Whether an exhaustive search finds no error.  Raises: `SpecError`, as `hidden_error`."""
+    def _has_no_reachable_error(self, name: str) -> bool:
+        """Return whether an exhaustive search shows that neither this claim nor a step raises.
+
+        Raises: `SpecError`, as `hidden_error`, but not for another claim.
+        """
+        if self.for_all:
+            return False
         with suppress(ConfigError, CancelledError):  # the main proof reports these
-            return self._explores_without_error()
+            result = self._joint_search
+            if result is None or _has_error(result):  # the error may be that of another claim
+                result = self._explore(only=name)
+            return result.complete and not _has_error(result)
         return False
+
+    @cached_property
+    def _joint_search(self) -> Result | None:
+        """One search that serves all claims, or `None` if an error ends it."""
+        with suppress(SpecError):
+            return self._explore()
+        return None
 
     def _explores_without_error(self, limits: Limits | None = None) -> bool:
         """Return whether an exhaustive search of the only model shows that nothing raises."""
         if self.for_all and not counterexamples.assumptions_hold(self.spec):
             return False
+        result = self._explore(limits)
+        return result.complete and not _has_error(result) and not self.for_all
+
+    def _explore(self, limits: Limits | None = None, only: str | None = None) -> Result:
+        """Search for errors in the steps, and in the claim `only` or else in all claims."""
         self.deadline.check_cancelled()
         seconds = None if self.deadline.expires_at is None else self.deadline.remaining_s
         # A claim is evaluated only if it is selected.
         claims = self.spec.loaded.module.claims
         names = {x.name for x in claims if x.kind.is_safety or x.kind is ClaimKind.COVER}
+        if only is not None:
+            names = {only}
         limits = limits or Limits(states=_MAX_SEARCHED_STATES, seconds=seconds)
         options = Options(limits, keep_going=True, properties=frozenset({EVALUATION, *names}))
         result = search_and_cross_check(self.spec, options, EngineOptions(cross_check=0))
         if result.stopped is Reason.INTERRUPTED:
             raise CancelledError(Reason.INTERRUPTED)
-        has_error = any(claim.kind is ClaimKind.EVALUATION for claim in result.properties)
-        return result.complete and not has_error and not self.for_all
+        return result
 
     @cached_property
     def _search_may_lose_step(self) -> bool:
@@ -422,6 +442,10 @@ class EncodingLimits:
         if isinstance(result, NotInductive):
             return result.sizes
         return {} if isinstance(result, Unknown) else None
+
+
+def _has_error(result: Result) -> bool:
+    return any(claim.kind is ClaimKind.EVALUATION for claim in result.properties)
 
 
 def _has_search(loops: Collection[Span], *roots: Function) -> bool:
