@@ -473,6 +473,15 @@ def test_the_error_of_another_claim_does_not_void_the_proof_of_a_search(mc, shar
     assert mc("prove", path, "--property", "is_safe") == (0, {"is_safe": "holds"})
 
 
+def test_a_certificate_that_omits_a_proved_claim_says_so(shares, tmp_path, capsys):
+    claim = "    @invariant\n    def ticking(self) -> bool:\n        return self.ticks >= 0\n"
+    added = "    @final\n", f"{claim}    @final\n"
+    path = shares("any", NO_SEARCHING_ACTION, SEARCHING_CLAIM, AS_LEMMA, added)
+    options = "--property", "ticking", "--certificate", str(tmp_path / "proof.json")
+    assert run(["prove", str(path), *options]) == 0
+    assert "the certificate omits `ticking`" in capsys.readouterr().err
+
+
 @pytest.mark.thorough
 def test_neither_the_gate_nor_a_recheck_accepts_such_a_claim(shares, tmp_path, monkeypatch):
     path = str(shares("any", NO_SEARCHING_ACTION, SEARCHING_CLAIM))
