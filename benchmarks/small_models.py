@@ -58,7 +58,7 @@ def time_tlc(row: dict[str, str], root: Path, folder: Path, limit_s: float) -> f
         shutil.copy(path, folder)
     shutil.copy(root / row["config"], folder / f"{module.stem}.cfg")
     tlc = (str(tools.java), *TLC_FLAGS, "-cp", str(tools.jar), "tlc2.TLC")
-    reason = "this version of TLC does not give the published result"
+    reason = "this version of TLC fails or has another count"
     try:
         run = measure((Command((*tlc, *TLC_OPTIONS, module.name)),), folder, limit_s)
         distinct = parse_tlc_output(run.output).distinct
@@ -66,6 +66,8 @@ def time_tlc(row: dict[str, str], root: Path, folder: Path, limit_s: float) -> f
         reason = "TLC is out of time"
         raise NotTimedError(reason) from None
     except (CommandFailedError, UnreadableOutputError):
+        if "Cannot find source file" in (folder / "printed.txt").read_text("utf-8", "replace"):
+            reason = "TLC's jar lacks a module that the model extends"
         raise NotTimedError(reason) from None
     if distinct != int(row["distinct"]):
         raise NotTimedError(reason)
@@ -153,7 +155,7 @@ def main() -> int:
     if timings:
         print(format_timings(timings))
     for reason, names in untimed.items():
-        print(f"\nNot timed, because {reason}: {', '.join(names)}.")
+        print(f"\nNot timed ({len(names)}), because {reason}: {', '.join(names)}.")
     return int(not timings)
 
 
