@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import argparse
 import os
+import re
 import shutil
 import statistics
 import subprocess
@@ -56,7 +57,9 @@ def time_tlc(row: dict[str, str], root: Path, folder: Path, limit_s: float) -> f
     tools, module = find_tools(None), root / row["module"]
     for path in module.parent.glob("*.tla"):  # a module may extend another
         shutil.copy(path, folder)
-    shutil.copy(root / row["config"], folder / f"{module.stem}.cfg")
+    # The pinned TLC predates this keyword, and its options turn that check off anyway.
+    config = re.sub(r"CHECK_DEADLOCK\s+\w+", "", (root / row["config"]).read_text("utf-8"))
+    (folder / f"{module.stem}.cfg").write_text(config, "utf-8")
     tlc = (str(tools.java), *TLC_FLAGS, "-cp", str(tools.jar), "tlc2.TLC")
     reason = "this version of TLC fails or has another count"
     try:
