@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from modelcheck.cli.main import run
-from modelcheck.proofs.prove.encoding_limits import EncodingLimits
+from modelcheck.proofs.prove.side_conditions.encoding_limits import EncodingLimits
 
 FOLDER = Path(__file__).parent / "released" / "e0213ee2"
 

@@ -9,10 +9,12 @@ import pytest
 
 from modelcheck.cli.main import run
 from modelcheck.proofs.first_order.transition_system import FirstOrderSystem
-from modelcheck.proofs.prove import counterexamples, encoding_limits
+from modelcheck.proofs.prove import counterexamples
 from modelcheck.proofs.prove.certificates import read_certificate
-from modelcheck.proofs.prove.encoding_limits import EncodingLimits
 from modelcheck.proofs.prove.manifest_proofs import reprove
+from modelcheck.proofs.prove.side_conditions import side_proofs
+from modelcheck.proofs.prove.side_conditions.encoding_limits import EncodingLimits
+from modelcheck.proofs.prove.side_conditions.iteration_order import IterationOrder
 from modelcheck.runner.spec_loading import load_target, prepare_spec, resolve_single_target
 
 CASES = Path(__file__).parent / "cases"
@@ -326,7 +328,7 @@ SEARCHES = {
 @pytest.fixture
 def shares(tmp_path, monkeypatch):
     """Write a spec with a search, whose error lies beyond the explicit-state search."""
-    monkeypatch.setattr(encoding_limits, "_MAX_SEARCHED_STATES", 50)
+    monkeypatch.setattr(side_proofs, "_MAX_SEARCHED_STATES", 50)
     monkeypatch.setattr(counterexamples, "_SEARCH_STAGES", ())
 
     def write(form, *pairs):
@@ -403,7 +405,7 @@ AS_LEMMA = "@invariant", "@invariant(lemma=True)"
 
 
 def test_a_small_spec_with_lemmas_needs_no_proof_about_a_search(mc, shares, monkeypatch):
-    monkeypatch.delattr(EncodingLimits, "_searches_hide_nothing")
+    monkeypatch.delattr(IterationOrder, "_searches_hide_nothing")
     path = shares("any", AS_LEMMA, ("1_000_000", "2"), ("self.ticks == N", "self.ticks == -9"))
     assert mc("prove", path)[0] == 0
 
@@ -422,7 +424,7 @@ def test_neither_the_gate_nor_a_recheck_overlooks_a_hidden_error(shares, tmp_pat
     spec = prepare_spec(target, (), file, cls)
     assert reprove(spec, ["first_is_kept", "evaluation"], 60).proved == {"first_is_kept"}
     with monkeypatch.context() as patch:
-        patch.setattr(EncodingLimits, "hidden_error", None)
+        patch.setattr(IterationOrder, "hidden_error", None)
         assert run(["prove", path, *UNCHECKED, "--certificate", certificate]) == 0
     assert run(["prove", path, "--recheck", certificate]) == 2
 

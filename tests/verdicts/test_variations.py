@@ -9,8 +9,8 @@ import pytest
 
 from modelcheck.cli.main import run
 from modelcheck.proofs.prove import relational_form
-from modelcheck.proofs.prove.encoding_limits import EncodingLimits
 from modelcheck.proofs.prove.manifest_proofs import reprove
+from modelcheck.proofs.prove.side_conditions.encoding_limits import EncodingLimits
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.source.diagnostic import ConfigError
 

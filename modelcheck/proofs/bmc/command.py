@@ -32,11 +32,8 @@ from modelcheck.proofs.encoding import encoder
 from modelcheck.proofs.encoding.finite_fields import FiniteFields
 from modelcheck.proofs.encoding.transition_system import SymbolicSystem, format_system
 from modelcheck.proofs.prove.cross_check import cross_check_result
-from modelcheck.proofs.prove.encoding_limits import (
-    describe_searches,
-    describe_table_miss,
-    search_loops,
-)
+from modelcheck.proofs.prove.side_conditions.encoding_limits import describe_table_miss
+from modelcheck.proofs.prove.side_conditions.iteration_order import describe_searches, search_loops
 from modelcheck.proofs.prove.smt_encoding import (
     can_enumerate,
     encode_spec,

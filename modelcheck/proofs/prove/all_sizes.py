@@ -33,7 +33,6 @@ from modelcheck.proofs.prove.attempt import TIME_SHARE_DIVISOR, Attempt, ProofTa
 from modelcheck.proofs.prove.counterexamples import (
     assumptions_hold,
 )
-from modelcheck.proofs.prove.encoding_limits import EncodingLimits
 from modelcheck.proofs.prove.find.all_sizes_search import search_lemmas
 from modelcheck.proofs.prove.find.lemma_trials import LemmaTrials, Trial
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
@@ -41,6 +40,7 @@ from modelcheck.proofs.prove.recheck import (
     build_parameterized_certificate,
     with_inferred_lemmas,
 )
+from modelcheck.proofs.prove.side_conditions.encoding_limits import EncodingLimits
 from modelcheck.proofs.smt.cancellation import (
     translate_z3_errors,
 )

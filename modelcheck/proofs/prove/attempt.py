@@ -28,8 +28,8 @@ from modelcheck.proofs.prove.counterexamples import (
     find_counterexamples,
 )
 from modelcheck.proofs.prove.cross_check import Formulas
-from modelcheck.proofs.prove.encoding_limits import EncodingLimits
 from modelcheck.proofs.prove.request import ProveRequest
+from modelcheck.proofs.prove.side_conditions.encoding_limits import EncodingLimits
 from modelcheck.proofs.smt.cancellation import (
     CancellationCheck,
     translate_z3_errors,

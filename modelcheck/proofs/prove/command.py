@@ -4,7 +4,7 @@ The CLI calls `prove_all`.  For each spec, `_prove_spec` takes these steps:
 
 1. Search the declared size briefly, which refutes most false claims far sooner than z3.  This is
    skipped if an assumption is false there, or a choice may be huge.
-2. Select `evaluation` too, if the other proofs are void without it (see `encoding_limits`).
+2. Select `evaluation` too, if the other proofs are void without it (see `side_conditions`).
 3. Run one method, which returns an `Attempt`: `prove_for_all_sizes` if `--for-all` names a sort,
    `prove_with_inference` for any other `--find`, and otherwise `prove_at_fixed_size`.
 4. Turn the attempt into verdicts.  Every reported violation has been replayed by the Python engine.

@@ -21,11 +21,11 @@ from modelcheck.proofs.parametric.model_sizes import ModelSizes
 from modelcheck.proofs.parametric.symbolic_parameters import is_first_order
 from modelcheck.proofs.prove.counterexamples import assumptions_hold
 from modelcheck.proofs.prove.cross_check import Formulas, walk_encodings
-from modelcheck.proofs.prove.encoding_limits import EncodingLimits
 from modelcheck.proofs.prove.errors import ContradictedProofError
 from modelcheck.proofs.prove.induction import InductionProver
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.prove.relational_form import form_for_proof
+from modelcheck.proofs.prove.side_conditions.encoding_limits import EncodingLimits
 from modelcheck.proofs.smt.cancellation import translate_z3_errors
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.report.notes import cross_check_note
@@ -85,7 +85,7 @@ def _reprove(
             lacks_evaluation = EVALUATION not in names and limits.needing_evaluation(names)
             goals = [*names, EVALUATION] if lacks_evaluation else names
             (proved, undecided, axioms), formulas = _prove_claims(spec, goals, deadline, for_all)
-            if EVALUATION in proved and (hidden := limits.hidden_error) is not None:
+            if EVALUATION in proved and (hidden := limits.order.hidden_error) is not None:
                 proved -= {EVALUATION}
                 if hidden.reason is not Reason.UNKNOWN:
                     undecided = {**undecided, EVALUATION: hidden.reason}

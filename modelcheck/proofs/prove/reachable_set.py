@@ -29,7 +29,7 @@ from modelcheck.proofs.encoding.transition_system import SymbolicSystem
 from modelcheck.proofs.encoding.unrolling import Unrolling
 from modelcheck.proofs.induction import k_induction
 from modelcheck.proofs.induction.decision_diagram import DecisionDiagram, build_diagram
-from modelcheck.proofs.prove.encoding_limits import search_loops
+from modelcheck.proofs.prove.side_conditions.iteration_order import search_loops
 from modelcheck.proofs.prove.smt_encoding import (
     can_enumerate,
     encode_within,

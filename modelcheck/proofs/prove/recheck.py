@@ -54,10 +54,10 @@ from modelcheck.proofs.prove.certificates import (
     read_certificate,
     relative_spec_path,
 )
-from modelcheck.proofs.prove.encoding_limits import EncodingLimits
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.prove.reachable_set import ReachableSetProver, enumerate_states
 from modelcheck.proofs.prove.relational_form import form_for_proof
+from modelcheck.proofs.prove.side_conditions.encoding_limits import EncodingLimits
 from modelcheck.proofs.prove.smt_encoding import encode_spec, not_encodable
 from modelcheck.proofs.smt.cancellation import CancellationCheck, never_cancel, translate_z3_errors
 from modelcheck.proofs.smt.smtlib import check_quantified_script, check_script

@@ -1,6 +1,6 @@
 """Turn an attempt at a proof into verdicts, with counterexamples to induction where it failed.
 
-`build_result` first withdraws the proofs that may overlook a step (see `encoding_limits`).  A proof
+`build_result` first withdraws the proofs that may overlook a step (see `side_conditions`).  A proof
 from the reachable set is exempt, since it includes `evaluation`.  Then:
 
     Proved             holds; with `--for-all`, it lists the assumptions that the proof needs.  If
@@ -43,9 +43,9 @@ from modelcheck.proofs.prove.assumption_analysis import (
     undecided_assumptions,
 )
 from modelcheck.proofs.prove.attempt import Attempt, ProofTask
-from modelcheck.proofs.prove.encoding_limits import describe_table_miss
 from modelcheck.proofs.prove.errors import InvalidAtAllowedSize
 from modelcheck.proofs.prove.request import ProveRequest
+from modelcheck.proofs.prove.side_conditions.encoding_limits import describe_table_miss
 from modelcheck.proofs.smt.cancellation import (
     catch_cancellation,
 )

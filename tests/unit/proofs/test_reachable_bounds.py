@@ -9,9 +9,9 @@ from modelcheck.limits import Deadline
 from modelcheck.proofs.encoding import finite_fields
 from modelcheck.proofs.prove import smt_encoding, state_enumeration
 from modelcheck.proofs.prove.command import prove_all
-from modelcheck.proofs.prove.encoding_limits import EncodingLimits
 from modelcheck.proofs.prove.errors import ObligationMismatch
 from modelcheck.proofs.prove.request import ProveRequest
+from modelcheck.proofs.prove.side_conditions.encoding_limits import EncodingLimits
 from modelcheck.runner.request import CheckRequest
 from modelcheck.runner.spec_loading import Target, load_target, prepare_spec
 from modelcheck.semantics.results.verdict import Holds, Limits

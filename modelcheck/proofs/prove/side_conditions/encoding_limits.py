@@ -4,11 +4,8 @@ An unrolled `while` loop and a lookup table of strings have limits, beyond which
 evaluation error and CPython goes on. A proof of `evaluation` shows that no limit is reached. For
 tables, it suffices to prove that no lookup misses, whatever else may raise.
 
-Bounds that are taken from the reachable states are such limits too.
-
-A search of a dict or set is encoded in canonical order, which may hide an element that raises.  So
-`evaluation` is proved only if it also holds when every search runs to its end, and so is a claim
-that searches.  Conversely, where the canonical order raises, CPython's may not.
+Bounds that are taken from the reachable states are such limits too, and so is the canonical order
+in which a dict or set is searched (see `iteration_order`).
 
 An induction assumes that the counts of a `Counter` are in their range, of which the user has
 written at most the upper end.  So it stands only if that range is proved too, or is not needed.
@@ -24,60 +21,51 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import field, replace
-from functools import cached_property, partial
+from dataclasses import replace
+from functools import cached_property
 from itertools import takewhile
 from typing import Final
 
 from modelcheck.compiler.checks.call_graph import CallGraph
 from modelcheck.compiler.pipeline import lower
-from modelcheck.engines.options import EngineOptions, Options
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Lookup
-from modelcheck.ir.module import NormalModule
-from modelcheck.ir.stmt import Function
 from modelcheck.ir.type_relations import erase_bounds, nested_types
 from modelcheck.ir.types import BOOL, BagType, Type
 from modelcheck.limits import CancelledError, Deadline
 from modelcheck.loader.errors.expressions import WhileLoop
-from modelcheck.passes.fallible_searches import fallible_loops, run_searches_to_end
-from modelcheck.proofs.encoding.encoder import NO_SYMBOLIC_PARAMETERS, encode_system
-from modelcheck.proofs.encoding.unrolling import Unrolling
 from modelcheck.proofs.first_order.induction import InductionProver, NotInductive, ProvedForAllSizes
 from modelcheck.proofs.first_order.transition_system import bounds_invariant
 from modelcheck.proofs.first_order.verification_conditions import Query
 from modelcheck.proofs.induction import k_induction
-from modelcheck.proofs.induction.k_induction import EVALUATION, Goal, Proved, prove_by_induction
-from modelcheck.proofs.parametric.symbolic_parameters import (
-    analyse_symbolic_parameters,
-    is_first_order,
-)
+from modelcheck.proofs.induction.k_induction import EVALUATION, Goal, Proved
+from modelcheck.proofs.parametric.symbolic_parameters import is_first_order
 from modelcheck.proofs.prove import counterexamples
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
+from modelcheck.proofs.prove.side_conditions.iteration_order import (
+    IterationOrder,
+    describe_searches,
+    search_loops,
+)
+from modelcheck.proofs.prove.side_conditions.side_proofs import (
+    explores_without_error,
+    prove_side_goal,
+)
 from modelcheck.proofs.prove.smt_encoding import encode_spec
 from modelcheck.proofs.prove.state_enumeration import reachable_states
-from modelcheck.proofs.smt.integers import TooWideError
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.smt.terms import conj, disj_all, neg
-from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.proofs.values.flattening import fits_undeclared_counts
-from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.iteration_limits import limited_loops, table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.interpreter.transition_system import reachable_steps
 from modelcheck.semantics.results.proof import InductionProof
-from modelcheck.semantics.results.verdict import Limits, Reason, Result, Violated
+from modelcheck.semantics.results.verdict import Reason, Violated
 from modelcheck.semantics.state_measures import DEFAULT_MAX_COUNT
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import quote_names
-from modelcheck.source.span import Span
 
-_MAX_K: Final = 3
-_MAX_SEARCHED_STATES: Final = 200_000
-_BRIEF_SEARCH_STATES: Final = 20_000
-_BRIEF_SEARCH_S: Final = 20.0
-_BRIEF_SEARCH_TIME_FRACTION: Final = 0.25
 _MAX_INTERPRETED_STATES: Final = 10_000
 
 
@@ -88,15 +76,18 @@ class EncodingLimits:
     spec: PreparedSpec
     for_all: tuple[str, ...]
     deadline: Deadline
-    _hiding_claims: dict[str, bool] = field(default_factory=dict[str, bool], init=False)
-    """The answers of `_claim_may_hide_error`, each of which may need a solver."""
+
+    @cached_property
+    def order(self) -> IterationOrder:
+        """The side conditions on searches of dicts and sets."""
+        return IterationOrder(self.spec, self.for_all, self.deadline)
 
     @property
     def may_be_reached(self) -> bool:
         """Whether no claim is proved unless `evaluation` is.  The first use may run a solver."""
         loaded = self.spec.loaded
         lacks_steps = bool(self._limited_loops or loaded.omitted_handlers)
-        lacks_steps = lacks_steps or self._table_miss is not None or self._search_may_lose_step
+        lacks_steps = lacks_steps or self._table_miss is not None or self.order.may_lose_step
         return lacks_steps or self._is_narrowed
 
     @cached_property
@@ -120,22 +111,23 @@ class EncodingLimits:
             return {*names}
         dependent = {name for name in names if name not in self._proved_for_any_counts}
         void = dependent if dependent and not self._keeps_counts else set[str]()
-        return void | {name for name in names if self._claim_may_hide_error(name)}
+        return void | {name for name in names if self.order.claim_may_hide_error(name)}
 
     def admissible(self, outline: Iterable[InductionProof]) -> list[InductionProof]:
         """Return the inductions of a certificate, up to the first that may overlook a step."""
         # The inductions that follow that of `evaluation` assume it.
-        inductions = [
-            *takewhile(lambda x: EVALUATION not in x.claims or self.hidden_error is None, outline)
-        ]
+        inductions = [*takewhile(self._hides_no_error, outline)]
         if any(EVALUATION in induction.claims for induction in inductions):
             return inductions
         return [*takewhile(lambda x: not self.needing_evaluation(x.claims), inductions)]
 
+    def _hides_no_error(self, induction: InductionProof) -> bool:
+        return EVALUATION not in induction.claims or self.order.hidden_error is None
+
     def withdraw(self, proofs: k_induction.Proofs) -> k_induction.Proofs:
         """Replace the proofs that may overlook a step, with a counterexample if one is found."""
         proofs = [
-            (goal, self.hidden_error or proof)
+            (goal, self.order.hidden_error or proof)
             if goal.name == EVALUATION and isinstance(proof, Proved)
             else (goal, proof)
             for goal, proof in proofs
@@ -165,163 +157,6 @@ class EncodingLimits:
         return why
 
     @cached_property
-    def hidden_error(self) -> Unknown | None:
-        """Why a proof of `evaluation` does not cover every order of a search, if it does not.
-
-        Raises: `SpecError` (MC409) if an explicit-state search finds an error that the order hides.
-        """
-        loops = search_loops(self.spec)
-        # The first-order encoding has no order: it evaluates every element.
-        if not loops or is_first_order(self.spec.loaded.module, self.for_all):
-            return None
-        try:
-            if self._brief_search_suffices() or self._searches_hide_nothing(loops):
-                return None
-            if self._explores_without_error():
-                return None
-            self.deadline.check_cancelled()
-        except CancelledError as error:
-            return Unknown(error.reason, describe_searches(loops))
-        return Unknown(Reason.UNKNOWN, describe_searches(loops))
-
-    def _brief_search_suffices(self) -> bool:
-        """Return whether a spec with lemmas has a small model in which nothing raises.
-
-        The induction would prove all the lemmas again, which takes far longer than this search.
-        """
-        if self.for_all or not any(claim.lemma for claim in self.spec.loaded.module.claims):
-            return False
-        seconds = min(_BRIEF_SEARCH_S, self.deadline.remaining_s * _BRIEF_SEARCH_TIME_FRACTION)
-        with suppress(ConfigError, SpecError):  # the induction may succeed where a search cannot
-            return self._explores_without_error(
-                Limits(states=_BRIEF_SEARCH_STATES, seconds=seconds)
-            )
-        return False
-
-    def _searches_hide_nothing(self, loops: frozenset[Span]) -> bool:
-        """Prove `evaluation` with the searches run to their end, given that it holds without."""
-        try:
-            canonical = encode_spec(self.spec, self.for_all, self.deadline)
-            context = self._encode_again(
-                canonical, run_searches_to_end(canonical.system.normal, loops)
-            )
-        except (ConfigError, EncodingError, TooWideError):
-            return False
-        context = replace(context, invariants=(k_induction.no_error_goal(canonical.system),))
-        goal = k_induction.no_error_goal(context.system)
-        return isinstance(_prove_side_goal(context, goal), Proved)
-
-    def _encode_again(
-        self, context: k_induction.ProofContext, normal: NormalModule
-    ) -> k_induction.ProofContext:
-        """Encode a rewritten form of the context's spec, over the same state variables."""
-        unknowns = NO_SYMBOLIC_PARAMETERS
-        if self.for_all:
-            unknowns = analyse_symbolic_parameters(self.spec.loaded, self.for_all)
-        # The same bounds and integers give both systems the same state variables.
-        numbers, check_cancelled = context.system.algebra.numbers, self.deadline.check_cancelled
-        system = encode_system(normal, numbers, unknowns, check_cancelled=check_cancelled)
-        return k_induction.ProofContext(Unrolling(system), context.assumptions, self.deadline)
-
-    def _claim_may_hide_error(self, name: str) -> bool:
-        """Return whether a claim that holds in canonical order may raise in another."""
-        if name not in self._hiding_claims:
-            is_safe = name not in self._searching_claims or self._holds_in_every_order(name)
-            self._hiding_claims[name] = not (is_safe or self._has_no_reachable_error(name))
-        return self._hiding_claims[name]
-
-    @cached_property
-    def _searching_claims(self) -> set[str]:
-        """The safety claims with a search that is encoded in canonical order."""
-        module, loops = self.spec.loaded.module, search_loops(self.spec)
-        if not loops or is_first_order(module, self.for_all):
-            return set()
-        claims = (claim for claim in module.claims if claim.kind.is_safety)
-        return {claim.name for claim in claims if _has_search(loops, claim.function)}
-
-    def _holds_in_every_order(self, name: str) -> bool:
-        """Prove a claim with its searches run to their end, given that it holds without."""
-        with suppress(ConfigError, EncodingError, TooWideError, CancelledError):
-            canonical, context = self._claims_run_to_end
-            (known,) = k_induction.named_goals(canonical.system, [name])
-            (goal,) = k_induction.named_goals(context.system, [name])
-            return isinstance(_prove_side_goal(replace(context, invariants=(known,)), goal), Proved)
-        return False
-
-    @cached_property
-    def _claims_run_to_end(self) -> tuple[k_induction.ProofContext, k_induction.ProofContext]:
-        """The ordinary encoding, and one in which the searches of claims run to their end."""
-        canonical = encode_spec(self.spec, self.for_all, self.deadline)
-        normal = canonical.system.normal
-        # The actions stay as they are: run to its end, one would lose steps that CPython can take.
-        claims = run_searches_to_end(normal, search_loops(self.spec)).claims
-        return canonical, self._encode_again(canonical, replace(normal, claims=claims))
-
-    def _has_no_reachable_error(self, name: str) -> bool:
-        """Return whether an exhaustive search shows that neither this claim nor a step raises.
-
-        Raises: `SpecError`, as `hidden_error`, but not for another claim.
-        """
-        if self.for_all:
-            return False
-        with suppress(ConfigError, CancelledError):  # the main proof reports these
-            result = self._joint_search
-            if result is None or _has_error(result):  # the error may be that of another claim
-                result = self._explore(only=name)
-            return result.complete and not _has_error(result)
-        return False
-
-    @cached_property
-    def _joint_search(self) -> Result | None:
-        """One search that serves all claims, or `None` if an error ends it."""
-        with suppress(SpecError):
-            return self._explore()
-        return None
-
-    def _explores_without_error(self, limits: Limits | None = None) -> bool:
-        """Return whether an exhaustive search of the only model shows that nothing raises."""
-        if self.for_all and not counterexamples.assumptions_hold(self.spec):
-            return False
-        result = self._explore(limits)
-        return result.complete and not _has_error(result) and not self.for_all
-
-    def _explore(self, limits: Limits | None = None, only: str | None = None) -> Result:
-        """Search for errors in the steps, and in the claim `only` or else in all claims."""
-        self.deadline.check_cancelled()
-        seconds = None if self.deadline.expires_at is None else self.deadline.remaining_s
-        # A claim is evaluated only if it is selected.
-        claims = self.spec.loaded.module.claims
-        names = {x.name for x in claims if x.kind.is_safety or x.kind is ClaimKind.COVER}
-        if only is not None:
-            names = {only}
-        limits = limits or Limits(states=_MAX_SEARCHED_STATES, seconds=seconds)
-        options = Options(limits, keep_going=True, properties=frozenset({EVALUATION, *names}))
-        result = search_and_cross_check(self.spec, options, EngineOptions(cross_check=0))
-        if result.stopped is Reason.INTERRUPTED:
-            raise CancelledError(Reason.INTERRUPTED)
-        return result
-
-    @cached_property
-    def _search_may_lose_step(self) -> bool:
-        """Whether an action or constraint with a search may raise, and so lack CPython's step."""
-        module, loops = self.spec.loaded.module, search_loops(self.spec)
-        has_search = partial(_has_search, loops)
-        if not loops or is_first_order(module, self.for_all):
-            return False
-        if has_search(*(claim.function for claim in module.claims_of_kind(ClaimKind.CONSTRAINT))):
-            return True
-        actions = {action.name for action in module.actions if has_search(action.function)}
-        if not actions and not has_search(module.init):
-            return False
-        with suppress(ConfigError, CancelledError):  # the main proof reports these
-            context = encode_spec(self.spec, self.for_all, self.deadline)
-            steps = (step for step in context.system.transitions if step.action in actions)
-            # A step that completes and leaves its bounds does so in every order.
-            goal = Goal(EVALUATION, neg(disj_all(conj(x.raises, neg(x.completes)) for x in steps)))
-            return not isinstance(_prove_side_goal(context, goal), Proved)
-        return True
-
-    @cached_property
     def _counters(self) -> list[str]:
         return [each.name for each in self.spec.loaded.module.fields if _bags(each.type)]
 
@@ -339,9 +174,9 @@ class EncodingLimits:
                 for step in context.system.transitions
                 for counter in step.counters
             )
-            proof = _prove_side_goal(context, Goal(EVALUATION, neg(disj_all(overflows))))
+            proof = prove_side_goal(context, Goal(EVALUATION, neg(disj_all(overflows))))
             return isinstance(proof, Proved) or (
-                not self.for_all and self._explores_without_error()
+                not self.for_all and explores_without_error(self.spec, self.for_all, self.deadline)
             )
         return False
 
@@ -407,7 +242,7 @@ class EncodingLimits:
         steps = context.system.transitions
         misses = (conj(step.raises, disj_all(step.table_misses)) for step in steps)
         goal = Goal(EVALUATION, neg(disj_all(misses)))  # under this name, `@init` is checked too
-        proof = _prove_side_goal(context, goal)
+        proof = prove_side_goal(context, goal)
         if isinstance(proof, Proved) or self._passes_presumed_tests():
             return None
         return {} if isinstance(proof, Unknown) else proof.values
@@ -444,17 +279,6 @@ class EncodingLimits:
         return {} if isinstance(result, Unknown) else None
 
 
-def _has_error(result: Result) -> bool:
-    return any(claim.kind is ClaimKind.EVALUATION for claim in result.properties)
-
-
-def _has_search(loops: Collection[Span], *roots: Function) -> bool:
-    """Return whether these functions, or those that they call, contain one of the loops."""
-    graph = CallGraph()
-    nodes = (node for function in graph.reachable(*roots) for node in graph.nodes(function))
-    return any(node.span in loops for node in nodes)
-
-
 def _bags(type_: Type) -> list[BagType]:
     return [part for part in nested_types(type_) if isinstance(part, BagType)]
 
@@ -462,34 +286,6 @@ def _bags(type_: Type) -> list[BagType]:
 def _is_default(type_: Type) -> bool:
     """Return whether `type_` has a `Counter` with the bound that it gets if none is declared."""
     return any(x.max_count == DEFAULT_MAX_COUNT and not x.is_count_declared for x in _bags(type_))
-
-
-def _prove_side_goal(context: k_induction.ProofContext, goal: Goal) -> k_induction.ProofResult:
-    """Prove `goal` by itself, or else from the spec's inductive lemmas and invariants."""
-    proof = prove_by_induction(context, goal, 1)
-    if isinstance(proof, Proved | k_induction.Refuted):
-        return proof
-    claims = (claim for claim in k_induction.claim_goals(context.system) if not claim.over_steps)
-    invariants, _ = k_induction.houdini(
-        context, (*k_induction.candidate_lemmas(context.system), *claims)
-    )
-    context = replace(context, invariants=(*context.invariants, *invariants))
-    return prove_by_induction(context, goal, _MAX_K)
-
-
-def search_loops(spec: PreparedSpec) -> frozenset[Span]:
-    """Return the loops of the steps and claims that the explicit engines run to their end."""
-    iterables = {span for _, span in spec.loaded.searches.values()}
-    graph = CallGraph()
-    functions = graph.all_functions(spec.loaded.module) if iterables else ()
-    loops = (loop for x in functions for node in graph.nodes(x) for loop in fallible_loops(node))
-    return frozenset(loop.span for loop in loops if loop.iterable.span in iterables)
-
-
-def describe_searches(loops: Iterable[Span]) -> str:
-    """Return why a proof is withheld from a spec that searches a dict or set."""
-    lines = " or ".join(map(str, sorted({loop.line for loop in loops})))
-    return f"the search of a dict or set in line {lines} may raise in another order"
 
 
 def describe_table_miss(spec: PreparedSpec) -> str:
