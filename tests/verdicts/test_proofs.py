@@ -596,3 +596,38 @@ def test_a_constant_that_a_decorator_computes_is_rejected(mc):
 def test_whatever_reads_a_parameter_at_import_time_is_rejected(mc, edit, definition, use):
     path = edit("decorator_constant", (DECORATED, TOLERATED + definition), ("1, F)", f"1, {use})"))
     assert mc("prove", path, *FOR_N) == (2, ["MC343"])
+
+
+ALARM = """\
+from modelcheck import Spec, Symmetric, action, invariant, require
+
+class Process(Symmetric, size=2): ...
+
+class Alarm(Spec):
+    is_armed: bool = False
+    has_rung: bool = False
+    watchers: set[Process] = set()
+
+    @action
+    def leave(self, p: Process) -> None:
+        self.watchers.discard(p)
+
+    @action
+    def ring(self) -> None:
+        require(self.is_armed)
+        self.has_rung = True
+
+    @invariant(lemma=True)
+    def is_watched_alone(self, p: Process) -> bool:  # inductive with two processes, not with one
+        return not self.is_armed or self.watchers == {p}
+
+    @invariant
+    def is_silent(self) -> bool:
+        return not self.has_rung
+"""
+
+
+def test_a_failed_induction_that_involves_no_sort_is_explained(tmp_path, capsys):
+    (path := tmp_path / "alarm.py").write_text(ALARM, "utf-8")
+    run(["prove", str(path), *FOR_SORT, "--json"])
+    assert "proved with the declared sizes, but not for every size" in capsys.readouterr().out

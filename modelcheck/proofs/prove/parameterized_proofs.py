@@ -284,7 +284,12 @@ class ParameterizedProver:
                     # The declared values of the constants may not have this failure.
                     other = self._explain_induction_failure(goal, {**sizes, **values})
                     proof = proof if isinstance(other, Unknown) else other
-                if isinstance(proof, Unknown) and proof.reason is Reason.UNKNOWN and not sizes:
+                has_only_values = bool(values) and not sizes
+                if (
+                    isinstance(proof, Unknown)
+                    and proof.reason is Reason.UNKNOWN
+                    and has_only_values
+                ):
                     model = counterexamples.format_sizes(values)
                     proof = replace(proof, message=f"not inductive with {model}")
                 return self._with_limit_note(self._with_loop_note(proof, result.query))
