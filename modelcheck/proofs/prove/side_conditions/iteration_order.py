@@ -2,14 +2,15 @@
 
 A search is a loop over a dict or set that can stop early, such as `any(1 // x == 1 for x in s)`.
 The encoding visits the elements in canonical order.  If `s` is `{1, 0}` and 1 comes first, it stops
-there, while CPython may start with 0 and raise.  There are three side conditions:
+there, while CPython may start with 0 and raise.  Three things can go wrong:
 
-- `hidden_error`: `evaluation` is proved only if it also holds when every search runs to its end.
-- `claim_may_hide_error`: so is a claim that searches, when it is proved without `evaluation`.
+- `hidden_error`: a step or claim raises in another order, which voids the proof of `evaluation`.
+  It is ruled out by an induction with every search run to its end, or by an exhaustive search.
+- `claim_may_hide_error`: the same for one claim that searches, if `evaluation` is not proved.
 - `may_lose_step`: conversely, where the canonical order raises, CPython's may not.  The encoding
-  then lacks a step, which voids every proof.
+  then lacks a step, which voids every proof unless `evaluation` is proved.
 
-If a side proof fails or runs out of time, the condition counts as violated.
+If a side proof fails or runs out of time, the worst is assumed.
 """
 
 from __future__ import annotations

@@ -51,7 +51,8 @@ def explore(
 ) -> Result:
     """Search for errors in the steps, and in the claim `only` or else in all claims.
 
-    Raises: `SpecError` (MC409) if the order of a search hides an error, and `CancelledError`.
+    Raises: `SpecError` (MC409) if the order of a search hides an error; `ConfigError` if the
+    spec cannot be searched; `CancelledError`.
     """
     deadline.check_cancelled()
     seconds = None if deadline.expires_at is None else deadline.remaining_s
