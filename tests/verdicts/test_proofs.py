@@ -477,11 +477,58 @@ def test_the_error_of_another_claim_does_not_void_the_proof_of_a_search(mc, shar
 
 def test_a_certificate_that_omits_a_proved_claim_says_so(shares, tmp_path, capsys):
     claim = "    @invariant\n    def ticking(self) -> bool:\n        return self.ticks >= 0\n"
-    added = "    @final\n", f"{claim}    @final\n"
+    unselected = claim.replace(*AS_LEMMA).replace("ticking", "other")  # not named in the note
+    added = "    @final\n", f"{claim}{unselected}    @final\n"
     path = shares("any", NO_SEARCHING_ACTION, SEARCHING_CLAIM, AS_LEMMA, added)
     options = "--property", "ticking", "--certificate", str(tmp_path / "proof.json")
     assert run(["prove", str(path), *options]) == 0
-    assert "the certificate omits `ticking`" in capsys.readouterr().err
+    assert "the certificate omits `ticking`," in capsys.readouterr().err
+
+
+GROWING_BAG = """\
+from collections import Counter
+from modelcheck import Spec, Symmetric, action, invariant, require
+
+class Process(Symmetric, size=2): ...
+
+class Growing(Spec):
+    bag: Counter[Process] = Counter()
+    up: set[Process] = set()
+    seen: set[Process] = set()
+    is_armed: bool = False
+    has_rung: bool = False
+
+    @action
+    def send(self, p: Process) -> None:
+        self.bag[p] += 1
+        self.up.add(p)
+        self.seen.add(p)
+
+    @action
+    def ring(self) -> None:
+        require(self.is_armed)
+        self.has_rung = True
+
+    @invariant
+    def is_seen(self) -> bool:
+        return all(p in self.seen for p in self.up)
+
+    @invariant
+    def is_small(self) -> bool:  # inductive only because the encoding bounds the counts
+        return all(self.bag[p] <= 2_000_000_000 for p in Process)
+
+    @invariant(lemma=True)
+    def is_silent(self) -> bool:
+        return not self.has_rung
+"""
+
+
+@pytest.mark.thorough
+def test_the_note_on_an_omitted_claim_survives_that_on_an_unneeded_lemma(tmp_path, capsys):
+    (path := tmp_path / "growing.py").write_text(GROWING_BAG, "utf-8")
+    run(["prove", str(path), *FOR_SORT, "--find", "--certificate", str(tmp_path / "p.json")])
+    notes = " ".join(capsys.readouterr().err.split())
+    assert "not needed: `is_silent`; the certificate omits `is_seen`," in notes
 
 
 @pytest.mark.thorough

@@ -45,7 +45,6 @@ from modelcheck.semantics.results.proof import (
 )
 from modelcheck.semantics.results.verdict import PropertyResult, Reason, Violated
 from modelcheck.source.frozen import frozen
-from modelcheck.source.quoting import quote_names
 
 TIME_SHARE_DIVISOR: Final = 4
 """The inverse of the share of the time that is reserved for a secondary search."""
@@ -175,24 +174,13 @@ class ProofTask:
         """Add the certificate of `outline`, if it was requested and time permits."""
         if not self.request.wants_certificate:
             return attempt
-        limits = attempt.limits or self.limits
         try:
             with translate_z3_errors(self.deadline.is_out_of_memory):
-                admissible = limits.admissible(outline)
-                dropped = {name for each in outline[len(admissible) :] for name in each.claims}
-                dropped &= {goal.name for goal, _ in attempt.proofs} - {EVALUATION}
-                # These are still reported as proved, so their absence needs a note.
-                omitted = sorted(dropped - limits.needing_evaluation(dropped)) if dropped else []
+                admissible = (attempt.limits or self.limits).admissible(outline)
                 # Only the time counts: after Ctrl-C, the proofs so far are still certified.
                 certificate = build(admissible, Deadline(self.deadline.expires_at).check_cancelled)
         except CancelledError as error:
             return replace(attempt, stopped=error.reason)
-        if omitted:
-            note = (
-                f"the certificate omits {quote_names(omitted)}, since a lemma or claim that is"
-                f" proved first may raise: select `{EVALUATION}` to see where"
-            )
-            attempt = replace(attempt, note="; ".join(filter(None, (attempt.note, note))))
         return replace(attempt, certificate=certificate)
 
 

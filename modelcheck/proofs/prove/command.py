@@ -68,8 +68,9 @@ from modelcheck.runner import spec_runner
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.spec_runner import for_each_spec
 from modelcheck.runner.speculation import check_presumptions, with_presumptions
-from modelcheck.semantics.results.verdict import Reason, Result
+from modelcheck.semantics.results.verdict import Holds, Reason, Result
 from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.quoting import quote_names
 
 _BRIEF_SEARCH_STATES: Final = 20_000
 _MIN_NATIVE_SEARCH_BYTES: Final = 1 << 30
@@ -153,9 +154,25 @@ def _prove_spec(
             result = explain_failure(task, result)
     # The watchdog must have ended: once it has fired, it interrupts every call of z3.
     proved_spec = (attempt.limits or task.limits).spec
-    return cross_check_result(
+    result = cross_check_result(
         proved_spec, result, attempt.formulas, request.cross_check, lemmas=attempt.proved_lemmas
     )
+    return _with_omission_note(result)
+
+
+def _with_omission_note(result: Result) -> Result:
+    """Name the proved claims that `EncodingLimits.admissible` has kept out of the certificate."""
+    if result.certificate is None:
+        return result
+    proved = {claim.name for claim in result.properties if isinstance(claim.verdict, Holds)}
+    omitted = [name for name in result.certificate.not_proved if name in proved]
+    if not omitted:
+        return result
+    note = (
+        f"the certificate omits {quote_names(omitted)}, whose induction may assume a claim that is"
+        f" not proved: it is complete once `{EVALUATION}` is proved"
+    )
+    return replace(result, note="; ".join(filter(None, (result.note, note))))
 
 
 def _check_selected_claims(module: Module, request: ProveRequest) -> None:
