@@ -475,13 +475,14 @@ def test_the_error_of_another_claim_does_not_void_the_proof_of_a_search(mc, shar
     assert mc("prove", path, "--property", "is_safe") == (0, {"is_safe": "holds"})
 
 
-def test_a_certificate_that_omits_a_proved_claim_says_so(shares, tmp_path, capsys):
+@pytest.mark.parametrize("method", [(), pytest.param(("--find",), marks=pytest.mark.thorough)])
+def test_a_certificate_that_omits_a_proved_claim_says_so(shares, tmp_path, capsys, method):
     claim = "    @invariant\n    def ticking(self) -> bool:\n        return self.ticks >= 0\n"
     unselected = claim.replace(*AS_LEMMA).replace("ticking", "other")  # not named in the note
     added = "    @final\n", f"{claim}{unselected}    @final\n"
     path = shares("any", NO_SEARCHING_ACTION, SEARCHING_CLAIM, AS_LEMMA, added)
     options = "--property", "ticking", "--certificate", str(tmp_path / "proof.json")
-    assert run(["prove", str(path), *options]) == 0
+    assert run(["prove", str(path), *options, *method]) == 0
     assert "the certificate omits `ticking`," in capsys.readouterr().err
 
 
@@ -646,7 +647,7 @@ def test_whatever_reads_a_parameter_at_import_time_is_rejected(mc, edit, definit
 
 
 ALARM = """\
-from modelcheck import Spec, Symmetric, action, invariant, require
+from modelcheck import Spec, Symmetric, action, assume, invariant, require
 
 class Process(Symmetric, size=2): ...
 
@@ -674,7 +675,15 @@ class Alarm(Spec):
 """
 
 
-def test_a_failed_induction_that_involves_no_sort_is_explained(tmp_path, capsys):
-    (path := tmp_path / "alarm.py").write_text(ALARM, "utf-8")
+NOT_TWO = """
+    @assume
+    def is_not_a_pair(self) -> bool:
+        return len(Process) != 2
+"""
+
+
+@pytest.mark.parametrize("extra", ["", NOT_TWO], ids=["declared size allowed", "excluded"])
+def test_a_failed_induction_that_involves_no_sort_names_no_size(tmp_path, capsys, extra):
+    (path := tmp_path / "alarm.py").write_text(ALARM + extra, "utf-8")
     run(["prove", str(path), *FOR_SORT, "--json"])
-    assert "proved with the declared sizes, but not for every size" in capsys.readouterr().out
+    assert "not inductive for some size" in capsys.readouterr().out

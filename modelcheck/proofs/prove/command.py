@@ -278,7 +278,9 @@ def _certify_inference(task: ProofTask, attempt: Attempt) -> Attempt:
         return replace(attempt, note=f"no certificate: {error}")
     except CancelledError as error:
         return replace(attempt, stopped=error.reason)
-    if again.certificate is not None and {*proved} <= {*again.certificate.claims}:
+    # The certificate may omit some of these, like that of an ordinary proof.
+    proved_again = {goal.name for goal, proof in again.proofs if isinstance(proof, Proved)}
+    if again.certificate is not None and proved_again.issuperset(proved):
         certificate = with_inferred_lemmas(again.certificate, task.spec, methods)
         return replace(attempt, certificate=certificate)
     if again.stopped is not None:

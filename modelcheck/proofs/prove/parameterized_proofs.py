@@ -284,14 +284,11 @@ class ParameterizedProver:
                     # The declared values of the constants may not have this failure.
                     other = self._explain_induction_failure(goal, {**sizes, **values})
                     proof = proof if isinstance(other, Unknown) else other
-                has_only_values = bool(values) and not sizes
-                if (
-                    isinstance(proof, Unknown)
-                    and proof.reason is Reason.UNKNOWN
-                    and has_only_values
-                ):
+                if isinstance(proof, Unknown) and proof.reason is Reason.UNKNOWN and not sizes:
+                    # z3's model has no sizes, so nothing shows that the declared ones fail.
                     model = counterexamples.format_sizes(values)
-                    proof = replace(proof, message=f"not inductive with {model}")
+                    where = f"with {model}" if values else "for some size"
+                    proof = replace(proof, message=f"not inductive {where}")
                 return self._with_limit_note(self._with_loop_note(proof, result.query))
             case Unknown():
                 return self._with_limit_note(result)
