@@ -236,3 +236,22 @@ def test_claims_are_not_derived_from_each_other(write):
     forged = InductionProof(names, 1, tuple(obligations))
     with pytest.raises(InvalidCertificateError):
         generate_scripts(prover.conditions, [forged], never_cancel)
+
+
+@pytest.mark.parametrize("jump", ["break", "return"])
+def test_a_generator_is_not_evaluated_after_its_loop_has_ended(write, jump):
+    members = f"""
+        sizes: dict[int, int] = {{0: 2}}
+        wanted: list[int] = [0, 1]
+        lacks_key: bool = False
+        @action
+        def fill(self):
+            self.lacks_key = 1 in self.wanted and 1 not in self.sizes
+            for size in (self.sizes[k] for k in self.wanted):
+                self.x = max(self.x, size)
+                if self.x >= 2:
+                    {jump}
+    """
+    path = write(members, claim("true", "self.x >= 0"), claim("false", "not self.lacks_key"))
+    assert prover_for(path).proved_names() == {"true"}
+    assert run(["prove", str(path), "--for-all", "P", "--property", "true"]) == 0

@@ -13,10 +13,11 @@ from itertools import islice
 from typing import Final, cast
 
 from modelcheck.ir.module import Claim
-from modelcheck.ir.stmt import Function
+from modelcheck.ir.stmt import For, Function, If, Stmt
 from modelcheck.ir.values import Value, format_value
+from modelcheck.passes.expr_properties import may_choose
 from modelcheck.proofs.encoding.concrete_steps import Encoding
-from modelcheck.proofs.proof_form.loop_splitting import has_effect
+from modelcheck.proofs.proof_form.loop_splitting import Block, has_effect
 from modelcheck.proofs.proof_form.pipeline import ProofForm
 from modelcheck.semantics.interpreter.environment import (
     ActionDisabled,
@@ -73,7 +74,9 @@ class OriginalSteps:
         for index, (own, real) in enumerate(zip(end or (), step.state or (), strict=False)):
             if own != real:
                 return index, format_value(own)
-        if len(fragments) != 1 or (other := self._encoding.other_value(*fragments[0])) is None:
+        if len(fragments) != 1 or end is None:
+            return None
+        if (other := self._encoding.other_value(*fragments[0])) is None:
             return None
         return other if other[0] < len(step.state or ()) else None
 
@@ -109,28 +112,47 @@ def _run(form: ProofForm, source: State, step: Step) -> Iterator[Step]:
     env = Env(named_fields(module, source), dict(step.arguments), choices=choices)
     entry = module.action(name).function
     function: Function | None = entry
-    remaining: dict[int, list[Value]] = {}
+    remaining: dict[int, Iterator[Value]] = {}
     while function is not None:
         # A parameter that is not assigned yet is not read on this path either.
         arguments = tuple((x.name, env.locals.get(x.name)) for x in function.parameters)
+        body = function.body if step.error else _without_probes(function.body)
         try:
-            env, completion = execute(function.body, env)
+            env, completion = execute(body, env)
+            if function is entry or has_effect(function):
+                state = tuple(env.fields[field.name] for field in module.fields)
+                yield Step(function.name, arguments, (), state)
+            number = cast("int | None", cast("Returned", completion).value)
+            if number is None:
+                return
+            cut = form.cuts[name][abs(number) - 1]
+            if cut.loop.is_while:
+                function = cut.iteration
+                continue
+            if number > 0:
+                remaining[number] = islice(iterate(cut.loop.iterable, env), _MAX_FRAGMENTS)
+            items = [*islice(remaining[abs(number)], 1)]
         except EvaluationError as error:
             yield Step(function.name, arguments, (), None, str(error))
             return
-        if function is entry or has_effect(function):
-            state = tuple(env.fields[field.name] for field in module.fields)
-            yield Step(function.name, arguments, (), state)
-        number = cast("int | None", cast("Returned", completion).value)
-        if number is None:
-            return
-        cut = form.cuts[name][abs(number) - 1]
-        if cut.loop.is_while:
-            function = cut.iteration
-            continue
-        if number > 0:
-            remaining[number] = [*islice(iterate(cut.loop.iterable, env), _MAX_FRAGMENTS)]
         function = cut.exit
-        if items := remaining[abs(number)]:
-            env = env.with_loop_targets(cut.loop.targets, items.pop(0), unpack=cut.loop.unpack)
+        if items:
+            env = env.with_loop_targets(cut.loop.targets, items[0], unpack=cut.loop.unpack)
             function = cut.iteration
+
+
+def _without_probes(body: Block) -> Block:
+    """Remove the empty loops by which a fragment finds the errors of a whole iterable.
+
+    The real loop may end before its generator raises.  The formulas admit both outcomes.
+    """
+    kept: list[Stmt] = []
+    for statement in body:
+        match statement:
+            case For(iterable=iterable, body=()) if not may_choose(iterable):
+                pass
+            case If(test, yes, no):
+                kept.append(If(test, _without_probes(yes), _without_probes(no)))
+            case _:
+                kept.append(statement)
+    return tuple(kept)
