@@ -9,14 +9,21 @@ import ast
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from inspect import getattr_static
-from typing import TypeAlias, get_origin
+from types import FunctionType
+from typing import Final, TypeAlias, get_origin
 
 from modelcheck.lang import Component
 from modelcheck.lang.marks import MARK, Role
 from modelcheck.loader.execution import UserModule
-from modelcheck.loader.syntax.traversal import module_classes, walk
+from modelcheck.loader.syntax.traversal import (
+    named_assignments,
+    scope_statements,
+    unqualified_name,
+    walk,
+)
 
 _FindModule: TypeAlias = Callable[[str], UserModule | None]
+_REFLECTION: Final = {"hasattr", "setattr", "vars", "__dict__", "__setattr__", "AttributeError"}
 
 
 def is_incomplete_base(cls: type, specs: Iterable[type], find_module: _FindModule) -> bool:
@@ -27,7 +34,7 @@ def is_incomplete_base(cls: type, specs: Iterable[type], find_module: _FindModul
     if not _may_act(cls, find_module):
         return any(_may_act(subclass, find_module) for subclass in subclasses)
     nodes = [node for node, _ in _lineage_nodes(cls, find_module)]
-    if any(isinstance(x, ast.Name) and x.id in {"hasattr", "setattr", "vars"} for x in nodes):
+    if any(unqualified_name(node) in _REFLECTION for node in nodes):
         return False  # it may provide or avoid the member in a way that the syntax hides
     missing = _used_members(cls, nodes) - _members(cls, find_module)
     # An override, such as `FIXED = True`, may enable the only code that uses the member.  A
@@ -85,16 +92,31 @@ def _overrides(subclass: type, cls: type) -> bool:
 
 
 def _members(cls: type, find_module: _FindModule) -> set[str]:
-    """Return the attributes that the class has, or that its methods assign."""
-    nodes = (node for node, _ in _lineage_nodes(cls, find_module))
-    stores = (x for x in nodes if isinstance(x, ast.Attribute) and isinstance(x.ctx, ast.Store))
-    return {*dir(cls), *(store.attr for store in stores)}
+    """Return the attributes that the class has, or that it or a function that it names assigns."""
+    members = {*dir(cls)}
+    nodes = [*_lineage_nodes(cls, find_module)]
+    followed: set[FunctionType] = set()
+    for node, module in nodes:  # grows during iteration
+        if isinstance(node, ast.ClassDef):  # `@dataclass` removes a default that is a factory
+            members.update(name.id for _, name, value in named_assignments(node.body) if value)
+        elif isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store):
+            members.add(node.attr)
+        elif isinstance(used := _global_value(node, module), FunctionType) and used not in followed:
+            followed.add(used)
+            nodes += _definition_nodes(used, find_module)
+    return members
 
 
 def _lineage_nodes(cls: type, find_module: _FindModule) -> Iterator[tuple[ast.AST, UserModule]]:
     """Yield the syntax nodes of a class and of its bases, each with its module."""
     for base in cls.__mro__:
-        if module := find_module(base.__module__):
-            for definition in module_classes(module.tree):
-                if definition.name == base.__name__:
-                    yield from ((node, module) for node in walk(definition))
+        yield from _definition_nodes(base, find_module)
+
+
+def _definition_nodes(
+    defined: type | FunctionType, find_module: _FindModule
+) -> Iterator[tuple[ast.AST, UserModule]]:
+    if module := find_module(defined.__module__):
+        for statement in scope_statements(module.tree.body):
+            if getattr(statement, "name", None) == defined.__name__:
+                yield from ((node, module) for node in walk(statement))
