@@ -110,7 +110,7 @@ def complete_spec(prefix: str) -> list[str]:
     if not colons:
         return _complete_paths(prefix, only_specs=True)
 
-    names = (node.name for node in outline.spec_class_nodes(_top_level_classes(path)))
+    names = (node.name for node in outline.spec_class_nodes(_parse_or_empty(path)))
     return [f"{path}::{found}" for found in names if found.startswith(name)]
 
 

@@ -121,7 +121,8 @@ class SpecFile(pytest.File):
                 yield claim.partition("[")[0]
 
     def _make_tests(self, tree: ast.Module, search: SharedCheck, model: str) -> Iterator[SpecTest]:
-        specs = spec_outlines(tree)
+        if specs := spec_outlines(tree):  # or else the test that is named after the file has them
+            specs = spec_outlines(tree, BaseClassResolver().spec_names(tree, self.path))
         test = partial(SpecTest.from_parent, self, search=search)
         for spec in specs:
             yield test(name=f"{spec.name}{model}", line=spec.line, spec=spec.name)

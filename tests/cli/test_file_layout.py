@@ -224,6 +224,57 @@ def test_a_base_that_can_run_is_not_skipped(text: str, capsys: Capture) -> None:
     assert "s.py::Bug" in output.out + output.err
 
 
+@pytest.mark.parametrize(
+    ("before", "member"),
+    [
+        ("@dataclass", "rows: list[int] = field(default_factory=list)"),
+        ("def clear(box): box.rows = []", "def __init__(self): clear(self)"),
+    ],
+)
+def test_a_base_that_creates_a_field_indirectly_is_not_skipped(before, member, capsys):
+    write(
+        f"""
+from dataclasses import dataclass, field
+{before}
+class Outbox(Spec):
+    rows: list[int]
+    {member}
+    @action
+    def insert(self):
+        require(len(self.rows) < 2)
+        self.rows.append(1)
+class Flushed(Outbox):
+    @action
+    def flush(self): self.rows = []
+""".replace("rows: list[int]\n    rows", "rows")
+    )
+    assert codes(capsys) == {"Outbox": 11, "Flushed": 0}
+
+
+@pytest.mark.parametrize(
+    ("alias", "base"),
+    [
+        ("", "Retry[int]"),
+        ("Base = Retry", "Base"),
+        ("Base = Retry[T]\nBase = Base[int]", "Base"),
+        ("", "Retry if T else Spec"),
+    ],
+)
+def test_a_parameter_sets_an_override_however_the_base_is_named(alias, base, capsys):
+    generic = replace_once(RETRY, "(Spec)", "(Spec, Generic[T])")
+    write(f"""
+from typing import Generic, TypeVar
+T = TypeVar("T")
+{generic}
+{alias}
+class Once({base}):
+    LIMIT = 1
+    TOTAL = LIMIT + 1
+    left: int = LIMIT
+""")
+    assert codes(capsys, "-p", "LIMIT=3") == {"Retry": 12, "Once": 12}
+
+
 def test_a_variant_of_a_skipped_base_is_checked(capsys: Capture) -> None:
     base = replace_once(BUG, "    FIXED = False\n", "")
     write(base + FIX + '@variant(breaks="is_bit")\nclass Old(Bug):\n    FIXED = False\n')

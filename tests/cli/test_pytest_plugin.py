@@ -367,3 +367,25 @@ def test_a_hunt_mark_fails_on_a_violation_and_skips_the_other_claims(
     capsys.readouterr()
     run_pytest(tmp_path, "room.py", "-k", "never")
     assert "1 skipped" in capsys.readouterr().out
+
+
+@pytest.mark.usefixtures("requests")
+def test_a_spec_is_collected_however_its_base_is_named(tmp_path, monkeypatch):
+    (tmp_path / "room.py").write_text(SPEC)
+    (tmp_path / "house.py").write_text("""
+from typing import Generic, TypeVar
+from modelcheck import Spec, action
+from room import Room
+class Hall(Spec, Generic[TypeVar("T")]):
+    n: int = 0
+    @action
+    def stay(self): self.n = 0
+Entrance = Hall
+class Porch(Entrance): ...
+class Lobby(Hall[int]): ...
+class Kitchen(Room): ...
+""")
+    monkeypatch.chdir(tmp_path)
+    recorder = run_pytest(tmp_path, "house.py")
+    assert recorder.passed == ["house.py::Hall", "house.py::Porch", "house.py::Lobby"]
+    assert [*recorder.failed] == ["house.py::Kitchen"]

@@ -348,6 +348,15 @@ class BaseClassResolver:
         ]
         return _join_classifications(kinds)
 
+    def spec_names(self, tree: ast.Module, path: Path) -> set[str]:
+        """Return the classes that are certainly specs in `tree`, the syntax of the file `path`."""
+        return {
+            definition.name
+            for definition in _class_definitions(tree.body)
+            if self._classify_origin((path.resolve(), definition), frozenset())
+            is Classification.SPEC
+        }
+
     def _classify_class(self, node: ast.ClassDef, path: Path) -> ClassKind:
         """Classify a class; if its bases are undetermined, an `@init` method makes it a spec."""
         kind = self._classify_origin((path, node), frozenset())

@@ -7,14 +7,14 @@ from __future__ import annotations
 
 import ast
 import inspect
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from itertools import pairwise
 from typing import Final
 
 from modelcheck.ir.claims import ROLES
 from modelcheck.loader.syntax.language_imports import decorator_callee
 from modelcheck.loader.syntax.parser import parse
-from modelcheck.loader.syntax.traversal import module_classes, unqualified_name
+from modelcheck.loader.syntax.traversal import module_classes, possible_bases, unqualified_name
 from modelcheck.source.frozen import frozen
 from modelcheck.source.span import SourceFile, Span
 
@@ -32,10 +32,13 @@ class SpecOutline:
     variants: tuple[tuple[str, int], ...]
 
 
-def spec_outlines(tree: ast.Module) -> list[SpecOutline]:
-    """Return an outline of each spec in a module, with variants listed under their specs."""
-    classes = {node.name: node for node in spec_class_nodes(module_classes(tree))}
-    ancestors = {name: _local_ancestors(cls, classes) for name, cls in classes.items()}
+def spec_outlines(tree: ast.Module, known: Container[str] = ()) -> list[SpecOutline]:
+    """Return an outline of each spec in a module, with variants listed under their specs.
+
+    `known` names classes that are specs by a base in another file.
+    """
+    classes = {node.name: node for node in spec_class_nodes(tree, known)}
+    ancestors = {name: _local_ancestors(cls, classes, tree) for name, cls in classes.items()}
     variants = [cls for cls in classes.values() if "variant" in decorator_names(cls)]
     outlines: list[SpecOutline] = []
     for name, node in classes.items():
@@ -46,11 +49,12 @@ def spec_outlines(tree: ast.Module) -> list[SpecOutline]:
     return outlines
 
 
-def spec_class_nodes(classes: Iterable[ast.ClassDef]) -> Iterator[ast.ClassDef]:
+def spec_class_nodes(tree: ast.Module, known: Container[str] = ()) -> Iterator[ast.ClassDef]:
     """Yield the variants and the classes that derive from `Spec` or from an earlier spec."""
     spec_names = {"Spec"}
-    for cls in classes:
-        if {*map(unqualified_name, cls.bases)} & spec_names or "variant" in decorator_names(cls):
+    for cls in module_classes(tree):
+        bases = {*map(unqualified_name, possible_bases(cls, tree))}
+        if cls.name in known or bases & spec_names or "variant" in decorator_names(cls):
             spec_names.add(cls.name)
             yield cls
 
@@ -60,7 +64,9 @@ def decorator_names(node: ast.stmt) -> set[str]:
     return {unqualified_name(decorator_callee(decorator)) for decorator in decorators}
 
 
-def _local_ancestors(node: ast.ClassDef, classes: dict[str, ast.ClassDef]) -> dict[str, None]:
+def _local_ancestors(
+    node: ast.ClassDef, classes: dict[str, ast.ClassDef], tree: ast.Module
+) -> dict[str, None]:
     """Return the class and the specs in its file that it derives from or is a variant of."""
     ancestors = {node.name: None}
     originals = (
@@ -70,10 +76,10 @@ def _local_ancestors(node: ast.ClassDef, classes: dict[str, ast.ClassDef]) -> di
         for keyword in decorator.keywords
         if keyword.arg == "of"
     )
-    for base in (*node.bases, *originals):
+    for base in (*possible_bases(node, tree), *originals):
         name = unqualified_name(base)
-        if name in classes and name != node.name:
-            ancestors |= _local_ancestors(classes[name], classes)
+        if name in classes and classes[name].lineno < node.lineno:
+            ancestors |= _local_ancestors(classes[name], classes, tree)
     return ancestors
 
 
@@ -92,11 +98,12 @@ def spec_locations(source: SourceFile) -> dict[str, dict[str, Span]]:
 
     Raises: `SpecError` if the source is not valid Python.
     """
-    classes = {node.name: node for node in spec_class_nodes(module_classes(parse(source)))}
+    tree = parse(source)
+    classes = {node.name: node for node in spec_class_nodes(tree)}
     return {
         name: {
             definition.name: source.name_span(definition)
-            for ancestor in reversed([*_local_ancestors(node, classes)])
+            for ancestor in reversed([*_local_ancestors(node, classes, tree)])
             for definition in (*classes[ancestor].body, node)
             if isinstance(definition, ast.FunctionDef | ast.ClassDef)
         }

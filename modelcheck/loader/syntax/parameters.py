@@ -268,13 +268,14 @@ def _spec_classes(tree: ast.Module) -> list[ast.ClassDef]:
     for alias in (alias for x in tree.body if isinstance(x, ast.Import) for alias in x.names):
         imported[alias.asname or alias.name.partition(".")[0]] = alias.name
     specs = {name for name, it in imported.items() if it.partition(".")[0] not in libraries}
+    bases = {cls: traversal.possible_bases(cls, tree) for cls in classes}
     for cls in classes:
-        roots = (ast.unparse(base).partition(".")[0] for base in cls.bases)  # as in `base.Retry`
-        if "Spec" in map(api.resolve, cls.bases) or not specs.isdisjoint(roots):
+        roots = (ast.unparse(base).partition(".")[0] for base in bases[cls])  # as in `base.Retry`
+        if "Spec" in map(api.resolve, bases[cls]) or not specs.isdisjoint(roots):
             specs.add(cls.name)
     for cls in reversed(classes):
         if cls.name in specs:
-            specs.update(map(ast.unparse, cls.bases))
+            specs.update(map(ast.unparse, bases[cls]))
     return [cls for cls in classes if cls.name in specs]
 
 

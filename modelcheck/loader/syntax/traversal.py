@@ -183,6 +183,26 @@ def module_classes(tree: ast.Module) -> Iterator[ast.ClassDef]:
     return (node for node in scope_statements(tree.body) if isinstance(node, ast.ClassDef))
 
 
+def possible_bases(cls: ast.ClassDef, tree: ast.Module) -> list[ast.expr]:
+    """Return the expressions that may name a base: `A` for `A[T]`, `f(A)` or an alias of these."""
+    assignments = [*named_assignments(scope_statements(tree.body))]
+    bases = [*cls.bases]
+    for base in bases:  # grows during iteration
+        match base:
+            case ast.Subscript(generic):
+                parts = [generic]
+            case ast.IfExp(_, then, otherwise):
+                parts = [then, otherwise]
+            case ast.Call(_, arguments):
+                parts = arguments
+            case ast.Name(name):
+                parts = [value for _, alias, value in assignments if value and alias.id == name]
+            case _:
+                continue
+        bases += [part for part in parts if part not in bases]
+    return bases
+
+
 def _nested_blocks(statement: ast.stmt) -> Iterator[list[ast.stmt]]:
     match statement:
         case ast.Try() | ast.TryStar():
