@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from enum import Enum
-from typing import Any, Literal, TypeVar, overload
+from functools import WRAPPER_ASSIGNMENTS
+from types import FunctionType
+from typing import Any, Literal, TypeVar, cast, overload
 
 from modelcheck.lang.formulas import Formula
 
@@ -57,6 +59,8 @@ class Mark:
     within: bool = False
     abstract: object = None
     compares_fairness: bool = False
+    previous: Mark | None = field(default=None, compare=False, repr=False)
+    """The different mark that the function had when it was decorated."""
 
 
 @dataclass(frozen=True)
@@ -122,8 +126,7 @@ def action(
 
 def init(method: _Step) -> _Step:
     """Declare the method that assigns every field. Use `oneof` for several initial states."""
-    setattr(method, MARK, Mark(Role.INIT))
-    return method
+    return _marking(Mark(Role.INIT))(method)
 
 
 @overload
@@ -144,14 +147,12 @@ def invariant(
 
 def step_invariant(method: _Claim) -> _Claim:
     """Declare a claim about every step: `old(self)` is the state before, `self` after."""
-    setattr(method, MARK, Mark(Role.STEP_INVARIANT))
-    return method
+    return _marking(Mark(Role.STEP_INVARIANT))(method)
 
 
 def temporal(method: _Temporal, /) -> _Temporal:
     """Declare an LTL property that every fair behaviour must satisfy, for all parameters."""
-    setattr(method, MARK, Mark(Role.TEMPORAL))
-    return method
+    return _marking(Mark(Role.TEMPORAL))(method)
 
 
 def recoverable(method: _Claim) -> _Claim:
@@ -160,8 +161,7 @@ def recoverable(method: _Claim) -> _Claim:
     This is AG EF in CTL. It says that recovery is possible, not that it happens, so fairness plays
     no part.
     """
-    setattr(method, MARK, Mark(Role.RECOVERABLE))
-    return method
+    return _marking(Mark(Role.RECOVERABLE))(method)
 
 
 def fair(kind: Literal["weak", "strong"], /) -> Callable[[_Claim], _Claim]:
@@ -177,20 +177,17 @@ def fair(kind: Literal["weak", "strong"], /) -> Callable[[_Claim], _Claim]:
 
 def cover(method: _Claim) -> _Claim:
     """Declare a condition that must be reachable for some arguments, to rule out vacuity."""
-    setattr(method, MARK, Mark(Role.COVER))
-    return method
+    return _marking(Mark(Role.COVER))(method)
 
 
 def final(method: _Claim) -> _Claim:
     """Declare the states in which termination is expected, and is not a deadlock."""
-    setattr(method, MARK, Mark(Role.FINAL))
-    return method
+    return _marking(Mark(Role.FINAL))(method)
 
 
 def assume(method: _Claim) -> _Claim:
     """Declare an assumption about the spec's parameters, under which the claims are made."""
-    setattr(method, MARK, Mark(Role.ASSUME))
-    return method
+    return _marking(Mark(Role.ASSUME))(method)
 
 
 @overload
@@ -272,7 +269,15 @@ def _marking(mark: Mark) -> Callable[[_Method], _Method]:
     """Return a decorator that attaches `mark` to a method."""
 
     def decorate(method: _Method) -> _Method:
-        setattr(method, MARK, mark)
-        return method
+        previous = getattr(method, MARK, mark)
+        if previous == mark or not isinstance(method, FunctionType):
+            setattr(method, MARK, mark)
+            return method
+        # Mark a copy, so that `step = action(fair="weak")(Base.step)` leaves `Base` as it is.
+        copy = FunctionType(method.__code__, method.__globals__, closure=method.__closure__)
+        for name in (*WRAPPER_ASSIGNMENTS, "__defaults__", "__kwdefaults__"):
+            setattr(copy, name, getattr(method, name))
+        vars(copy).update(vars(method), **{MARK: replace(mark, previous=previous)})
+        return cast("_Method", copy)
 
     return decorate

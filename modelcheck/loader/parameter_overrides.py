@@ -389,7 +389,7 @@ def _unknown_parameter_diagnostic(declarations: Declarations, name: str) -> Diag
             "same file, and tuples of these"
         )
         return loading.ComputedConstant(
-            name, ast.unparse(computed.expression), hint, span=computed.span
+            name, f"computed as `{ast.unparse(computed.expression)}`", hint, span=computed.span
         )
     if name in declarations.imported:
         return loading.ImportedParameter(name, declarations.imported[name])

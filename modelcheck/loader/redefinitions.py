@@ -7,13 +7,15 @@ first.
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import takewhile
 from pathlib import Path
 from types import FunctionType
+from typing import cast
 
+from modelcheck.ir.claims import ROLES
 from modelcheck.lang import Component, Spec
-from modelcheck.lang.marks import MARK
+from modelcheck.lang.marks import MARK, VARIANT, Role
 from modelcheck.lang.processes import (
     ProcessDefinition,
     ancestry,
@@ -21,11 +23,21 @@ from modelcheck.lang.processes import (
     processes_of,
     unseen_processes,
 )
+from modelcheck.lang.sorts import SortMeta
 from modelcheck.loader.errors.classes import DecoratorOutsideClass, DuplicateName, NestedSpec
+from modelcheck.loader.errors.loading import SortWithoutSize
 from modelcheck.loader.errors.processes import InvalidProcessUse, UnsupportedInProcess
 from modelcheck.loader.execution import UserModule
-from modelcheck.loader.syntax.language_imports import ApiImports, find_api_imports
-from modelcheck.loader.syntax.traversal import module_classes, scope_blocks
+from modelcheck.loader.syntax.language_imports import ApiImports, decorator_callee, find_api_imports
+from modelcheck.loader.syntax.leading_guards import MethodSite
+from modelcheck.loader.syntax.traversal import (
+    all_names,
+    module_classes,
+    scope_blocks,
+    scope_statements,
+    unqualified_name,
+    walk,
+)
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import SourceFile, Span, file_span
 
@@ -71,7 +83,7 @@ def _defined_name(statement: ast.stmt, api: ApiImports) -> str | None:
             return name
         case ast.FunctionDef(name=name, decorator_list=decorators):
             # A foreign decorator, such as `@overload` or `@name.setter`, may retain the function.
-            return None if None in map(api.resolve, decorators) else name
+            return None if None in map(api.resolve, map(decorator_callee, decorators)) else name
         case ast.AnnAssign(target=ast.Name(id=name)):
             return name
         case _:
@@ -121,6 +133,7 @@ def check_unreachable_definitions(module: UserModule) -> list[Diagnostic]:
     diagnostics = [
         *_find_redefinitions(module.tree, module.source, spec_class_names),
         *_find_decorated_module_functions(module),
+        *_find_decorated_local_functions(module),
     ]
     diagnostics += _find_nested_specs(module, classes)
     diagnostics += _find_unexpanded_members(module, classes)
@@ -137,8 +150,63 @@ def _find_decorated_module_functions(module: UserModule) -> Iterator[Diagnostic]
             yield DecoratorOutsideClass(name, span=_definition_span(name, module))
 
 
+def _find_decorated_local_functions(module: UserModule) -> Iterator[Diagnostic]:
+    """Diagnose an action or claim within a function that, unlike a factory, never uses it."""
+    for outer in (node for node in walk(module.tree) if isinstance(node, ast.FunctionDef)):
+        for inner in scope_statements(outer.body):
+            if not isinstance(inner, ast.FunctionDef) or not inner.decorator_list:
+                continue
+            has_role = module.api.resolve(decorator_callee(inner.decorator_list[0])) in ROLES
+            if has_role and {inner.name, "locals"}.isdisjoint(all_names(outer)):
+                where, hint = f"inside `{outer.name}`", "move it to the body of the spec's class"
+                span = module.source.name_span(inner)
+                yield DecoratorOutsideClass(inner.name, where, hint, span=span)
+
+
+def check_value_classes(
+    spec: type, classes: Iterable[type], modules: Sequence[UserModule]
+) -> Iterator[Diagnostic]:
+    """Diagnose the actions and claims of records, enums and sorts (MC370)."""
+    by_name = {module.name: module for module in modules}
+    for cls in dict.fromkeys(base for used in classes for base in used.__mro__):
+        if (
+            cls.__module__ not in by_name
+            or cls in spec.__mro__
+            or issubclass(cls, Spec | Component)
+        ):
+            continue
+        for name, member in vars(cls).items():
+            mark = getattr(member, MARK, None)
+            if mark and mark.role is not Role.FINAL:  # which may be meant as `typing.final`
+                hint = "move it to the spec, or to a class that derives from `Component`"
+                span = _definition_span(cls.__qualname__, by_name[cls.__module__])
+                yield DecoratorOutsideClass(name, "not in a spec or component", hint, span=span)
+
+
+def called_classes(modules: Iterable[UserModule]) -> Iterator[type]:
+    """Yield the classes, other than specs and components, that modules visibly instantiate."""
+    for module in modules:
+        site = MethodSite(object, object, module.tree, module.namespace)
+        for call in (node for node in walk(module.tree) if isinstance(node, ast.Call)):
+            cls = site.resolve(call.func)
+            if isinstance(cls, type) and not issubclass(cls, Spec | Component):
+                yield cls
+
+
+def check_empty_sorts(modules: Sequence[UserModule]) -> Iterator[Diagnostic]:
+    """Diagnose each sort that is used, but has neither a size nor a subclass (MC281)."""
+    for module in modules:
+        for node in module_classes(module.tree):
+            cls = module.namespace.get(node.name)
+            if not isinstance(cls, SortMeta) or len(cls) or cast("type", cls).__subclasses__():
+                continue
+            if any(node.name in map(unqualified_name, walk(user.tree)) for user in modules):
+                span = module.source.name_span(node)
+                yield SortWithoutSize(node.name, cls.__bases__[0].__name__, span=span)
+
+
 def _find_nested_specs(module: UserModule, classes: list[type]) -> Iterator[Diagnostic]:
-    """Diagnose specs that are defined inside a function or class."""
+    """Diagnose specs that are defined inside a function or class, and variants of nothing."""
     top_level = {node.name for node in module_classes(module.tree)}
     worklist, seen = classes.copy(), set[type]()
     while worklist:
@@ -152,6 +220,9 @@ def _find_nested_specs(module: UserModule, classes: list[type]) -> Iterator[Diag
         name = cls.__name__
         if issubclass(cls, Spec) and (cls.__qualname__ != name or name not in top_level):
             yield NestedSpec(cls.__qualname__, name, span=_definition_span(name, module))
+        elif VARIANT in members and not issubclass(cls, Spec):
+            hint, span = "derive it from the spec that it varies", _definition_span(name, module)
+            yield DecoratorOutsideClass(name, "not a spec", hint, span=span)
 
 
 def _find_unexpanded_members(module: UserModule, classes: list[type]) -> Iterator[Diagnostic]:

@@ -14,13 +14,15 @@ from typing import Final, NamedTuple, TypeGuard
 
 from modelcheck.lang import Spec
 from modelcheck.lang.marks import ALIASES, MARK, VARIANT, Mark, Role, VariantMark
+from modelcheck.lang.sorts import SortMeta
 from modelcheck.loader.definition_graph import DefinitionGraph
-from modelcheck.loader.errors.loading import NoSpec, SeveralSpecs, UnknownClass
+from modelcheck.loader.errors.loading import ComputedConstant, NoSpec, SeveralSpecs, UnknownClass
 from modelcheck.loader.execution import ExecutedModule, ModuleRunner, UserModule
 from modelcheck.loader.import_hooks import ParameterOverrides
 from modelcheck.loader.parameter_overrides import evaluate_overrides, split_history_settings
 from modelcheck.loader.redefinitions import (
     check_assumed_exceptions,
+    check_empty_sorts,
     check_replaced_helpers,
     check_unreachable_definitions,
 )
@@ -297,8 +299,13 @@ def load_spec_file(
         for module in (own, *users)
         if checks_definitions
         for error in check_unreachable_definitions(module)
-    ]:
+    ] or [*check_empty_sorts((own, *users))]:
         raise SpecError(*diagnostics)
+    reassigned = _reassigned_parameters(all_declarations, {"": values, **by_module}, executed)
+    if ignored := [declared for name, declared in reassigned.items() if name in texts]:
+        why, hint = "assigned again later", "remove the other assignment or import of this name"
+        raise ConfigError(*(ComputedConstant(x.name, why, hint, span=x.span) for x in ignored))
+    effective = {name: x for name, x in declarations.parameters.items() if name not in reassigned}
     specs = find_spec_classes(tree, source, namespace, runner.name)
     namespaces = [namespace, *(x.namespace for x in imported.values()), *executed.external.values()]
     if diagnostics := [
@@ -318,7 +325,7 @@ def load_spec_file(
         name=runner.name,
         namespace=namespace,
         specs=specs,
-        parameters=_parameter_values(declarations.parameters, values, namespace, texts),
+        parameters=_parameter_values(effective, values, namespace, texts),
         class_parameters=_parameter_values(
             {name: settable.parameters[name] for name in of_classes}, values, namespace, texts
         ),
@@ -423,6 +430,34 @@ def find_spec_classes(
             variant = mark if isinstance(mark, VariantMark) else None
             specs.append(SpecClass(name, cls, variant, node, source.name_span(node)))
     return tuple(specs)
+
+
+def _reassigned_parameters(
+    declarations: Declarations, values: ParameterOverrides, executed: ExecutedModule
+) -> dict[str, ParameterDeclaration]:
+    """Return the parameters that no longer have their `values`, which are grouped by module."""
+    namespaces = {name: module.namespace for name, module in executed.imported.items()}
+    namespaces |= {**executed.external, "": executed.namespace}
+    reassigned: dict[str, ParameterDeclaration] = {}
+    for qualified, declared in declarations.parameters.items():
+        module, _, name = qualified.rpartition(".")
+        value, namespace = values.get(module, {}).get(name), namespaces.get(module, {})
+        if value is None or name not in namespace or declared.kind == "each" or _has_record(value):
+            continue  # A record may be compared by identity.
+        live = namespace[name]
+        if (len(live) if isinstance(live, SortMeta) else live) != _evaluate_literal(
+            value, namespace
+        ):
+            reassigned[qualified] = declared
+    return reassigned
+
+
+def _has_record(value: LiteralValue) -> bool:
+    return (
+        any(map(_has_record, value))
+        if isinstance(value, tuple)
+        else isinstance(value, RecordLiteral)
+    )
 
 
 def _parameter_values(

@@ -16,8 +16,10 @@ from modelcheck.compiler.processes import with_processes
 from modelcheck.compiler.tiers import has_undefined_name, select_tier, with_remaining_errors
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.ir.module import Typed
+from modelcheck.loader.declarations.rules import check_variant_parameters
 from modelcheck.loader.errors.loading import RepeatedParameter
 from modelcheck.loader.parameter_overrides import format_override, index_overrides
+from modelcheck.loader.redefinitions import called_classes, check_value_classes
 from modelcheck.loader.spec_file import LoadedFile, SpecClass, load_spec_file
 from modelcheck.loader.syntax.parsed_module import running_tree
 from modelcheck.loader.syntax.parser import read_source
@@ -264,6 +266,14 @@ def prepare_spec(
         if not has_undefined_name(error):
             raise
         raise with_remaining_errors(error, target.path, dict(overrides), spec.name) from None
+    modules, classes = loaded.file.local_modules(), [*loaded.classes.values()]
+    if loaded.description is not None:  # The Python tier does not list its records.
+        classes += called_classes(modules)
+    if ignored := [
+        *check_value_classes(loaded.spec_class, classes, modules),
+        *check_variant_parameters(file.get_spec(spec.name), file),
+    ]:
+        raise SpecError(*ignored)
     name, seconds = f"{target.path}::{spec.name}", time.perf_counter() - start
     return PreparedSpec(name, loaded, overrides, seconds, is_variant=spec.variant is not None)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 import dis
 import inspect
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from copy import deepcopy
 from dataclasses import replace
@@ -243,7 +243,9 @@ class _Declarer:
         parameters = {p.__name__: p for p in getattr(method.site.owner, "__type_params__", ())}
         namespace = {**method.module.namespace, **parameters}
         text = "object" if argument.annotation is None else ast.unparse(argument.annotation)
-        hint = self.hints.analyse(text, namespace, self.members.variables[method.path])
+        hint = self.hints.analyse(
+            text, namespace, self.members.variables[method.path][method.owner]
+        )
         values = None if is_compound(hint) else finite_values(hint)
         if values is None:
             guard = guard_domains.find_domains(definition, method.site, role, is_untyped=True).get(
@@ -252,6 +254,8 @@ class _Declarer:
             if guard is not None and (guard.is_constant or not method.traits.spans_states):
                 first = _compile_domain(method, argument, guard.guarded)
                 domain = _with_fallbacks(first, method, argument, hint)
+                if method.is_wrapped and (values := finite_values(hint)) is not None:
+                    return ParameterDomain(partial(_with_values, domain, values), hint)
                 return ParameterDomain(domain, hint, field=_drawn_from(guard.guarded))
             values = finite_values(hint)
         is_logged = role is Role.ACTION and self.loaded.has_logged_arguments and is_immutable(hint)
@@ -299,7 +303,7 @@ def _compile_domain(method: Method, argument: ast.arg, collection: ast.expr) -> 
     function = ast.Lambda(ast.arguments([], earlier, None, [], [], None, []), body)
     tree = ast.fix_missing_locations(ast.Expression(ast.copy_location(function, argument)))
     file = str(method.module.namespace.get("__file__"))
-    namespace = {**method.module.namespace, **domain_functions({file: method.module.source.text})}
+    namespace = {**method.site.namespace, **domain_functions({file: method.module.source.text})}
     if "__control__" in namespace:
         instrument(tree)
     return eval(compile(tree, file, "eval"), namespace)  # noqa: S307  # the user's own expression
@@ -347,18 +351,24 @@ def _with_fallbacks(
     return domain
 
 
+def _with_values(domain: PyObject, values: Iterable[object], *earlier: object) -> list[object]:
+    """Return a guard's members and the other `values`, which a wrapper sees before the guard."""
+    members = [*domain(*earlier)]
+    return members + deepcopy([value for value in values if value not in members])
+
+
 def _reads_step(function: object, cls: type, seen: set[object]) -> bool:
     """Return whether a function, or one that it names, uses `old` or `happened`."""
     function = getattr(function, "fget", None) or getattr(function, "__func__", function)
     if function is old or function is happened:
         return True
-    function = inspect.unwrap(function) if callable(function) else None
+    if callable(function) and not isinstance(function, FunctionType):
+        function = inspect.unwrap(function)
     if not isinstance(function, FunctionType) or function in seen:
         return False
     seen.add(function)
-    return any(
-        _reads_step(callee, cls, seen) for callee in _named(function.__code__, function, cls)
-    )
+    callees = (vars(function).get("__wrapped__"), *_named(function.__code__, function, cls))
+    return any(_reads_step(callee, cls, seen) for callee in callees)
 
 
 def _named(code: CodeType, function: FunctionType, cls: type) -> Iterator[object]:

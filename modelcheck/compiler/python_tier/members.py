@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import ast
 import inspect
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum
 from functools import cached_property
-from typing import ClassVar, Final, NamedTuple, cast, get_args, get_origin
+from typing import ClassVar, Final, NamedTuple, TypeVar, cast, get_args, get_origin
 
 from modelcheck.compiler.python_tier.type_hints import HintAnalyser, Variables
 from modelcheck.ir.module import OPAQUE, Field
@@ -22,6 +22,7 @@ from modelcheck.loader.declarations.annotations import (
     evaluated_annotations,
     inherited_variables,
     is_ghost,
+    type_variables,
 )
 from modelcheck.loader.declarations.component_defaults import default_errors, default_stores
 from modelcheck.loader.declarations.rules import check_role
@@ -68,8 +69,8 @@ class MemberCollector:
     diagnostics: list[Diagnostic] = field(default_factory=list[Diagnostic])
     declarations: dict[str, Span] = field(default_factory=dict[str, Span])
     """Where each component is declared, by its path."""
-    variables: dict[str, Variables] = field(default_factory=dict[str, Variables])
-    """The type variables of each component, by its path."""
+    variables: dict[str, dict[type, Variables]] = field(default_factory=dict)
+    """The type variables of each component, by its path and the class that uses them."""
 
     def collect(self, cls: type[PyObject], span: Span) -> ObjectDescription:
         """Describe the spec `cls`, which is defined at `span`."""
@@ -84,8 +85,7 @@ class MemberCollector:
         cls, path, bodies = declaration.cls, declaration.path, declaration.bodies
         constants = declaration.arguments
         self.declarations[path] = declaration.span
-        variables = self._type_variables(cls, annotation, given, bodies)
-        variables = self.variables[path] = {**variables, **_element_hints(cls, constants)}
+        variables = self.variables[path] = self._type_variables(declaration, annotation, given)
         invalid = default_errors(cls, self.loaded)
         self.diagnostics += invalid.values()
         attributes = _annotated_attributes(declaration)
@@ -115,7 +115,7 @@ class MemberCollector:
             if factory := constructed.get(name) or as_factory(get_origin(declared) or declared):
                 nested[name] = factory, declared, span
             elif declaration.has_field(name):
-                hint = self.hints.analyse(declared, owner.module.namespace, variables)
+                hint = self.hints.analyse(declared, owner.module.namespace, variables[owner.cls])
                 fields[name] = TypeHint() if declared is None else hint
                 self.fields.append(
                     Field(classes.qualify(path, name), OPAQUE, is_ghost(declared), span=span)
@@ -129,31 +129,46 @@ class MemberCollector:
         for name, (factory, declared, span) in nested.items():
             known = _constant_arguments(factory, name, stores, constants, own, declaration.report)
             if inner := declaration.component(name, factory.cls, span, known):
-                components[name] = self._describe(inner, declared, variables)
+                components[name] = self._describe(
+                    inner, declared, variables[attributes[name].owner.cls]
+                )
         selections, elements = declaration.selections, _element_arguments(cls, constants)
         return ObjectDescription(path, cls, fields, tuple(hidden), components, selections, elements)
 
     def _type_variables(
-        self,
-        cls: type[PyObject],
-        annotation: object,
-        given: Variables,
-        bodies: list[classes.ClassBody],
-    ) -> Variables:
-        """Bind the type variables of a generic component and of its bases."""
-        variables: dict[object, TypeHint] = {}
-        bases = (
-            base for ancestor in cls.__mro__ for base in vars(ancestor).get("__orig_bases__", ())
-        )
+        self, declaration: classes.Declaration, annotation: object, given: Variables
+    ) -> dict[type, Variables]:
+        """Bind the type variables of each class in the MRO, since classes may share a `TypeVar`."""
+        cls, bodies = declaration.cls, declaration.bodies
         namespace = bodies[-1].module.namespace if bodies else dict[str, object]()
-        for alias, scope in ((annotation, given), *((base, variables) for base in bases)):
-            parameters = getattr(get_origin(alias), "__parameters__", ())
-            hints = [self.hints.analyse(arg, namespace, scope) for arg in get_args(alias)]
-            variables |= zip(parameters, hints, strict=False)
-            if alias is annotation:
-                inherited = inherited_variables(cls, get_origin(alias)).items()
-                variables |= {own: variables[name] for own, name in inherited if name in variables}
-        return variables
+
+        def bind(alias: object, scope: Variables) -> dict[object, TypeHint]:
+            pairs = zip(type_variables(get_origin(alias)), get_args(alias), strict=False)
+            return {
+                variable: self.hints.analyse(argument, namespace, scope)
+                for variable, argument in pairs
+                if not isinstance(argument, TypeVar) or argument in scope
+            }
+
+        declared = bind(annotation, given)
+        inherited = inherited_variables(cls, get_origin(annotation)).items()
+        declared |= {own: declared[name] for own, name in inherited if name in declared}
+        bound = defaultdict[object, dict[object, TypeHint]](dict, {cls: declared})
+        for ancestor in cls.__mro__:
+            for base in vars(ancestor).get("__orig_bases__", ()):
+                origin: object = get_origin(base)
+                bound[origin] |= bind(base, declared | bound[ancestor])
+        # `Elements[T]` narrows `T` wherever it means what it does in the constructor.
+        elements = _element_hints(cls, declaration.arguments)
+        constructor = next(base for base in cls.__mro__ if "__init__" in vars(base))
+        fallback = {name: hint for own in bound.values() for name, hint in own.items()}
+        for variable in elements:
+            is_own = variable in type_variables(constructor)
+            wide = (bound[constructor] if is_own else fallback).get(variable)
+            for own in bound.values():
+                if own.get(variable) is wide:
+                    own[variable] = elements[variable]
+        return {base: fallback | elements | bound[base] for base in cls.__mro__}
 
 
 def _decorated_methods(declaration: classes.Declaration) -> list[classes.Method]:
@@ -220,6 +235,8 @@ def _annotated_attributes(declaration: classes.Declaration) -> dict[str, _Attrib
             if isinstance(node, ast.AnnAssign) and isinstance(node.target, ast.Name)
         }
         for name, annotation in evaluated_annotations(body.cls, declaration.loaded).items():
+            if name in body.replaced:
+                continue
             qualifier = get_origin(annotation) or annotation
             if qualifier is not ClassVar and not (qualifier is Final and name in vars(body.cls)):
                 attributes[name] = _Attribute(body, annotation, spans.get(name) or body.span)

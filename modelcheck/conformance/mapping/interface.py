@@ -142,7 +142,9 @@ def spec_interface(loaded: LoadedSpec) -> Interface:
     operations: list[Operation] = []
     for index, action in enumerate(loaded.module.actions):
         method = methods[action.name]
-        parameters = hints.parameters(method.function, members.variables[method.path])[1:]
+        parameters = hints.parameters(
+            method.function, members.variables[method.path][method.owner]
+        )[1:]
         operation = Operation(index, action.name, method.function, parameters, action.by)
         is_declared, process = method.options.by is not None, processes.get(action.name)
         operations.append(replace(operation, is_actor_declared=is_declared, process=process))

@@ -8,9 +8,11 @@ model, and the Python tier adds `TypeHint`s.
 from __future__ import annotations
 
 import ast
+import inspect
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
+from types import FunctionType
 from typing import Final, cast
 
 from modelcheck.ir.claims import ROLES, RoleTraits
@@ -26,7 +28,7 @@ from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.loader.syntax.base_classes import defined_names
 from modelcheck.loader.syntax.component_arguments import is_selected
 from modelcheck.loader.syntax.leading_guards import MethodSite, mutated_argument
-from modelcheck.loader.syntax.traversal import module_classes, walk
+from modelcheck.loader.syntax.traversal import module_classes, scope_statements, walk
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.frozen import frozen
@@ -73,6 +75,12 @@ class Method:
     def traits(self) -> RoleTraits:
         """The properties of its role, if it is known to have one."""
         return ROLES[self.options.role.value]
+
+    @property
+    def is_wrapped(self) -> bool:
+        """Whether a call runs other code first, so that the guards of `definition` may not lead."""
+        name = getattr(getattr(self.function, "__code__", None), "co_name", None)
+        return name != self.definition.name or hasattr(self.function, "__wrapped__")
 
     def contains(self, span: Span) -> bool:
         """Return whether `span` starts in its definition."""
@@ -202,9 +210,20 @@ class Declaration:
             node = body.definitions.get(name)
             if node is None and (found := site.definition_of(function)):
                 node = found[0]  # a mangled name, or a function from elsewhere in the module
+            elif node is not None and (found := site.definition_of(_unwrapped(function))):
+                is_another = found[0] is not node and found[0].name == name
+                if is_another and found[0] in scope_statements(body.node.body):
+                    node = found[0]  # a redefinition under an `if`
             if node is not None:
                 methods[name] = Method(
-                    self.path, name, function, mark, node, module, site, overridden
+                    self.path,
+                    name,
+                    function,
+                    mark,
+                    node,
+                    module,
+                    site.within(function, node),
+                    overridden,
                 )
             elif mark or (overridden and overridden.mark):
                 methods[name] = None
@@ -282,7 +301,16 @@ def find_class_body(cls: type, loaded: LoadedFile) -> ClassBody | None:
         for node in walk(module.tree)
         if isinstance(node, ast.ClassDef) and node.name == cls.__name__
     ]
+    if len(nodes) > 1:  # The methods tell which branch of an `if` was executed.
+        site = MethodSite(cls, cls, module.tree, module.namespace)
+        found = (site.definition_of(_unwrapped(member)) for member in vars(cls).values())
+        methods = {definition for definition, _ in filter(None, found)}
+        nodes.sort(key=lambda node: len(methods.intersection(node.body)))
     return ClassBody(cls, module, nodes[-1]) if nodes else None
+
+
+def _unwrapped(member: object) -> object:
+    return inspect.unwrap(member) if isinstance(member, FunctionType) else member
 
 
 def initial_stores(initialiser: ast.FunctionDef, bodies: Sequence[ClassBody]) -> Iterator[Store]:

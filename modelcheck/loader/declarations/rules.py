@@ -18,17 +18,18 @@ from modelcheck.ir.module import Action
 from modelcheck.ir.stmt import Function
 from modelcheck.ir.types import SortType
 from modelcheck.lang import Spec
-from modelcheck.lang.marks import Role
+from modelcheck.lang.marks import VARIANT, Mark, Role
 from modelcheck.lang.order import is_a
 from modelcheck.lang.processes import own_layouts, processes_of
 from modelcheck.loader.abstract_spec import check_parameters_match, load_abstract_module
-from modelcheck.loader.declarations.classes import Method, with_role
+from modelcheck.loader.declarations.classes import Method, mark_of, with_role
 from modelcheck.loader.errors import classes
 from modelcheck.loader.errors.loading import InvalidDecoratorArguments
 from modelcheck.loader.errors.temporal import InvalidRefinementTarget
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.spec_file import LoadedFile, SpecClass
 from modelcheck.loader.syntax.language_imports import decorator_callee
+from modelcheck.loader.syntax.parameters import ParameterDeclaration, find_parameters
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.quoting import did_you_mean, quote_names
 from modelcheck.source.span import SourceFile, Span
@@ -41,6 +42,12 @@ def check_role(method: Method) -> Iterator[Diagnostic]:
     """Report a method whose role, or that of the method it overrides, would be lost silently."""
     name, module, decorators = method.name, method.module, method.definition.decorator_list
     roles = [node for node in decorators if module.api.resolve(decorator_callee(node)) in ROLES]
+    # An alias, such as `lemma = invariant(lemma=True)`, shows only in the marks that it leaves.
+    if (mark := method.mark) and mark.previous not in (None, Mark(mark.role)):
+        if method.function.__qualname__ == f"{method.owner.__qualname__}.{name}":
+            roles = roles if len(roles) > 1 else decorators
+    elif any(mark_of(getattr(method.function, x, None)) for x in ("fget", "func", "__func__")):
+        roles = roles or decorators[-1:]
     if len(roles) > 1:
         problem = f"`{name}` has {len(roles)} decorators"
         hint = "write one method for each decorator"
@@ -159,6 +166,22 @@ def check_breaks(
             hint = hint or f"`breaks` takes the names of claims: {listed}"
             span = _literal_span(spec.node, name, source) or spec.span
             yield classes.UnknownClaim(name, spec.name, hint, span=span)
+
+
+def check_variant_parameters(spec: SpecClass, loaded: LoadedFile) -> Iterator[Diagnostic]:
+    """Report a class constant in a variant's `parameters` that loses to a variant's literal."""
+    own = dict(spec.variant.parameters if spec.variant else ())
+    for name, value in ((x.name, x.value) for x in loaded.class_parameters if x.name in own):
+        if getattr(spec.cls, name, value) == value:
+            continue
+        owner = next(base for base in spec.cls.__mro__ if name in vars(base))
+        qualified = f"{owner.__name__}.{name}"
+        declared = find_parameters(loaded.tree, loaded.source).class_constants.get(qualified)
+        is_literal = VARIANT in vars(owner) and isinstance(declared, ParameterDeclaration)
+        if is_literal and qualified not in loaded.resolved_names:
+            problem = f"`parameters` sets `{name}`, but `{owner.__name__}` keeps its own value"
+            span = _literal_span(spec.node, name, loaded.source) or spec.span
+            yield InvalidDecoratorArguments(problem, f'write `"{qualified}"`', span=span)
 
 
 def load_refined_spec(

@@ -189,13 +189,15 @@ class NestedSpec(Diagnostic):
 
 
 class DecoratorOutsideClass(Diagnostic):
-    """A module-level function has a decorator meant for a spec's methods."""
+    """A decorator of the language is on something that no spec or component owns."""
 
     code = "MC370"
-    message_template = "`{name}` is decorated, but is outside any class, so it is ignored"
-    help_template = "indent it into the spec that it belongs to, or delete it"
+    message_template = "`{name}` is decorated, but is {where}, so it is ignored"
+    help_template = "{instead}"
 
     name: str
+    where: str = "outside any class"
+    instead: str = "indent it into the spec that it belongs to, or delete it"
 
 
 # --- Diagnostics for the definition, instantiation and use of components.

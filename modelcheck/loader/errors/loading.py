@@ -194,14 +194,14 @@ class RepeatedParameter(Diagnostic):
 
 
 class ComputedConstant(Diagnostic):
-    """`-p` names a constant that is computed."""
+    """`-p` names a constant that is computed, or is assigned again."""
 
     code = "MC118"
-    message_template = "`{name}` is not a parameter: it is computed as `{expression}`"
+    message_template = "`{name}` is not a parameter: it is {origin}"
     help_template = "{advice}"
 
     name: str
-    expression: str
+    origin: str
     advice: str
 
 

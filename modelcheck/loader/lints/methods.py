@@ -243,7 +243,9 @@ def _impure_operations(spec: SpecSource, claim: Function) -> Iterator[Diagnostic
                 hint = "quantify over the options with `all(...)` or `any(...)`"
                 yield checks.ActionIntrinsicInClaim("oneof", name, hint, span=span)
             member = function.member(node) if claim.role is Role.ASSUME else None
-            if member and member in spec.fields and spec.fields[member].value is None:
+            if member is None or member not in spec.fields:
+                continue
+            if spec.fields[member].value is None or member in spec.initialised_attributes:
                 yield checks.AssumptionReadsState(name, member, span=span)
 
 

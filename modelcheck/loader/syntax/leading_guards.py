@@ -8,6 +8,7 @@ from __future__ import annotations
 import ast
 import builtins
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from copy import deepcopy
 from dataclasses import replace
 from functools import lru_cache
@@ -57,6 +58,22 @@ class MethodSite:
     owner: type
     tree: ast.Module
     namespace: Mapping[str, object]
+    captured: frozenset[str] = frozenset()
+    """The names in `namespace` that are variables of a closure, not globals."""
+
+    def within(self, function: object, definition: ast.FunctionDef) -> MethodSite:
+        """Return the site with the variables that a factory's function has captured."""
+        cells: dict[str, object] = {}
+        if isinstance(function, FunctionType) and function.__code__.co_name == definition.name:
+            for name, cell in zip(
+                function.__code__.co_freevars, function.__closure__ or (), strict=True
+            ):
+                with suppress(ValueError):  # an empty cell
+                    cells[name] = cell.cell_contents
+        cells.pop("__class__", None)
+        if not cells:
+            return self
+        return replace(self, namespace={**self.namespace, **cells}, captured=frozenset(cells))
 
     def resolve(self, node: ast.expr) -> object:
         """Return the global that a possibly dotted name refers to, or `None`."""
@@ -288,6 +305,10 @@ class _GuardCollector:
         callee = None if function is None else site.callee(function, self.self_name)
         if callee is None or callee[0] in self._active:
             return False
+        if site.captured:
+            parameters = {parameter.arg for parameter in callee[0].args.args}
+            if site.captured & (names_in(callee[0]) - parameters):
+                return False  # The name means something else there.
         definition, callee_site = callee
         names = [arg.arg for arg in definition.args.args]
         arguments: dict[str | None, ast.expr | None] = {}

@@ -181,15 +181,22 @@ def _class_literals(
     """Yield the `id` of each expression that the class parameters `values` set, and its value."""
     api = find_api_imports(tree)
     of_specs: set[str] = set()  # the names that the classes so far define, variants excepted
-    for cls in _spec_classes(tree):
+    specs = _spec_classes(tree)
+    # The override `LIMIT = config.LIMIT` does not follow `-p LIMIT`, unlike `LIMIT = Retry.LIMIT`.
+    foreign = {cls.name for cls in traversal.module_classes(tree) if cls not in specs}
+    imports = (node for node in traversal.walk(tree) if isinstance(node, ast.alias))
+    foreign.update(alias.asname or alias.name.partition(".")[0] for alias in imports)
+    for cls in specs:
         is_variant = "variant" in api.decorators(cls)
         for _, target, node in traversal.named_assignments(cls.body):
             name = target.id
+            unrelated = foreign if name in of_specs else ()
             if not is_variant:
                 of_specs.add(name)
             if node is None:
                 continue
-            is_derived = any(traversal.unqualified_name(x) == name for x in traversal.walk(node))
+            reads = (x for x in traversal.walk(node) if traversal.unqualified_name(x) == name)
+            is_derived = any(ast.unparse(read).partition(".")[0] not in unrelated for read in reads)
             if (qualified := f"{cls.name}.{name}") in values:
                 yield id(node), values[qualified]
             elif name in values and not is_derived and not (is_variant and name in of_specs):

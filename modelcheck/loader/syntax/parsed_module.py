@@ -218,6 +218,12 @@ def _check_declarations(tree: ast.Module, source: SourceFile) -> list[Diagnostic
     for node in walk(tree):
         if isinstance(node, ast.ClassDef):
             diagnostics += _check_sort_size(node, api, source)
+            callees = map(language_imports.decorator_callee, node.decorator_list)
+            for extra in [callee for callee in callees if api.resolve(callee) == "variant"][1:]:
+                problem, hint = "`@variant` is repeated", "write one class for each variant"
+                diagnostics.append(
+                    InvalidDecoratorArguments(problem, hint, span=source.span(extra))
+                )
         if isinstance(node, ast.ClassDef | ast.FunctionDef):
             for decorator in node.decorator_list:
                 name = api.resolve(language_imports.decorator_callee(decorator))

@@ -398,7 +398,7 @@ def test_a_computed_constant_is_rejected_with_the_parameters_it_depends_on(
 ) -> None:
     (diagnostic,) = override_errors(spec, **{name: "3"})
     assert isinstance(diagnostic, ComputedConstant)
-    assert diagnostic.expression == expression
+    assert diagnostic.origin == f"computed as `{expression}`"
     assert diagnostic.help == advice
 
 

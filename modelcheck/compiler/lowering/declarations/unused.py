@@ -91,8 +91,11 @@ def analyse_parameter_usage(
         owner, _, name = parameter.name.rpartition(".")
         # The class that defines it may be a base, or another spec that this one reads.
         owners = used & {owner} if owner else used
-        if any(hasattr(loaded.namespace.get(candidate), name) for candidate in owners):
+        holders = [x for x in map(loaded.namespace.get, owners) if hasattr(x, name)]
+        bases = (base for holder in holders for base in getattr(holder, "__mro__", ()))
+        if any(name in vars(base) and base.__module__ == loaded.name for base in bases):
             effective.add(parameter.name)
+        if holders:
             _remove_overridden(constants, parameter, cls)
     imported += loaded.class_parameters
     fixed += constants.items()

@@ -6,6 +6,8 @@ the join of what the component's callbacks take and its methods are given.
 
 from __future__ import annotations
 
+import ast
+import re
 import types
 import typing
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -23,6 +25,7 @@ from modelcheck.loader.declarations.annotations import (
     inherited_variables,
     type_variables,
 )
+from modelcheck.loader.declarations.classes import find_class_body
 from modelcheck.loader.errors.classes import UnsupportedComponent
 from modelcheck.loader.errors.typing import NeedsAnnotation
 from modelcheck.source.span import Span
@@ -77,12 +80,45 @@ def _generic_form(cls: object) -> str:
 def _bind_base_type_arguments(
     cls: type, bindings: dict[object, Type], context: LoweringContext, span: Span
 ) -> None:
-    for base, arguments in generic_bases(cls):
-        for name, argument in zip(type_variables(base), arguments, strict=False):
-            bindings[name] = analyse_annotation(
-                argument, context, span, bounded=True, variables=bindings
-            )
-        _bind_base_type_arguments(base, bindings, context, span)
+    """Add the variables of the bases to `bindings`, which has one type for each `TypeVar`.
+
+    Raises: `LoweringError` if two classes use one variable for different types.
+    """
+    uses: dict[object, list[tuple[type, Type]]] = {}
+    pending: list[tuple[type, dict[object, Type]]] = [(cls, dict(bindings))]
+    for owner, scope in pending:  # grows during iteration
+        for variable in filter(scope.__contains__, type_variables(owner)):
+            uses.setdefault(variable, []).append((owner, scope[variable]))
+        for base, arguments in generic_bases(owner):
+            given = {
+                name: analyse_annotation(
+                    argument, context, span, bounded=True, variables=bindings | scope
+                )
+                for name, argument in zip(type_variables(base), arguments, strict=False)
+            }
+            bindings.update(given)
+            pending.append((base, given))
+    for variable, owners in uses.items():
+        if all(type_ == bindings[variable] for _, type_ in owners):
+            continue
+        needed = {type_: x.__name__ for x, type_ in owners if _mentions(x, variable, context)}
+        if len(needed) > 1:
+            first, second, *_ = needed.values()
+            problem = f"`{first}` and `{second}` use one type variable for different types"
+            hint = "give each class a `TypeVar` of its own"
+            raise LoweringError(UnsupportedComponent(problem, hint, span=span, is_mistake=False))
+        bindings[variable] = next(iter(needed), bindings[variable])
+
+
+def _mentions(cls: type, variable: object, context: LoweringContext) -> bool:
+    """Return whether the body of a class may use a type variable, also in a string or an alias."""
+    if (body := find_class_body(cls, context.loaded)) is None:
+        return True
+    words = {word for node in body.statements for word in re.findall(r"\w+", ast.unparse(node))}
+    values = (x for x in map(body.module.namespace.get, words) if not isinstance(x, type))
+    return getattr(variable, "__name__", "") in words or any(
+        value is variable or variable in type_variables(value) for value in values
+    )
 
 
 def fix_type_variable(instance: Instance, variable: object, type_: Type) -> None:
