@@ -588,11 +588,14 @@ def _check_proofs(
     names, for_all = job.expected.proved, job.expected.for_all
     every = f" for every {', '.join(for_all)}" if for_all else ""
     problem = f"it is not 1-inductive{every}"
-    proved, undecided = frozenset[str](), dict[str, Reason]()
+    proved, undecided, void = frozenset[str](), dict[str, Reason](), ()
     try:
+        from modelcheck.proofs.prove.inference import propose_lemmas
         from modelcheck.proofs.prove.manifest_proofs import reprove  # z3 is slow to load
 
-        proved, undecided, axioms = reprove(spec, names, limits.seconds, for_all, job.cross_check)
+        proved, undecided, axioms, void = reprove(
+            spec, names, limits.seconds, for_all, job.cross_check, propose_lemmas
+        )
         if proved and axioms:
             notes.append(f"in the proof of `{job.spec}`, {unchecked_axioms_text(axioms)}")
     except ImportError:
@@ -612,5 +615,6 @@ def _check_proofs(
             hint = "raise `--time`" if reason is Reason.TIME else f"for details, run `{command}`"
             diagnostics.append(IncompleteCheck(job.spec, why, hint, span=span))
         elif name not in proved:
-            diagnostics.append(UnmetExpectation("proved", name, problem, command, span=span))
+            why = dict(void).get(name, problem)
+            diagnostics.append(UnmetExpectation("proved", name, why, command, span=span))
     return tuple(diagnostics), next(iter(undecided.values()), None)

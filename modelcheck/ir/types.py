@@ -200,7 +200,7 @@ class BagType:
     element: Type
     max_count: int | None = None
     is_count_declared: bool = field(default=False, kw_only=True, compare=False, repr=False)
-    """Whether the user wrote `max_count`, so that a proof may assume it."""
+    """Whether the user wrote `max_count`."""
 
 
 def tuple_type(items: tuple[Type, ...]) -> RecordType:

@@ -151,6 +151,8 @@ class LoadedFile:
     """Whether its sizes come from a log, so that parameters may have too many values to list."""
     has_logged_arguments: bool = False
     """Whether a log supplies the arguments of actions, so that their parameters need no domain."""
+    unproved_bounds: frozenset[str] = frozenset()
+    """The bounds that a proof has the compiler ignore, as `ir.named_bounds` names them."""
     has_dropped_bounds: bool = False
     """Whether a proof for every size has removed bounds, so that parameters may be unbounded."""
     drops_guard_members: bool = False

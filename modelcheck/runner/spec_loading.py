@@ -298,6 +298,7 @@ def _with_options_of(original: LoadedFile, file: LoadedFile) -> LoadedFile:
         file,
         is_grown=original.is_grown,
         has_logged_arguments=original.has_logged_arguments,
+        unproved_bounds=original.unproved_bounds,
         has_dropped_bounds=original.has_dropped_bounds,
         drops_guard_members=original.drops_guard_members,
         omits_handlers=original.omits_handlers,

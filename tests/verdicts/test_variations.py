@@ -10,7 +10,7 @@ import pytest
 from modelcheck.cli.main import run
 from modelcheck.proofs.prove import relational_form
 from modelcheck.proofs.prove.manifest_proofs import reprove
-from modelcheck.proofs.prove.side_conditions.encoding_limits import EncodingLimits
+from modelcheck.proofs.prove.side_conditions.field_bounds import FieldBounds
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.source.diagnostic import ConfigError
 
@@ -77,18 +77,16 @@ LARGE = {"+= 1": "+= 200"}
         ({}, (), True),  # an exhaustive search proves the range
         ({"<= 300": ">= 0"}, FOR_ALL, True),  # it needs no upper bound
         ({"+= 1": "= 1"}, FOR_ALL, True),
-        (DECLARED, FOR_ALL, True),
-        (DECLARED_255, FOR_ALL, True),
+        (DECLARED, FOR_ALL, False),
+        (DECLARED_255, FOR_ALL, False),
         (NEGATIVE | DECLARED_255, FOR_ALL, False),
         (BESIDE_255, FOR_ALL, False),
-        (LARGE | DECLARED_255, (), True),
+        (LARGE | DECLARED_255, (), False),
         (LARGE | BESIDE_255, (), False),
         (NEGATIVE | DECLARED_255, (), False),
     ],
 )
-def test_a_proof_uses_only_declared_or_proved_bounds_of_counts(
-    changes, options, is_proved, edit, mc
-):
+def test_a_proof_uses_only_proved_bounds_of_counts(changes, options, is_proved, edit, mc):
     report = mc("prove", edit(COUNTER, changes), "--property", "few_votes", *options, *UNCHECKED)
     assert (report["few_votes"] == "holds", report["exit"] == 0) == (is_proved, is_proved)
 
@@ -103,7 +101,7 @@ def test_a_certificate_that_assumes_the_default_bound_is_rejected(edit, mc, monk
     monkeypatch.chdir(tmp_path)
     arguments = (*FOR_ALL, "--property", "few_votes", "--certificate", "proof.json", *UNCHECKED)
     with monkeypatch.context() as patch:
-        patch.setattr(EncodingLimits, "_keeps_counts", True)
+        patch.setattr(FieldBounds, "void_claims", lambda *_: set())
         assert mc("prove", edit(COUNTER, {}), *arguments)["exit"] == 0
     assert run(["prove", "--recheck", "proof.json"]) != 0
 

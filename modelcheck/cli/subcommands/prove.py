@@ -78,9 +78,10 @@ def _run_recheck(
         if is_set and name not in _RECHECK_OPTIONS:
             reason = "the certificate determines the claims and the parameters"
             raise ConfigError(ExclusiveOptions(max(parameter.opts, key=len), "--recheck", reason))
+    from modelcheck.proofs.prove.inference import propose_lemmas
     from modelcheck.proofs.prove.recheck import recheck_certificate  # loads z3
 
-    result = recheck_certificate(path, spec, limits.seconds)
+    result = recheck_certificate(path, spec, limits.seconds, propose_lemmas)
     emit(recheck_report(result, writer.render_options, brief=writer.stdout_format == "summary"))
     return ExitCode.HOLDS if result.undecided is None else ExitCode.INCONCLUSIVE
 

@@ -13,8 +13,7 @@ from typing import Final
 from modelcheck.ir import module
 from modelcheck.ir.bit_width import cardinality, is_bounded
 from modelcheck.ir.stmt import Parameter
-from modelcheck.ir.type_relations import nested_types
-from modelcheck.ir.types import BagType, EnumType, SortType, Type
+from modelcheck.ir.types import EnumType, SortType, Type
 from modelcheck.ir.values import Value
 from modelcheck.proofs.encoding import transition_system, type_invariants
 from modelcheck.proofs.encoding.action_predicates import ActionPredicates
@@ -464,11 +463,10 @@ class _Encoder:
             choices=tuple(side_conditions.chosen),
             completes=completes,
             fits=by_field,
-            counters=tuple(
-                (type_, changed[field.name])
+            written=tuple(
+                (field.name, type_, changed[field.name])
                 for type_, field in zip(self.types, self.module.fields, strict=True)
                 if field.name in by_field
-                and any(isinstance(x, BagType) for x in nested_types(type_))
             ),
             table_misses=tuple(side_conditions.table_misses),
         )

@@ -65,8 +65,8 @@ class Transition:
     """The guards hold and the body does not raise; bounds are not considered."""
     fits: Mapping[str, Formula] = field(default_factory=dict[str, Formula])
     """For each written field, the condition that its new value is within bounds."""
-    counters: tuple[tuple[Type, Symbolic], ...] = ()
-    """The type and new value of each written field that contains a `Counter`."""
+    written: tuple[tuple[str, Type, Symbolic], ...] = ()
+    """The name, type and new value of each written field."""
     table_misses: tuple[Formula, ...] = ()
     """The conditions under which a table lacks an entry."""
 

@@ -6,17 +6,19 @@ every reachable state.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
+from modelcheck.ir import types as ty
 from modelcheck.ir.module import Bounds, IntBounds, MapBounds, RecordBounds
 from modelcheck.ir.types import INT, IntType, MapType, RecordType, Type
 from modelcheck.proofs.encoding.environment import SymbolicEnv
 from modelcheck.proofs.encoding.expressions import evaluate_int
 from modelcheck.proofs.smt.integers import SymbolicInt, concrete, less_or_equal
-from modelcheck.proofs.smt.terms import Formula, conj, conj_all, disj, neg
-from modelcheck.proofs.values.algebra import EncodingError
-from modelcheck.proofs.values.flattening import key_domain
+from modelcheck.proofs.smt.terms import Formula, conj, conj_all, disj, disj_all, implies, neg
+from modelcheck.proofs.values import types
+from modelcheck.proofs.values.algebra import Algebra, EncodingError, guarded_alternatives
+from modelcheck.proofs.values.flattening import flatten, key_domain
 from modelcheck.proofs.values.types import Symbolic, SymbolicMap, SymbolicRecord
 from modelcheck.semantics.results.proof import TOTALITY_LEMMA_PREFIX
 
@@ -69,6 +71,38 @@ def bounds_invariant(
                 message = "integers elsewhere than in a field, a dict or a record"
                 raise EncodingError(message)
             return True
+
+
+def within_bounds(type_: Type, value: Symbolic, algebra: Algebra) -> Formula:
+    """Encode that `value` fits `type_`, which unlike for `flatten` may be infinite."""
+
+    def all_within(of: Type, parts: Iterable[types.Guarded]) -> Formula:
+        return conj_all(implies(guard, within_bounds(of, part, algebra)) for guard, part in parts)
+
+    match type_, value:
+        case _, types.GuardedUnion():
+            return all_within(type_, guarded_alternatives(value))
+        case ty.UnionType(kinds), _:
+            return disj_all(within_bounds(kind, value, algebra) for kind in kinds)
+        case RecordType(name, fields), SymbolicRecord(other, _, parts) if name == other:
+            pairs = zip(fields, parts, strict=True)
+            return conj_all(within_bounds(of, part, algebra) for (_, of), part in pairs)
+        case ty.SetType(element), types.SymbolicSet():
+            return all_within(element, algebra.elements(value))
+        case MapType(element, item), SymbolicMap(entries):
+            rest = all_within(item, entries.values())
+        case ty.ListType(element, limit), types.SymbolicList(by_length):
+            lengths = ((guard, concrete(length)) for length, (guard, _) in by_length.items())
+            rest = all_within(IntType(None, limit), lengths)
+        case ty.BagType(element, limit), types.SymbolicBag(counts):
+            rest = all_within(IntType(None, limit), ((True, count) for count in counts.values()))
+        case RecordType() | MapType() | ty.SetType() | ty.ListType() | ty.BagType(), _:
+            return False
+        case ty.StrType(is_literal=False), _:
+            return isinstance(value, types.SymbolicEnum)
+        case _:
+            return flatten(type_, value, algebra).fits
+    return conj(rest, all_within(element, algebra.elements(value)))
 
 
 def totality_invariants(

@@ -18,6 +18,7 @@ from modelcheck.ir import module as ir
 from modelcheck.ir import types as ty
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Expr
+from modelcheck.ir.named_bounds import single_bounds, without_symbolic_bounds
 from modelcheck.ir.stmt import Parameter
 from modelcheck.ir.type_relations import nested_types
 from modelcheck.ir.types import Type
@@ -312,13 +313,34 @@ class FirstOrderSystem:
         changed = {name: value for name, value in after if value is not self.fields[name]}
         return smt.conj(self._within_bounds(changed), self.within_string_bounds(step))
 
+    def fits(self, field: ir.Field, value: Value) -> Formula:
+        """Encode that `value` is within all bounds of `field`."""
+        return smt.conj(self._field_bounds(field, value), self._has_strings_of(field.type, value))
+
+    def fits_single_bounds(self, field: ir.Field, value: Value) -> dict[str, Formula]:
+        """Encode that for each bound of `field`, by its name."""
+        fits = {
+            name: smt.conj(
+                bounds_invariant(only, value, self.signature), self._has_strings_of(only, value)
+            )
+            for name, only in single_bounds(field.type, field.name).items()
+        }
+        if (symbolic := self.counters.get(field.name)) is not None:
+            for name, end in single_bounds(symbolic, field.name, without_symbolic_bounds).items():
+                fits[name] = self._within_symbolic_bounds(end, value)
+        return fits
+
+    def _has_strings_of(self, type_: Type, value: Value) -> Formula:
+        if any(isinstance(leaf, ty.StrType) and leaf.is_literal for _, leaf in _leaves(type_)):
+            return bounds_invariant(type_, value, self.signature, is_exact=True)
+        return True
+
     def within_string_bounds(self, step: Transition) -> Formula:
         """Encode that the fields with `Literal` strings that `step` writes keep their types."""
         return smt.conj_all(
-            bounds_invariant(field.type, value, self.signature, is_exact=True)
+            self._has_strings_of(field.type, value)
             for field in self.normal.module.fields
-            if any(isinstance(x, ty.StrType) and x.is_literal for _, x in _leaves(field.type))
-            and (value := step.after.fields[field.name]) is not self.fields[field.name]
+            if (value := step.after.fields[field.name]) is not self.fields[field.name]
         )
 
     def encode_claim(

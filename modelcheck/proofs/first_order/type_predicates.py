@@ -55,7 +55,7 @@ def has_type(value: Value, type_: Type) -> Formula:
         case ty.IntType(), fo.SymbolicInt(number):
             return in_bounds(type_, number)
         case ty.StrType(name, members), fo.EnumMember(type_name, string):
-            return type_name == name and string in members
+            return type_name == name and (string in members or type_ == ty.STR)
         case ty.IntType(), fo.SymbolicBool():
             raise Unsupported.BOOLEAN_AS_NUMBER.error()
         case ty.RecordType(name, fields), fo.Struct(type_name, _, parts):

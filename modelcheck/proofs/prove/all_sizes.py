@@ -215,7 +215,7 @@ def _adopt_lemmas(
     for lemmas in dict.fromkeys((needed, trial.inductive)):
         spec = add_lemmas(plain.spec, [lemma.method for lemma in lemmas])
         prover = replace(plain, spec=spec) if lemmas else plain
-        attempt = _with_lemmas(attempt, prover, trial, lemmas)
+        attempt = _with_lemmas(task, attempt, prover, trial, lemmas)
         _record_proofs(task, prover, attempt)
         if proved <= prover.proved_names() or prover.stopped is not None:
             break
@@ -226,7 +226,11 @@ def _adopt_lemmas(
 
 
 def _with_lemmas(
-    attempt: Attempt, prover: ParameterizedProver, trial: Trial, lemmas: tuple[InferredLemma, ...]
+    task: ProofTask,
+    attempt: Attempt,
+    prover: ParameterizedProver,
+    trial: Trial,
+    lemmas: tuple[InferredLemma, ...],
 ) -> Attempt:
     final = Trial(trial.claims, lemmas, prover.results)
     invariants: dict[str, tuple[str, ...]] = {}
@@ -238,6 +242,8 @@ def _with_lemmas(
         attempt,
         lemmas=lemmas,
         invariants=invariants,
-        limits=EncodingLimits(prover.spec, prover.names, prover.deadline),
+        limits=EncodingLimits(
+            prover.spec, prover.names, prover.deadline, task.limits.search_lemmas
+        ),
         proved_lemmas=[lemma.name for lemma in final.inductive],
     )

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import field, replace
+from itertools import takewhile
 from typing import Final
 
 from modelcheck.limits import Deadline, stop_reason
@@ -29,6 +30,7 @@ from modelcheck.proofs.prove.counterexamples import (
 from modelcheck.proofs.prove.cross_check import Formulas
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.prove.side_conditions.encoding_limits import EncodingLimits
+from modelcheck.proofs.prove.side_conditions.field_bounds import LemmaSearch
 from modelcheck.proofs.smt.cancellation import (
     CANCELLATIONS,
     CancellationCheck,
@@ -106,13 +108,18 @@ class ProofTask:
     """Remarks on searches that failed or ran out of budget.  Copies share both lists."""
 
     @staticmethod
-    def start(spec: PreparedSpec, request: ProveRequest, deadline: Deadline) -> ProofTask:
+    def start(
+        spec: PreparedSpec,
+        request: ProveRequest,
+        deadline: Deadline,
+        search_lemmas: LemmaSearch | None = None,
+    ) -> ProofTask:
         """Return the task of proving `spec` in the time that `deadline` has left."""
         proof_deadline = replace(deadline)
         if proof_deadline.expires_at is not None:
             reserved_s = min(budgets.SEARCH_S, deadline.remaining_s / TIME_SHARE_DIVISOR)
             proof_deadline.expires_at -= reserved_s
-        limits = EncodingLimits(spec, request.for_all, proof_deadline)
+        limits = EncodingLimits(spec, request.for_all, proof_deadline, search_lemmas, request.k)
         return ProofTask(spec, request, deadline, proof_deadline, limits)
 
     @property
@@ -182,7 +189,11 @@ class ProofTask:
         try:
             with translate_z3_errors(self.deadline.is_out_of_memory):
                 self.report("writing the certificate")
-                admissible = (attempt.limits or self.limits).admissible(outline)
+                limits = attempt.limits or self.limits
+                admissible = limits.admissible(outline)
+                proved = {name for induction in admissible for name in induction.claims}
+                void = limits.bounds.void_claims(proved, attempt.formulas)
+                admissible = [*takewhile(lambda each: void.isdisjoint(each.claims), admissible)]
                 # Only the time counts: after Ctrl-C, the proofs so far are still certified.
                 certificate = build(admissible, Deadline(self.deadline.expires_at).check_cancelled)
         except CANCELLATIONS as error:

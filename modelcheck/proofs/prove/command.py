@@ -53,6 +53,7 @@ from modelcheck.proofs.prove.cross_check import cross_check_result
 from modelcheck.proofs.prove.find.failed_inference import explain_failure
 from modelcheck.proofs.prove.fixed_size import prove_at_fixed_size
 from modelcheck.proofs.prove.inference import (
+    propose_lemmas,
     prove_with_inference,
 )
 from modelcheck.proofs.prove.recheck import (
@@ -140,7 +141,8 @@ def _prove_spec(
         deadline = Deadline.after(request.limits.seconds, interrupts.was_interrupted)
         deadline.observer = context.on_progress
         with enforced(request.limits.seconds), _watching(deadline, request.limits):
-            task, result, attempts = _decide_claims(ProofTask.start(spec, request, deadline))
+            task = ProofTask.start(spec, request, deadline, propose_lemmas)
+            task, result, attempts = _decide_claims(task)
         # The watchdog must have ended: once it has fired, it interrupts every call of z3.
         deadline.allow_overtime()
         with interrupts.shield():
@@ -305,7 +307,8 @@ def _certify_inference(task: ProofTask, attempt: Attempt) -> Attempt:
     request = replace(task.request, find=False, k=1, properties=proved)
     try:
         with cancellation.translate_z3_errors(task.deadline.is_out_of_memory):
-            ordinary = ProofTask.start(add_lemmas(task.spec, methods), request, task.deadline)
+            extended = add_lemmas(task.spec, methods)
+            ordinary = ProofTask.start(extended, request, task.deadline, propose_lemmas)
             again = prove_at_fixed_size(_with_evaluation(ordinary))
     except InvalidLemmaError as error:
         return replace(attempt, note=f"no certificate: {error}")

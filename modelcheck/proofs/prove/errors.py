@@ -66,21 +66,16 @@ class ObligationMismatch(Diagnostic):
 
 
 class ObligationFailed(Diagnostic):
-    """An obligation of a certificate does not have its expected status."""
+    """An obligation of a certificate has the wrong status, or assumes an unproved bound."""
 
     code = "MC362"
-    message_template = (
-        "`{path}` does not prove {claims}: obligation `{obligation}` is {found}, "
-        "expected {expected}"
-    )
+    message_template = "`{path}` does not prove {claims}: {why}"
     help_template = "run `mc check {spec}` to see whether the claim holds"
 
     path: str
     spec: str
     claims: str
-    obligation: str
-    found: str
-    expected: str
+    why: str
 
 
 class ContradictoryAssumptions(Diagnostic):

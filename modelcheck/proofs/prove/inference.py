@@ -53,16 +53,20 @@ from modelcheck.proofs.induction.k_induction import (
     prove_by_induction,
     result_without_init,
 )
+from modelcheck.proofs.parametric.symbolic_parameters import is_first_order
 from modelcheck.proofs.prove import reachable_set
 from modelcheck.proofs.prove.added_lemmas import InvalidLemmaError, add_lemmas
 from modelcheck.proofs.prove.assumption_analysis import AssumptionAnalysis
 from modelcheck.proofs.prove.attempt import TIME_SHARE_DIVISOR, Attempt, ProofTask
+from modelcheck.proofs.prove.counterexamples import assumptions_hold, find_counterexamples
 from modelcheck.proofs.prove.errors import InferenceUnsupported
+from modelcheck.proofs.prove.find.all_sizes_search import search_lemmas
 from modelcheck.proofs.prove.find.fixed_size_search import (
     collect_reachable_states,
     prepare_strengthening,
     with_claims,
 )
+from modelcheck.proofs.prove.find.lemma_trials import LemmaTrials, Trial
 from modelcheck.proofs.prove.find.lists.search import has_lists, list_lemmas_at_size
 from modelcheck.proofs.prove.find.search_errors import untrusted_search
 from modelcheck.proofs.prove.find.state_sampling import sample_instance, stopped_search_note
@@ -177,7 +181,9 @@ def _is_settled(task: ProofTask, attempt: Attempt) -> bool:
     return attempt.stopped in {Reason.INTERRUPTED, Reason.MEMORY} or (
         not attempt.is_abandoned
         and all(is_decided(proof) for _, proof in attempt.proofs)
-        and all(is_decided(proof) for _, proof in task.limits.withdraw(attempt.proofs))
+        and all(
+            is_decided(proof) for _, proof in task.limits.withdraw(attempt.proofs, attempt.formulas)
+        )
     )
 
 
@@ -285,6 +291,25 @@ def _prove_by_strengthening(task: ProofTask, names: Sequence[str], budget_s: flo
 
 
 # --- Lemma strategies
+
+
+def propose_lemmas(
+    spec: PreparedSpec, for_all: tuple[str, ...], names: list[str], deadline: Deadline
+) -> list[str]:
+    """Return methods that may help to prove the claims: the `LemmaSearch` of `field_bounds`."""
+    if assumptions_hold(spec):
+        violations = find_counterexamples(spec, names, deadline).violations
+        names = [name for name in names if name not in violations]
+    if not names:
+        return []
+    if not is_first_order(spec.loaded.module, for_all):
+        attempt = prove_with_inferred_lemmas(spec, names, Limits(), deadline)
+        return [lemma.method for lemma in attempt.lemmas]
+    empty = Trial((*names,), (), {})
+    trials = LemmaTrials(spec, for_all, empty.claims, deadline, deadline.begin_phase, best=empty)
+    with suppress(CancelledError):
+        search_lemmas(trials, {})
+    return [lemma.method for lemma in trials.best.inductive]
 
 
 def prove_with_inferred_lemmas(

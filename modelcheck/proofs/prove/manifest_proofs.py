@@ -27,6 +27,7 @@ from modelcheck.proofs.prove.induction import InductionProver
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.prove.relational_form import form_for_proof
 from modelcheck.proofs.prove.side_conditions.encoding_limits import EncodingLimits
+from modelcheck.proofs.prove.side_conditions.field_bounds import LemmaSearch
 from modelcheck.proofs.smt.cancellation import translate_z3_errors
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.report.notes import cross_check_note
@@ -42,6 +43,8 @@ class Reproof(NamedTuple):
     undecided: Mapping[str, Reason]
     """The claims whose proof a limit cut short, or on which the solver gave up."""
     unchecked_axioms: tuple[str, ...] = ()
+    void: tuple[tuple[str, str], ...] = ()
+    """The claims that are inductive only with an unproved bound, each with the explanation."""
 
 
 def reprove(
@@ -50,10 +53,12 @@ def reprove(
     timeout_s: float | None,
     for_all: tuple[str, ...] = (),
     cross_check: int | None = None,
+    search_lemmas: LemmaSearch | None = None,
 ) -> Reproof:
     """Decide which of the named claims are inductive with the spec's lemmas.
 
     The constants and sorts in `for_all` take every value that the assumptions allow.
+    `search_lemmas` is used only for bounds that the proofs assume.
 
     Raises: `ConfigError` and `SpecError` as encoding does; `ContradictedProofError`.
     """
@@ -66,7 +71,8 @@ def reprove(
         require_compiled(current.loaded, "`proved` in the manifest")
         if current.loaded.is_speculative and assumptions_hold(current):
             check_presumptions(current, timeout_s)
-        return _reprove(form_for_proof(current, for_all), names, timeout_s, for_all, cross_check)
+        current = form_for_proof(current, for_all)
+        return _reprove(current, names, timeout_s, for_all, cross_check, search_lemmas)
 
     return with_presumptions(spec.loaded.file, prove)
 
@@ -77,15 +83,17 @@ def _reprove(
     timeout_s: float | None,
     for_all: tuple[str, ...],
     cross_check: int | None,
+    search_lemmas: LemmaSearch | None,
 ) -> Reproof:
     deadline = Deadline.after(timeout_s, current_latch().was_interrupted)
-    limits = EncodingLimits(spec, for_all, deadline)
+    limits = EncodingLimits(spec, for_all, deadline, search_lemmas)
     try:
         with enforced(timeout_s), translate_z3_errors():
             # As `EncodingLimits.withdraw` does, but with names in place of proofs.
             lacks_evaluation = EVALUATION not in names and limits.needing_evaluation(names)
             goals = [*names, EVALUATION] if lacks_evaluation else names
-            (proved, undecided, axioms), formulas = _prove_claims(spec, goals, deadline, for_all)
+            (proved, undecided, axioms, _), formulas = _prove_claims(spec, goals, deadline, for_all)
+            lemmas, proved = proved - {*goals, EVALUATION}, proved & {*goals, EVALUATION}
             if EVALUATION in proved and (hidden := limits.order.hidden_error) is not None:
                 proved -= {EVALUATION}
                 if hidden.reason is not Reason.UNKNOWN:
@@ -94,6 +102,7 @@ def _reprove(
                 proved -= (void := limits.needing_evaluation(proved))
                 if EVALUATION in undecided:
                     undecided = {**undecided, **dict.fromkeys(void, undecided[EVALUATION])}
+            proved -= (void := limits.bounds.void_claims(proved, [formulas], lemmas))
         if deadline.is_interrupted() or Reason.INTERRUPTED in undecided.values():
             raise KeyboardInterrupt
         if not proved.issuperset(names):
@@ -106,7 +115,9 @@ def _reprove(
             proved = proved.difference(violations)  # a walk has left a bound that was dropped
     except CancelledError as error:
         return Reproof(frozenset(), dict.fromkeys(names, error.reason))
-    return Reproof(proved & {*names}, {x: undecided[x] for x in names if x in undecided}, axioms)
+    undecided = {name: undecided[name] for name in names if name in undecided}
+    reasons = tuple((name, limits.bounds.describe()) for name in names if name in void)
+    return Reproof(proved & {*names}, undecided, axioms, reasons)
 
 
 def _prove_claims(
@@ -116,7 +127,7 @@ def _prove_claims(
         prover = ParameterizedProver(
             spec, for_all, deadline, for_certificate=False, selected=tuple(names)
         )
-        proved = prover.proved_names() & {*names}
+        proved = prover.proved_names()
         # A claim may fail only for lack of a lemma on which the solver gave up.
         undecided = {
             name: result.reason
@@ -128,5 +139,6 @@ def _prove_claims(
     induction = InductionProver(spec, deadline, for_all)
     proofs = induction.prove_claims(names)
     proved = frozenset(goal.name for goal, proof in proofs if isinstance(proof, Proved))
+    proved = proved.union(*(proof.lemmas for _, proof in proofs if isinstance(proof, Proved)))
     undecided = {goal.name: x.reason for goal, x in proofs if isinstance(x, Unknown)}
     return Reproof(proved, undecided), induction.context.system

@@ -29,6 +29,7 @@ from pathlib import Path
 
 from modelcheck.compiler.pipeline import lower
 from modelcheck.ir.module import NormalModule
+from modelcheck.ir.named_bounds import without_symbolic_bounds
 from modelcheck.limits import CancelledError, Deadline
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs import budgets
@@ -168,13 +169,17 @@ class ParameterizedProver:
             )
 
     def _encode(self, form: ProofForm) -> FirstOrderSystem:
-        unbounded = self._unbounded_sorts
+        unbounded, unproved = self._unbounded_sorts, self.spec.loaded.file.unproved_bounds
+        counters = {
+            name: without_symbolic_bounds(bounds, name, unproved.__contains__)
+            for name, bounds in unbounded.counters.items()
+        }
         return FirstOrderSystem.encode(
             form.normal,
             unbounded.sorts,
             unbounded.integers,
             unbounded.definitions,
-            unbounded.counters,
+            counters,
             arbitrary=unbounded.arbitrary,
             sizes=unbounded.sizes,
             has_dropped_bounds=bool(unbounded.dropped_bounds),

@@ -4,17 +4,18 @@ A certificate is regenerated from the spec and compared.  Only its outline is ta
 claims are proved together, in which order, and with which `k`.  Its inferred lemmas are added to
 the spec first, and need obligations like any claim.  A reachable set is searched for again.
 
-`recheck_certificate`, which is `mc prove --recheck`, takes four steps:
+`recheck_certificate`, which is `mc prove --recheck`, takes five steps:
 
 1. Read the file and check its digest.  Load the spec, and check its hash.  That may differ if the
    spec uses bundled components, whose source a release may change; step 3 then decides.
 2. Add the certificate's lemmas, and build a certificate with the same outline.
 3. Compare the two.  The stored one may also equal what an earlier release would have written.
 4. Give z3 each regenerated obligation, as SMT-LIB text.
+5. Unless `evaluation` is among the claims, prove the bounds that they assume (`field_bounds`).
 
 The stored formulas are never solved.  So a file in which an obligation is replaced by
 `(assert false)`, with a new digest, fails in step 3 (MC361).  One that omits a necessary lemma
-consistently passes step 3, and fails in step 4 (MC362).  No search for lemmas takes part.
+consistently passes step 3, and fails in step 4 (MC362).  Only step 5 may search for lemmas.
 """
 
 from __future__ import annotations
@@ -58,6 +59,7 @@ from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.prove.reachable_set import ReachableSetProver, enumerate_states
 from modelcheck.proofs.prove.relational_form import form_for_proof
 from modelcheck.proofs.prove.side_conditions.encoding_limits import EncodingLimits
+from modelcheck.proofs.prove.side_conditions.field_bounds import FieldBounds, LemmaSearch
 from modelcheck.proofs.prove.smt_encoding import encode_spec, not_encodable
 from modelcheck.proofs.smt.cancellation import CancellationCheck, never_cancel, translate_z3_errors
 from modelcheck.proofs.smt.smtlib import check_quantified_script, check_script
@@ -169,7 +171,9 @@ def _assemble(
 
 
 @translate_z3_errors()
-def recheck_certificate(path: Path, spec: str | None, timeout_s: float | None) -> RecheckResult:
+def recheck_certificate(
+    path: Path, spec: str | None, timeout_s: float | None, search_lemmas: LemmaSearch | None = None
+) -> RecheckResult:
     """Check the certificate at `path` against `spec`, or else the spec that it names.
 
     Raises: `ConfigError` if it is unreadable or modified (MC357, MC358), belongs to another or a
@@ -224,6 +228,10 @@ def recheck_certificate(path: Path, spec: str | None, timeout_s: float | None) -
         if difference is None:
             regenerated = as_stored(regenerated)
             result = _check_obligations(path, regenerated, deadline, is_quantified=is_quantified)
+            names = ModelSizes(extended).close(certificate.unknowns)
+            max_k = max((induction.k for induction in regenerated.inductions), default=1)
+            bounds = FieldBounds(extended, names, deadline, search_lemmas, max_k)
+            result = _check_bounds(path, result, bounds, prover)
             return replace(result, unchecked_axioms=axioms, abstractions=abstractions)
     # The certificates differ.  Blame the spec if it has changed, and otherwise the certificate.
     if file.hash != certificate.spec_hash:
@@ -393,6 +401,27 @@ def _check_obligations(
     return RecheckResult(certificate, tuple(proved), number, None)
 
 
+def _check_bounds(
+    path: Path, result: RecheckResult, bounds: FieldBounds, prover: ParameterizedProver | None
+) -> RecheckResult:
+    """Keep the rechecked claims only if they rest on no unproved bound.  Raises: MC362."""
+    if EVALUATION in result.claims or not result.claims:
+        return result
+    try:
+        if prover is None:
+            encoding = encode_spec(bounds.spec, bounds.for_all, bounds.deadline).system
+        else:
+            encoding = prover.conditions
+        void = bounds.void_claims(result.claims, [encoding])
+    except CancelledError as error:
+        undecided = UnknownObligation(result.claims, "", error.reason, bounds.describe())
+        return replace(result, claims=(), undecided=result.undecided or undecided)
+    if void and result.undecided is None:
+        spec, claims = result.certificate.spec, quote_names(sorted(void))
+        raise ConfigError(errors.ObligationFailed(str(path), spec, claims, bounds.describe()))
+    return replace(result, claims=tuple(name for name in result.claims if name not in void))
+
+
 def _obligation_failed(
     path: Path, certificate: Certificate, induction: InductionProof, obligation: proof.Obligation
 ) -> errors.ObligationFailed:
@@ -401,6 +430,5 @@ def _obligation_failed(
         status.name.lower() for status in proof.ExpectedStatus if status is not obligation.answer
     )
     claims = quote_names(induction.claims) or "any claim"
-    return errors.ObligationFailed(
-        str(path), certificate.spec, claims, obligation.name, actual, expected
-    )
+    why = f"obligation `{obligation.name}` is {actual}, expected {expected}"
+    return errors.ObligationFailed(str(path), certificate.spec, claims, why)

@@ -89,7 +89,7 @@ def build_result(task: ProofTask, attempt: Attempt) -> Result:
     # This copy records if the work below is cancelled itself.
     deadline = replace(task.deadline, stopped=attempt.stopped)
     if attempt.reachable_set is None:
-        proofs = _check_side_conditions(attempt.limits or task.limits, proofs, deadline)
+        proofs = _check_side_conditions(attempt.limits or task.limits, proofs, attempt, deadline)
     # Without a selection, report every claim and lemma about which the attempt says something.
     wanted = {*request.properties} or {*violations, *(goal.name for goal, _ in proofs)}
     if any(proof == VACUOUS for goal, proof in proofs if goal.name in wanted):
@@ -136,10 +136,12 @@ def build_result(task: ProofTask, attempt: Attempt) -> Result:
     )
 
 
-def _check_side_conditions(limits: EncodingLimits, proofs: Proofs, deadline: Deadline) -> Proofs:
+def _check_side_conditions(
+    limits: EncodingLimits, proofs: Proofs, attempt: Attempt, deadline: Deadline
+) -> Proofs:
     """Withdraw the proofs that may overlook a step; all of them, if this check is cancelled."""
     with catch_cancellation(deadline):
-        return limits.withdraw(proofs)
+        return limits.withdraw(proofs, attempt.formulas)
     unknown = Unknown(deadline.stopped or Reason.UNKNOWN, "")
     return [(goal, unknown if isinstance(proof, Proved) else proof) for goal, proof in proofs]
 

@@ -300,11 +300,6 @@ def flatten(
     return _Flattener(algebra, origins).flatten(type_, value)
 
 
-def fits_undeclared_counts(type_: Type, value: Symbolic, algebra: Algebra) -> Formula:
-    """Encode that `value` fits `type_`, apart from the maximum counts that the user declared."""
-    return _Flattener(algebra, NO_ORIGINS, checks_declared_counts=False).flatten(type_, value).fits
-
-
 @cache
 def padding(type_: Type) -> tuple[LeafTerm, ...]:
     """Return the canonical leaves of an absent value."""
@@ -322,7 +317,6 @@ def _padding_integer(leaf: IntLeaf) -> int:
 class _Flattener:
     algebra: Algebra
     origins: Origins
-    checks_declared_counts: bool = True
 
     def flatten(self, type_: Type, value: Symbolic) -> FlattenedValue:
         origin = self.origins.find(type_, value)
@@ -398,9 +392,8 @@ class _Flattener:
                 return self._flatten_map(map_type, contents)
             case ty.ListType(element, int(capacity)), types.SymbolicList(contents):
                 return self._flatten_list(element, capacity, contents)
-            case ty.BagType(element, int(capacity)) as bag, types.SymbolicBag(contents):
-                is_checked = self.checks_declared_counts or not bag.is_count_declared
-                return self._flatten_bag(element, capacity if is_checked else None, contents)
+            case ty.BagType(element, int(capacity)), types.SymbolicBag(contents):
+                return self._flatten_bag(element, capacity, contents)
             case _:
                 return FlattenedValue(padding(type_), fits=False)
 
@@ -448,17 +441,14 @@ class _Flattener:
         flat = [leaf_value for item in items for leaf_value in item]
         return FlattenedValue((length, *flat), conj_all(fits))
 
-    def _flatten_bag(
-        self, element: Type, capacity: int | None, counts: types.Counts
-    ) -> FlattenedValue:
+    def _flatten_bag(self, element: Type, capacity: int, counts: types.Counts) -> FlattenedValue:
         numbers = self.algebra.numbers
         domain = dict.fromkeys(key_domain(element))
         fits: list[Formula] = []
         for key, number in counts.items():
             if key in domain or isinstance(key, Symbolic):
                 fits.append(less_or_equal(numbers, concrete(0), number))
-                if capacity is not None:
-                    fits.append(less_or_equal(numbers, number, concrete(capacity)))
+                fits.append(less_or_equal(numbers, number, concrete(capacity)))
             if key not in domain:
                 is_absent = numbers.equal(number, concrete(0))
                 fits.append(disj(is_absent, self.algebra.is_among(key, domain)))

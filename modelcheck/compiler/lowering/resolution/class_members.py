@@ -34,6 +34,7 @@ from modelcheck.compiler.lowering.resolution.source_lookup import find_source_un
 from modelcheck.compiler.lowering.resolution.type_analysis import analyse_annotation
 from modelcheck.ir.claims import ROLES
 from modelcheck.ir.module import Field
+from modelcheck.ir.named_bounds import without_bounds
 from modelcheck.ir.type_relations import is_partial_type
 from modelcheck.ir.types import NEVER, show_type
 from modelcheck.lang import Component, Spec
@@ -405,6 +406,8 @@ class _MemberCollector:
                 self.context.report(missing_annotation_error(type_, name, span))
         self.instance.poisoned.discard(name)
         unit = find_source_unit(cls.__module__, self.context, cls.__name__, span)
+        if unproved := self.context.loaded.unproved_bounds:
+            type_ = without_bounds(type_, path, unproved.__contains__)
         type_ = with_container_options(type_, name, cls, unit, self.context)
         type_ = self.context.field_types.get(path, type_)
         type_ = self.context.inference.field_type(path, type_)

@@ -49,6 +49,7 @@ from modelcheck.compiler.lowering.resolution.annotation_suggestions import (
 )
 from modelcheck.compiler.lowering.resolution.source_lookup import find_source_unit
 from modelcheck.ir import types as ty
+from modelcheck.ir.named_bounds import without_bounds
 from modelcheck.ir.type_relations import (
     assignable_join,
     erase_bounds,
@@ -408,6 +409,8 @@ class _TypeAnalyser:
             methods = sorted(record_classes.SPECIAL_METHODS)
             defined = (name for name in methods if _is_user_defined(getattr(cls, name, None)))
             result = replace(result, special_methods=tuple(defined))
+        if unproved := self.context.loaded.unproved_bounds:
+            result = cast("_Named", without_bounds(result, cls.__name__, unproved.__contains__))
         self._check_no_special_methods(cls, result)
         is_reserved = cls.__name__ == ty.STR.name or ty.is_dict_record(result) != issubclass(
             cls, dict

@@ -7,8 +7,7 @@ tables, it suffices to prove that no lookup misses, whatever else may raise.
 Bounds that are taken from the reachable states are such limits too, and so is the canonical order
 in which a dict or set is searched (see `iteration_order`).
 
-An induction assumes that the counts of a `Counter` are in their range, of which the user has
-written at most the upper end.  So it stands only if that range is proved too, or is not needed.
+The types of the fields are limits as well, but a claim may do without them: see `field_bounds`.
 
 For example, let a loop be unrolled n times, and let a step in which it runs longer violate a claim.
 In the encoding that step is an error and has no successor, so the claim is inductive.  But
@@ -27,44 +26,38 @@ from itertools import takewhile
 from typing import Final
 
 from modelcheck.compiler.checks.call_graph import CallGraph
-from modelcheck.compiler.pipeline import lower
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Lookup
-from modelcheck.ir.type_relations import erase_bounds, nested_types
-from modelcheck.ir.types import BOOL, BagType, Type
+from modelcheck.ir.types import BOOL
 from modelcheck.limits import CancelledError, Deadline
 from modelcheck.loader.errors.expressions import WhileLoop
-from modelcheck.proofs.first_order.induction import InductionProver, NotInductive, ProvedForAllSizes
-from modelcheck.proofs.first_order.transition_system import bounds_invariant
+from modelcheck.proofs.first_order.induction import InductionProver, NotInductive
 from modelcheck.proofs.first_order.verification_conditions import Query
 from modelcheck.proofs.induction import k_induction
 from modelcheck.proofs.induction.k_induction import EVALUATION, Goal, Proved
 from modelcheck.proofs.parametric.symbolic_parameters import is_first_order
 from modelcheck.proofs.prove import counterexamples
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
+from modelcheck.proofs.prove.side_conditions.field_bounds import Encoding, FieldBounds, LemmaSearch
 from modelcheck.proofs.prove.side_conditions.iteration_order import (
     IterationOrder,
     describe_searches,
     search_loops,
 )
 from modelcheck.proofs.prove.side_conditions.side_proofs import (
-    explores_without_error,
     prove_side_goal,
 )
 from modelcheck.proofs.prove.smt_encoding import encode_spec
 from modelcheck.proofs.prove.state_enumeration import reachable_states
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.smt.terms import conj, disj_all, neg
-from modelcheck.proofs.values.flattening import fits_undeclared_counts
 from modelcheck.runner.iteration_limits import limited_loops, table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.interpreter.transition_system import reachable_steps
 from modelcheck.semantics.results.proof import InductionProof
 from modelcheck.semantics.results.verdict import Reason, Violated
-from modelcheck.semantics.state_measures import DEFAULT_MAX_COUNT
-from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.frozen import frozen
-from modelcheck.source.quoting import quote_names
 
 _MAX_INTERPRETED_STATES: Final = 10_000
 
@@ -76,6 +69,13 @@ class EncodingLimits:
     spec: PreparedSpec
     for_all: tuple[str, ...]
     deadline: Deadline
+    search_lemmas: LemmaSearch | None = None
+    max_k: int = 1
+
+    @cached_property
+    def bounds(self) -> FieldBounds:
+        """The side condition on the bounds of fields, which is decided after the proofs."""
+        return FieldBounds(self.spec, self.for_all, self.deadline, self.search_lemmas, self.max_k)
 
     @cached_property
     def order(self) -> IterationOrder:
@@ -109,9 +109,7 @@ class EncodingLimits:
         """Return those of the claims whose proofs are void unless `evaluation` is proved."""
         if self.may_be_reached:
             return {*names}
-        dependent = {name for name in names if name not in self._proved_for_any_counts}
-        void = dependent if dependent and not self._keeps_counts else set[str]()
-        return void | {name for name in names if self.order.claim_may_hide_error(name)}
+        return {name for name in names if self.order.claim_may_hide_error(name)}
 
     def admissible(self, outline: Iterable[InductionProof]) -> list[InductionProof]:
         """Return the inductions of a certificate, up to the first that may overlook a step."""
@@ -124,8 +122,13 @@ class EncodingLimits:
     def _hides_no_error(self, induction: InductionProof) -> bool:
         return EVALUATION not in induction.claims or self.order.hidden_error is None
 
-    def withdraw(self, proofs: k_induction.Proofs) -> k_induction.Proofs:
+    def withdraw(
+        self, proofs: k_induction.Proofs, encodings: Sequence[Encoding]
+    ) -> k_induction.Proofs:
         """Replace the proofs that may overlook a step, with a counterexample if one is found."""
+        return self.bounds.withdraw(self._withdraw_beyond_limits(proofs), encodings)
+
+    def _withdraw_beyond_limits(self, proofs: k_induction.Proofs) -> k_induction.Proofs:
         proofs = [
             (goal, self.order.hidden_error or proof)
             if goal.name == EVALUATION and isinstance(proof, Proved)
@@ -151,67 +154,7 @@ class EncodingLimits:
             why = f"line {min(spans).line} may raise an exception whose handler is not compiled"
         if self._is_narrowed:
             why = "a step may leave the bounds taken from the reachable states: try `--find`"
-        if not self.may_be_reached and not self._keeps_counts:
-            why = f"a count of {quote_names(self._counters)} may leave the range that the proof "
-            why += f"assumes (0 to {DEFAULT_MAX_COUNT}, unless declared): bound it in a lemma"
         return why
-
-    @cached_property
-    def _counters(self) -> list[str]:
-        return [each.name for each in self.spec.loaded.module.fields if _bags(each.type)]
-
-    @cached_property
-    def _keeps_counts(self) -> bool:
-        """Whether it is proved that no step takes a count below 0 or above the default bound."""
-        if not self._counters:
-            return True
-        with suppress(ConfigError, CancelledError):  # the main proof reports these
-            if is_first_order(self.spec.loaded.module, self.for_all):
-                return EVALUATION in self._proved_with_counts(self.spec)
-            context = encode_spec(self.spec, self.for_all, self.deadline)
-            overflows = (
-                conj(step.completes, neg(fits_undeclared_counts(*counter, context.system.algebra)))
-                for step in context.system.transitions
-                for counter in step.counters
-            )
-            proof = prove_side_goal(context, Goal(EVALUATION, neg(disj_all(overflows))))
-            return isinstance(proof, Proved) or (
-                not self.for_all and explores_without_error(self.spec, self.for_all, self.deadline)
-            )
-        return False
-
-    @cached_property
-    def _proved_for_any_counts(self) -> set[str]:
-        """The claims that are proved for sorts of every size without the default bound."""
-        loaded = self.spec.loaded
-        erased = {x.name: erase_bounds(x.type) for x in loaded.module.fields if _is_default(x.type)}
-        if erased and is_first_order(loaded.module, self.for_all):
-            with suppress(SpecError, ConfigError, CancelledError):
-                loaded = lower(loaded.file, loaded.module.name, field_types=erased)
-                if not (limited_loops(loaded.module) or table_lookups(loaded.module)):
-                    return self._proved_with_counts(replace(self.spec, loaded=loaded))
-        return set()
-
-    def _proved_with_counts(self, spec: PreparedSpec) -> set[str]:
-        """Prove the claims, with the undeclared bounds of counts as `evaluation`; or nothing."""
-        prover = ParameterizedProver(spec, self.for_all, self.deadline, is_trial=True)
-        conditions, system = prover.conditions, prover.conditions.spec
-        types = {
-            counter.name: counter.type if _is_default(counter.type) else erase_bounds(counter.type)
-            for counter in system.normal.module.fields
-            if counter.name in self._counters
-        }
-        overflows = tuple(
-            Query(f"{step.action} {name}", step.action is not None, (step.enabled,), neg(fits))
-            for step in (system.init_transition, *system.transitions)
-            for name, type_ in types.items()
-            for fits in [bounds_invariant(type_, step.after.fields[name], system.signature)]
-        )
-        queries = {**conditions.queries, EVALUATION: overflows}
-        conditions = replace(conditions, queries=queries, unencoded=None)
-        results = InductionProver(conditions, self.deadline).prove_all()
-        proved = {name for name, x in results.items() if isinstance(x, ProvedForAllSizes)}
-        return proved if EVALUATION in proved else set()
 
     def _counterexamples(self, names: Sequence[str]) -> Iterator[tuple[str, k_induction.Refuted]]:
         """Search where a table may miss; the declared values are searched for every open claim."""
@@ -277,15 +220,6 @@ class EncodingLimits:
         if isinstance(result, NotInductive):
             return result.sizes
         return {} if isinstance(result, Unknown) else None
-
-
-def _bags(type_: Type) -> list[BagType]:
-    return [part for part in nested_types(type_) if isinstance(part, BagType)]
-
-
-def _is_default(type_: Type) -> bool:
-    """Return whether `type_` has a `Counter` with the bound that it gets if none is declared."""
-    return any(x.max_count == DEFAULT_MAX_COUNT and not x.is_count_declared for x in _bags(type_))
 
 
 def describe_table_miss(spec: PreparedSpec) -> str:

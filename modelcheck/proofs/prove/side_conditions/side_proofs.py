@@ -24,12 +24,28 @@ def prove_side_goal(context: k_induction.ProofContext, goal: Goal) -> k_inductio
     proof = prove_by_induction(context, goal, 1)
     if isinstance(proof, Proved | k_induction.Refuted):
         return proof
+    return prove_by_induction(_with_inductive_claims(context), goal, _MAX_K)
+
+
+def prove_side_goals(context: k_induction.ProofContext, goals: list[Goal], max_k: int) -> set[str]:
+    """Return the names of the goals that are proved, each of which may help the others."""
+    context, max_k = _with_inductive_claims(context), max(max_k, _MAX_K)
+    while proved := [
+        goal
+        for goal in goals
+        if goal.name not in context.known_names
+        and isinstance(prove_by_induction(context, goal, max_k), Proved)
+    ]:
+        context = replace(context, invariants=(*context.invariants, *proved))
+    return context.known_names
+
+
+def _with_inductive_claims(context: k_induction.ProofContext) -> k_induction.ProofContext:
     claims = (claim for claim in k_induction.claim_goals(context.system) if not claim.over_steps)
     invariants, _ = k_induction.houdini(
         context, (*k_induction.candidate_lemmas(context.system), *claims)
     )
-    context = replace(context, invariants=(*context.invariants, *invariants))
-    return prove_by_induction(context, goal, _MAX_K)
+    return replace(context, invariants=(*context.invariants, *invariants))
 
 
 def explores_without_error(

@@ -1,0 +1,264 @@
+"""Prove the bounds that an induction has assumed, or else prove its claims without them.
+
+Every encoding takes the pre-state to be within the types of the fields, but CPython reads no bound.
+So an induction covers a run only up to its first *overflow*, a step that leaves those types.  A
+proof of `evaluation` shows that there is none.  Without one, `FieldBounds` tries in turn:
+
+1. that the proved claims exclude an overflow, which usually takes one query;
+2. at one size, an exhaustive search;
+3. Houdini on the bounds: compile the spec again without those that are not proved, until all that
+   remain are.  A claim stands if it is proved in that last spec;
+4. the same with inferred lemmas.
+
+For example, let `taken` range from 0 to 3 and count any number of clients.  The upper bound is
+dropped, and the lower one is proved.  Then `taken != -1` is proved again, and `taken <= 5` is not.
+
+Soundness rests only on the last round, which asks about the whole type of each field.  The
+questions about single bounds merely choose what to drop.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from typing import Final, NamedTuple, TypeAlias
+
+from modelcheck.ir.named_bounds import single_bounds
+from modelcheck.ir.types import Type
+from modelcheck.limits import CancelledError, Deadline
+from modelcheck.passes.normal_form import normalise
+from modelcheck.proofs import budgets
+from modelcheck.proofs.encoding.transition_system import SymbolicSystem, Transition
+from modelcheck.proofs.encoding.type_invariants import within_bounds
+from modelcheck.proofs.encoding.unrolling import Unrolling
+from modelcheck.proofs.first_order.induction import InductionProver, ProvedForAllSizes
+from modelcheck.proofs.first_order.verification_conditions import Query, VerificationConditions
+from modelcheck.proofs.induction import k_induction
+from modelcheck.proofs.induction.k_induction import EVALUATION, Goal, ProofContext, Proofs, Proved
+from modelcheck.proofs.parametric.symbolic_parameters import is_first_order
+from modelcheck.proofs.prove.added_lemmas import InvalidLemmaError, add_lemmas
+from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
+from modelcheck.proofs.prove.side_conditions import side_proofs
+from modelcheck.proofs.prove.side_conditions.iteration_order import IterationOrder
+from modelcheck.proofs.prove.smt_encoding import can_enumerate, encode_spec
+from modelcheck.proofs.smt.cancellation import time_share
+from modelcheck.proofs.smt.solver import Unknown, Unsat
+from modelcheck.proofs.smt.terms import Formula, conj, disj_all, neg
+from modelcheck.runner.iteration_limits import limited_loops
+from modelcheck.runner.spec_loading import Enumerations, PreparedSpec, reload_spec
+from modelcheck.semantics.results.verdict import Reason
+from modelcheck.source.diagnostic import ConfigError, SpecError
+
+Encoding: TypeAlias = SymbolicSystem | VerificationConditions
+LemmaSearch: TypeAlias = Callable[[PreparedSpec, tuple[str, ...], list[str], Deadline], list[str]]
+"""Proposes methods for a spec, its symbolic parameters and some claims.  It is not trusted."""
+
+_TABLES: Final = "the range of a lookup table"
+
+
+class _Round(NamedTuple):
+    """What is proved of one spec.  The `claims` count only if there are no `open_bounds`."""
+
+    claims: set[str]
+    open_bounds: set[str]
+
+
+@dataclass(eq=False)
+class FieldBounds:
+    """The side condition on the bounds of a spec, with the parameters `for_all` symbolic."""
+
+    spec: PreparedSpec
+    for_all: tuple[str, ...]
+    deadline: Deadline
+    search_lemmas: LemmaSearch | None = None
+    max_k: int = 1
+    """The depth of the inductions, if it is more than side proofs use anyway."""
+    _are_proved: bool = False
+    _stands: dict[str, bool] = field(default_factory=dict[str, bool])
+    """The answers so far, by claim."""
+    _unproved: Collection[str] = ()
+    """The names of the bounds to blame."""
+
+    def void_claims(
+        self, proved: Collection[str], encodings: Sequence[Encoding], lemmas: Collection[str] = ()
+    ) -> set[str]:
+        """Return those of the claims `proved` that may be false after an overflow.
+
+        Requires: they and `lemmas` are proved up to the first overflow, in `encodings`.
+        Raises: `CancelledError` and `KeyboardInterrupt` from the deadline.
+        """
+        names = {claim.name for claim in self.spec.loaded.module.claims if claim.name in proved}
+        if EVALUATION in proved or self._are_proved:
+            return set()
+        if pending := names - self._stands.keys():
+            follow = any(self._follow_from({*proved, *lemmas}, encoding) for encoding in encodings)
+            self._are_proved = follow or self._hold_in_search()
+            if self._are_proved:
+                return set()
+            standing = self._prove_again(pending)
+            self._stands |= {name: name in standing for name in pending}
+        return {name for name in names if not self._stands[name]}
+
+    def withdraw(self, proofs: Proofs, encodings: Sequence[Encoding]) -> Proofs:
+        """Replace the proofs of `void_claims`."""
+        proved = {goal.name: proof for goal, proof in proofs if isinstance(proof, Proved)}
+        lemmas = {name for proof in proved.values() for name in proof.lemmas}
+        void = self.void_claims(proved, encodings, lemmas)
+        advice = f"`--property {EVALUATION}` shows why; correct the bound, or add a lemma"
+        unknown = Unknown(Reason.INDUCTION, f"{self.describe()}: {advice}")
+        return [(goal, unknown if goal.name in void else proof) for goal, proof in proofs]
+
+    def describe(self) -> str:
+        """Return why claims are void."""
+        bounds = " and ".join(sorted(self._unproved)) or "the bounds of the fields"
+        return f"the induction assumes {bounds}, which could not be proved"
+
+    def _follow_from(self, proved: Collection[str], encoding: Encoding) -> bool:
+        """Return whether no step overflows from a state that satisfies the claims `proved`."""
+        deadline = self.deadline
+        if deadline.has_expired or deadline.is_interrupted():  # else every proof so far is lost
+            deadline = deadline.after_limit(budgets.BOUNDS_GRACE_S, budgets.BOUNDS_GRACE_S)
+        if isinstance(encoding, VerificationConditions):
+            known = {name: each for name, each in encoding.invariants.items() if name in proved}
+            queries = _overflow_queries(encoding)
+            conditions = replace(encoding, invariants=known, queries=queries)
+            return _proved_names(InductionProver(conditions, deadline), ()) >= queries.keys()
+        assumptions = encoding.assumption if self.for_all else True
+        invariants = tuple(k_induction.named_goals(encoding, proved))
+        context = ProofContext(Unrolling(encoding), assumptions, deadline, invariants)
+        # The formulas of `@init` read no state, and some state satisfies the claims.
+        steps = (encoding.init_transition, *encoding.transitions)
+        overflows = disj_all(conj(step.completes, neg(conj(*step.fits.values()))) for step in steps)
+        answer = context.make_solver().check(encoding.domain, *context.state_invariants, overflows)
+        return isinstance(answer, Unsat)
+
+    def _hold_in_search(self) -> bool:
+        if not self.for_all and can_enumerate(self.spec):
+            with suppress(ConfigError, SpecError):
+                deadline = time_share(self.deadline, 0.5).with_processor_budget(budgets.BOUNDS_S)
+                return side_proofs.explores_without_error(self.spec, (), deadline)
+        return False
+
+    def _prove_again(self, names: set[str]) -> set[str]:
+        """Take steps 3 and 4, and return the claims that stand."""
+        standing, relaxed = self._houdini(self.spec, names)
+        # Lemmas may prove the bounds, or else take their place.
+        searches = [(self.spec, [EVALUATION])]
+        if relaxed is not self.spec:
+            searches.append((relaxed, [*sorted(names - standing), EVALUATION]))
+        for spec, goals in searches:
+            if self.search_lemmas is not None and standing != names:
+                deadline = time_share(self.deadline, 0.5).with_processor_budget(budgets.BOUNDS_S)
+                with suppress(ConfigError, SpecError, InvalidLemmaError, CancelledError):
+                    if methods := self.search_lemmas(spec, self.for_all, goals, deadline):
+                        standing |= self._houdini(add_lemmas(spec, methods), names)[0]
+        if standing != names:
+            self.deadline.check_cancelled()
+        return standing
+
+    def _houdini(self, spec: PreparedSpec, names: set[str]) -> tuple[set[str], PreparedSpec]:
+        """Drop bounds until the rest are proved; return the claims that stand, and the spec."""
+        fields = self.spec.loaded.module.fields
+        droppable = {name for each in fields for name in single_bounds(each.type, each.name)}
+        with suppress(ConfigError, SpecError):  # a spec may have no encoding without its bounds
+            while True:
+                dropped = spec.loaded.file.unproved_bounds
+                claims, open_bounds = self._prove_round(spec, names if dropped else set())
+                if not open_bounds:
+                    return claims & names if dropped else {*names}, spec
+                culprits = (open_bounds & droppable) - dropped
+                self._unproved = dropped | culprits if culprits else open_bounds
+                if not culprits or (relaxed := _relax(spec, dropped | culprits)) is None:
+                    break
+                spec = relaxed
+        return set(), spec
+
+    def _prove_round(self, spec: PreparedSpec, names: set[str]) -> _Round:
+        if not is_first_order(spec.loaded.module, self.for_all):
+            with suppress(ConfigError):  # only the other encoding has unbounded collections
+                return self._prove_with_fixed_sorts(spec, names)
+        prover = ParameterizedProver(spec, self.for_all, self.deadline, for_certificate=False)
+        conditions = prover.conditions
+        if limited_loops(prover.form.normal.module):
+            names = set()
+        queries = _overflow_queries(conditions, is_detailed=True)
+        conditions = replace(conditions, queries={**conditions.queries, **queries})
+        induction = InductionProver(conditions, self.deadline, expects_proofs=True)
+        induction.check_consistency()
+        proved = _proved_names(induction, {*names, *queries})
+        return _Round(proved & names, queries.keys() - proved)
+
+    def _prove_with_fixed_sorts(self, spec: PreparedSpec, names: set[str]) -> _Round:
+        context = encode_spec(spec, self.for_all, self.deadline, may_narrow=False)
+        order = IterationOrder(spec, self.for_all, self.deadline)
+        if names and (limited_loops(spec.loaded.module) or order.may_lose_step):
+            names = set()
+        system, solver = context.system, context.make_solver()
+        starts = _overflows(system, [system.init_transition])
+        broken = {name for name in starts if not isinstance(solver.check(starts[name]), Unsat)}
+        overflows = _overflows(system, system.transitions)
+        goals = [Goal(name, neg(formula)) for name, formula in overflows.items()]
+        goals += k_induction.named_goals(system, names)
+        proved = side_proofs.prove_side_goals(context, goals, self.max_k)
+        claims = {name for name in proved & names if not order.claim_may_hide_error(name)}
+        return _Round(claims, broken | (overflows.keys() - proved))
+
+
+def _relax(spec: PreparedSpec, bounds: frozenset[str]) -> PreparedSpec | None:
+    """Compile `spec` without `bounds`; return `None` if that may change its steps or claims."""
+    loaded = replace(spec.loaded, file=replace(spec.loaded.file, unproved_bounds=bounds))
+    relaxed = reload_spec(
+        replace(spec, loaded=loaded, enumerations=Enumerations()), spec.parameters
+    )
+    if relaxed.loaded.reasons or relaxed.loaded.omitted_handlers:
+        return None
+    return relaxed if {*_enumerated_types(relaxed)} <= {*_enumerated_types(spec)} else None
+
+
+def _enumerated_types(spec: PreparedSpec) -> Iterator[tuple[str, str, Type]]:
+    """Yield the parameters that range over their types, which may be classes with bounds."""
+    normal = normalise(spec.loaded.module)
+    for owner in (normal.init, *normal.actions, *normal.claims):
+        for parameter in owner.parameters:
+            if parameter.domain is None:
+                yield owner.name, parameter.name, parameter.type
+
+
+def _overflows(system: SymbolicSystem, steps: Sequence[Transition]) -> dict[str, Formula]:
+    """Encode for each field, each single bound and the tables that one of `steps` exceeds it."""
+    cases: dict[str, list[Formula]] = defaultdict(list)
+    for step in steps:
+        cases[_TABLES].append(conj(step.raises, disj_all(step.table_misses)))
+        for name, type_, value in step.written:
+            cases[f"the bounds of `{name}`"].append(conj(step.completes, neg(step.fits[name])))
+            for bound, only in single_bounds(type_, name).items():
+                fits = within_bounds(only, value, system.algebra)
+                cases[bound].append(conj(step.completes, neg(fits)))
+    return {name: disj_all(formulas) for name, formulas in cases.items()}
+
+
+def _overflow_queries(
+    conditions: VerificationConditions, *, is_detailed: bool = False
+) -> dict[str, tuple[Query, ...]]:
+    """Return the same as first-order queries; unless `is_detailed`, only for the fields."""
+    system, queries = conditions.spec, defaultdict[str, tuple[Query, ...]](tuple)
+    for step in (system.init_transition, *system.transitions):
+        failures = [(_TABLES, step.axioms, miss) for miss in step.table_misses if is_detailed]
+        for each in system.normal.module.fields:
+            if (value := step.after.fields[each.name]) is system.fields[each.name]:
+                continue
+            fits = {f"the bounds of `{each.name}`": system.fits(each, value)}
+            if is_detailed:
+                fits |= system.fits_single_bounds(each, value)
+            failures += [(name, step.enabled, neg(formula)) for name, formula in fits.items()]
+        for name, premise, failure in failures:
+            if failure is not False:
+                queries[name] += (Query(name, step.action is not None, (premise,), failure),)
+    return {**queries}
+
+
+def _proved_names(prover: InductionProver, wanted: Collection[str]) -> set[str]:
+    results = prover.prove_all(wanted)
+    return {name for name, result in results.items() if isinstance(result, ProvedForAllSizes)}

@@ -1,0 +1,193 @@
+"""A proof uses a declared bound only if that bound is proved.
+
+Each false claim fails in CPython after at most 1,000 calls of `enter`.
+"""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from modelcheck.cli.main import run
+from modelcheck.proofs.prove.manifest_proofs import reprove
+from modelcheck.proofs.prove.side_conditions.field_bounds import FieldBounds
+from modelcheck.runner.spec_loading import prepare_single_spec
+
+SPEC = """\
+from collections import Counter
+from typing import Annotated, Literal, NamedTuple
+from annotated_types import Interval, MaxLen
+from modelcheck import *
+N = 2
+class P(Symmetric, size=2): ...
+Far = Annotated[int, Interval(ge=0, le=900)]
+Few = Annotated[int, Interval(ge=0, le=2)]
+class Ticket(NamedTuple):
+    number: Far
+    other: Few
+class Meter(Component):
+    n: Far = 0
+    def tick(self) -> None:
+        self.n += 1
+class Room(Spec):
+    {fields}
+    @action
+    def enter(self, p: P):
+        {body}
+    @invariant
+    def claim(self):
+        return {claim}
+{rest}
+"""
+SORT = ("--for-all", "P")
+COUNT = ("x: Far = 0", "self.x += 1")
+LOG = ("x: Annotated[list[bool], MaxLen(2)] = []", "self.x.append(True)")
+# The fields, the step, a false claim, a true one that needs the other bounds, and the false bound.
+KINDS = {
+    "range": (*COUNT, "self.x < 950", "self.x != -9", "upper bound of `x`"),
+    "lower end": ("x: Far = 900", "self.x -= 1", "self.x > -9", "self.x != 950", "lower bound"),
+    "length": (*LOG, "len(self.x) < 9", "all(self.x)", "`len(x)`"),
+    "numbers": ("x: Literal[1, 3] = 1", "self.x += 2", "self.x < 9", "self.x > 0", "`Literal`"),
+    "strings": (
+        "x: Literal['a', 'b'] = 'a'; y: str = 'c'; z: bool = False",
+        "self.z = self.x not in ('a', 'b'); self.x = self.y; self.y = 'c'",
+        "not self.z",
+        "self.y == 'c'",
+        "`Literal` of `x`",
+    ),
+    "keys": (
+        "x: dict[Few, bool] = {}; n: Few = 0",
+        "self.x[self.n] = True; self.n += 1",
+        "all(key < 9 for key in self.x)",
+        "all(key != -9 for key in self.x)",
+        "upper bound of `n`",
+    ),
+    "record": (
+        "x: Ticket = Ticket(0, 0)",
+        "self.x = Ticket(self.x.number + 1, self.x.other)",
+        "self.x.number < 950",
+        "self.x.number + self.x.other != -9",
+        "upper bound of `Ticket.number`",
+    ),
+    "component": (
+        "x: Meter = Meter()",
+        "self.x.tick()",
+        "self.x.n < 950",
+        "self.x.n != -9",
+        "`x.n`",
+    ),
+    "size": (
+        "x: Annotated[int, Interval(ge=0, le=len(P))] = 0",
+        "self.x += 1",
+        "self.x < len(P) + 9",
+        "self.x != -9",
+        "upper bound of `x`",
+    ),
+}
+# `x` stays within its bound only because `is_broken` stays false.
+NOT_INDUCTIVE = (
+    "x: Few = 0; is_broken: bool = False; seen: set[P] = set()",
+    "self.seen.add(p)\n        if self.is_broken and one_of([False, True]): self.x += 1",
+    "self.x < 9",
+)
+both_encodings = pytest.mark.parametrize("options", [(), SORT], ids=["one size", "every size"])
+
+
+@pytest.fixture(autouse=True)
+def _in_a_new_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def write(fields, body, claim, rest=""):
+    text = SPEC.format(fields=fields.replace("; ", "\n    "), body=body, claim=claim, rest=rest)
+    Path("room.py").write_text(text, "utf-8")
+
+
+@pytest.fixture
+def prove(capsys):
+    def prove_claim(*options, selection=("--property", "claim")):
+        run(["prove", "room.py", "--json", "--cross-check", "off", *selection, *options])
+        report = json.loads(capsys.readouterr().out)
+        assert "properties" in report, report
+        (claim,) = (each for each in report["properties"] if each["name"] == "claim")
+        return claim["verdict"], claim["proof"].get("says", "")
+
+    return prove_claim
+
+
+@pytest.fixture
+def without_inference(monkeypatch):
+    """Save the time of searches for lemmas that do not exist."""
+    for module in ("command", "inference"):
+        monkeypatch.setattr(f"modelcheck.proofs.prove.{module}.propose_lemmas", None)
+
+
+@pytest.mark.usefixtures("without_inference")
+@both_encodings
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_proof_does_without_a_false_bound_and_keeps_the_others(prove, kind, options):
+    fields, body, false, true, bound = KINDS[kind]
+    write(fields, body, false)
+    verdict, why = prove(*options)
+    assert verdict == "inconclusive"
+    assert bound in why
+    write(fields, body, true)
+    assert prove(*options) == ("holds", "")
+
+
+@pytest.mark.usefixtures("without_inference")
+@both_encodings
+def test_no_claim_rests_on_an_evaluation_that_has_failed(prove, options):
+    write(*COUNT, "self.x < 950")
+    assert prove(*options, selection=())[0] == "inconclusive"
+
+
+@pytest.mark.usefixtures("without_inference")
+@pytest.mark.parametrize("options", [("--find",), ("--find", *SORT), ("--for-all", "N")])
+def test_no_other_method_assumes_a_bound(prove, options):
+    write(*LOG, "len(self.x) < 9")
+    assert prove(*options)[0] == "inconclusive"
+
+
+@pytest.mark.usefixtures("without_inference")
+def test_a_constraint_does_not_prove_a_bound(prove):
+    rest = "    @constraint(within=True)\n    def small(self):\n        return self.x < 3"
+    write(*COUNT, "self.x < 950", rest)
+    assert prove()[0] == "inconclusive"
+
+
+@pytest.mark.usefixtures("without_inference")
+def test_an_initial_state_beyond_a_bound_counts(prove):
+    rest = "    @init\n    def start(self):\n        self.x = one_of(range(5))"
+    write("x: Few", "require(self.x > 9)", "self.x < 4", rest)
+    assert prove()[0] == "inconclusive"
+
+
+@both_encodings
+def test_a_true_bound_need_not_be_inductive(prove, options):
+    write(*NOT_INDUCTIVE)
+    assert prove(*options, "--certificate", "proof.json") == ("holds", "")
+    assert json.loads(Path("proof.json").read_text("utf-8"))["claims"] == ["claim"]
+    assert run(["prove", "--recheck", "proof.json"]) == 0
+
+
+@pytest.mark.usefixtures("without_inference")
+@both_encodings
+@pytest.mark.parametrize(("claim", "code"), [("self.x < 950", 2), ("self.x != -9", 0)])
+def test_a_recheck_proves_the_bounds_itself(prove, capsys, options, claim, code):
+    write(*COUNT, claim)
+    with pytest.MonkeyPatch.context() as patch:  # as in earlier releases
+        patch.setattr(FieldBounds, "void_claims", lambda *_: set())
+        assert prove(*options, "--certificate", "proof.json")[0] == "holds"
+    assert run(["prove", "--recheck", "proof.json"]) == code
+    assert ("the upper bound of `x`" in " ".join(capsys.readouterr().err.split())) == bool(code)
+
+
+@pytest.mark.parametrize("for_all", [(), ("P",)])
+def test_the_gate_names_the_unproved_bound(for_all):
+    write(*COUNT, "self.x < 950")
+    result = reprove(prepare_single_spec("room.py", ()), ["claim"], None, for_all, 0)
+    assert not result.proved
+    assert "the upper bound of `x`" in dict(result.void)["claim"]
