@@ -28,7 +28,9 @@ class Ticket(NamedTuple):
     number: Far
     other: Few
 class Meter(Component):
-    n: Far = 0
+    n: Far
+    def __init__(self) -> None:
+        self.n = 0
     def tick(self) -> None:
         self.n += 1
 class Room(Spec):
@@ -89,7 +91,7 @@ KINDS = {
 # `x` stays within its bound only because `is_broken` stays false.
 NOT_INDUCTIVE = (
     "x: Few = 0; is_broken: bool = False; seen: set[P] = set()",
-    "self.seen.add(p)\n        if self.is_broken and one_of([False, True]): self.x += 1",
+    "self.x += 1 if self.is_broken and p in self.seen else 0; self.seen.add(p)",
     "self.x < 9",
 )
 both_encodings = pytest.mark.parametrize("options", [(), SORT], ids=["one size", "every size"])
@@ -110,18 +112,11 @@ def prove(capsys):
     def prove_claim(*options, selection=("--property", "claim")):
         run(["prove", "room.py", "--json", "--cross-check", "off", *selection, *options])
         report = json.loads(capsys.readouterr().out)
-        assert "properties" in report, report
+        assert "properties" in report, json.dumps(report)
         (claim,) = (each for each in report["properties"] if each["name"] == "claim")
         return claim["verdict"], claim["proof"].get("says", "")
 
     return prove_claim
-
-
-@pytest.fixture
-def without_inference(monkeypatch):
-    """Save the time of searches for lemmas that do not exist."""
-    for module in ("command", "inference"):
-        monkeypatch.setattr(f"modelcheck.proofs.prove.{module}.propose_lemmas", None)
 
 
 @pytest.mark.usefixtures("without_inference")
@@ -147,7 +142,7 @@ def test_no_claim_rests_on_an_evaluation_that_has_failed(prove, options):
 @pytest.mark.usefixtures("without_inference")
 @pytest.mark.parametrize("options", [("--find",), ("--find", *SORT), ("--for-all", "N")])
 def test_no_other_method_assumes_a_bound(prove, options):
-    write(*LOG, "len(self.x) < 9")
+    write(*LOG, "len(self.x) < 9 or N < 0")
     assert prove(*options)[0] == "inconclusive"
 
 
@@ -160,7 +155,7 @@ def test_a_constraint_does_not_prove_a_bound(prove):
 
 @pytest.mark.usefixtures("without_inference")
 def test_an_initial_state_beyond_a_bound_counts(prove):
-    rest = "    @init\n    def start(self):\n        self.x = one_of(range(5))"
+    rest = "    @init\n    def start(self):\n        self.x = oneof(range(5))"
     write("x: Few", "require(self.x > 9)", "self.x < 4", rest)
     assert prove()[0] == "inconclusive"
 

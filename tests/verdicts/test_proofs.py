@@ -525,6 +525,7 @@ class Growing(Spec):
 
 
 @pytest.mark.thorough
+@pytest.mark.usefixtures("without_inference")
 def test_the_note_on_an_omitted_claim_survives_that_on_an_unneeded_lemma(tmp_path, capsys):
     (path := tmp_path / "growing.py").write_text(GROWING_BAG, "utf-8")
     run(["prove", str(path), *FOR_SORT, "--find", "--certificate", str(tmp_path / "p.json")])

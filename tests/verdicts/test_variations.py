@@ -86,6 +86,7 @@ LARGE = {"+= 1": "+= 200"}
         (NEGATIVE | DECLARED_255, (), False),
     ],
 )
+@pytest.mark.usefixtures("without_inference")
 def test_a_proof_uses_only_proved_bounds_of_counts(changes, options, is_proved, edit, mc):
     report = mc("prove", edit(COUNTER, changes), "--property", "few_votes", *options, *UNCHECKED)
     assert (report["few_votes"] == "holds", report["exit"] == 0) == (is_proved, is_proved)
@@ -97,6 +98,7 @@ def test_the_gate_does_not_assume_the_default_bound(changes, for_all, edit):
     assert not reprove(spec, ["few_votes"], 600, for_all, 0).proved
 
 
+@pytest.mark.usefixtures("without_inference")
 def test_a_certificate_that_assumes_the_default_bound_is_rejected(edit, mc, monkeypatch, tmp_path):
     monkeypatch.chdir(tmp_path)
     arguments = (*FOR_ALL, "--property", "few_votes", "--certificate", "proof.json", *UNCHECKED)
