@@ -69,10 +69,15 @@ def _kept(limit: _T | None, end: str, place: str, is_dropped: Callable[[str], bo
     return None if limit is None or is_dropped(f"the {end} bound of `{place}`") else limit
 
 
-def single_bounds(
-    type_: _T, place: str, without: Callable[[_T, str, Callable[[str], bool]], _T] = without_bounds
-) -> dict[str, _T]:
+def single_bounds(type_: Type, place: str) -> dict[str, Type]:
     """Return the name of each bound of `place`, with the type that has only that bound."""
+    return split_bounds(type_, place, without_bounds)
+
+
+def split_bounds(
+    type_: _T, place: str, without: Callable[[_T, str, Callable[[str], bool]], _T]
+) -> dict[str, _T]:
+    """Return `single_bounds` of anything from which `without` removes bounds."""
     names: list[str] = []
 
     def record(name: str) -> bool:

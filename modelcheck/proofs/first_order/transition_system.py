@@ -18,7 +18,7 @@ from modelcheck.ir import module as ir
 from modelcheck.ir import types as ty
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Expr
-from modelcheck.ir.named_bounds import single_bounds, without_symbolic_bounds
+from modelcheck.ir.named_bounds import single_bounds, split_bounds, without_symbolic_bounds
 from modelcheck.ir.stmt import Parameter
 from modelcheck.ir.type_relations import nested_types
 from modelcheck.ir.types import Type
@@ -326,7 +326,7 @@ class FirstOrderSystem:
             for name, only in single_bounds(field.type, field.name).items()
         }
         if (symbolic := self.counters.get(field.name)) is not None:
-            for name, end in single_bounds(symbolic, field.name, without_symbolic_bounds).items():
+            for name, end in split_bounds(symbolic, field.name, without_symbolic_bounds).items():
                 fits[name] = self._within_symbolic_bounds(end, value)
         return fits
 

@@ -166,6 +166,8 @@ class FieldBounds:
             while True:
                 dropped = spec.loaded.file.unproved_bounds
                 claims, open_bounds = self._prove_round(spec, names if dropped else set())
+                if not dropped:
+                    open_bounds.discard(_TABLES)  # `EncodingLimits` has more ways to decide that
                 if not open_bounds:
                     return claims & names if dropped else {*names}, spec
                 culprits = (open_bounds & droppable) - dropped
